@@ -83,6 +83,8 @@ pub enum CheckKind {
     Serves,
     /// The scheduler lets this machine stage and commit a backup.
     Login,
+    /// No instance has several active tasks, and no job several active updates.
+    Tasks,
 }
 
 impl CheckKind {
@@ -143,6 +145,7 @@ impl CheckKind {
             Self::Ready => "ready",
             Self::Serves => "is up",
             Self::Login => "login",
+            Self::Tasks => "tasks",
         }
     }
 }

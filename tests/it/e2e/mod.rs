@@ -7,6 +7,7 @@ pub mod cluster_checks;
 pub mod dead_host;
 mod deadlock;
 pub mod discover;
+mod doctor_tasks;
 mod inventory;
 mod kills;
 mod one_session;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{LEADERLESS, NOT_ADVERTISED, Schedulers, readiness};
+use super::{LEADERLESS, NOT_ADVERTISED, Schedulers, readiness, tasks};
 use crate::doctor::{
     CHECK_TIMEOUT, Doctor,
     check_up::{CheckKind, CheckRow, CheckState, Readiness, UsableBackup},
@@ -65,6 +65,7 @@ pub(super) async fn check(
         },
     );
     rows.push(master);
+    rows.extend(tasks::row(doctor, schedulers, &live).await);
     readiness::readiness(doctor, schedulers, newest, impact).await
 }
 

@@ -9,6 +9,7 @@ mod scheduler;
 mod scheduler_host;
 mod scheduler_log;
 mod stale_replicas;
+mod tasks;
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::survey::GROUP;

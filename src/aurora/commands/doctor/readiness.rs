@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Schedulers;
+use super::{Schedulers, tasks};
 use crate::doctor::{
     CHECK_TIMEOUT, Doctor,
     check_up::{OutageHistory, OwnerLoss, PredictedLoss, Readiness, UsableBackup},
@@ -15,12 +15,8 @@ use aurora::{
     },
     schema::SetOf,
     types::{JobKey, TaskQuery},
-    vars::SchedulerLifecycle,
 };
-use aurora_kinds::{
-    client::{ClientOptions, Credentials, SchedulerClient},
-    decode_file,
-};
+use aurora_kinds::decode_file;
 use driver::{locate, sessions};
 use engine::journal::StoredStatus;
 use text::clean;
@@ -144,48 +140,27 @@ async fn ask_for_owners(
             Some(JobKey::new(role, environment, name))
         })
         .collect();
-    let leader = schedulers.iter().find(|(_, scheduler)| {
-        let vars = scheduler.vars.as_ref();
-        vars.is_some_and(|vars| vars.lifecycle().is_ok_and(SchedulerLifecycle::is_leading))
-    });
-    match leader.and_then(|(name, _)| doctor.inventory().host_text(name, "api_url")) {
-        Some(url) if !keys.is_empty() => read_owners(doctor, &url, keys).await.unwrap_or_default(),
-        _ => JobOwners::new(),
-    }
-}
-
-async fn read_owners(doctor: &Doctor, url: &str, keys: Vec<JobKey>) -> Option<JobOwners> {
+    let mut owners = JobOwners::new();
+    let Some(url) = tasks::leader_url(doctor, schedulers).filter(|_| !keys.is_empty()) else {
+        return owners;
+    };
     let query = TaskQuery {
         job_keys: Some(SetOf(keys)),
         ..TaskQuery::default()
     };
-    // Reading needs no login, and a scheduler refuses a wrong one. A proxy may require it.
-    for credentials in [Credentials::None, super::options_of(doctor).credentials] {
-        let options = ClientOptions {
-            credentials,
-            ..super::options_of(doctor)
-        };
-        let client = SchedulerClient::new(url, options).ok()?;
-        let answer = match client.get_tasks_without_configs(&query).await {
-            // From 0.22 that call fails as soon as one task has no executor.
-            Err(_) => client.get_tasks_status(&query).await,
-            answer => answer,
-        };
-        let Ok(answer) = answer else {
-            continue;
-        };
-        let mut owners = JobOwners::new();
-        for task in answer.value.iter().map(TaskBrief::from_task) {
-            if task.status.is_active() && !task.owner().is_empty() {
-                owners
-                    .entry(task.job())
-                    .or_default()
-                    .insert(task.owner().to_owned());
-            }
+    let answer = tasks::ask(doctor, &url, &query)
+        .await
+        .map(|(_, tasks)| tasks)
+        .unwrap_or_default();
+    for task in answer.iter().map(TaskBrief::from_task) {
+        if task.status.is_active() && !task.owner().is_empty() {
+            owners
+                .entry(task.job())
+                .or_default()
+                .insert(task.owner().to_owned());
         }
-        return Some(owners);
     }
-    None
+    owners
 }
 
 /// Returns how long this user's sessions have interrupted this cluster. Only complete outages of readable sessions

@@ -1,0 +1,72 @@
+//! `doctor` finds a state that the scheduler has accepted, and fails on later.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::rig::{RECOVERY_TIMEOUT, Rig, get, wait_for};
+use aurora::snapshot::{decode_snapshot, encode_snapshot};
+use aurora_kinds::client::{ClientOptions, SchedulerClient};
+use practice::Scenario;
+
+fn tasks_row(rig: &Rig) -> Option<Value> {
+    let checked: Value =
+        serde_json::from_str(&rig.run(&["doctor", &rig.inventory(), "--json"]).out).unwrap();
+    let mut rows = checked["rows"].as_array().unwrap().iter();
+    rows.find(|row| row["check"] == "tasks").cloned()
+}
+
+#[test]
+#[ignore = "long"]
+fn doctor_names_an_instance_with_two_active_tasks() {
+    let rig = Rig::up(Scenario::Healthy, 1);
+    let scheduler = &rig.cluster().plan().schedulers[0];
+    wait_for("it leads", RECOVERY_TIMEOUT, || {
+        get(&scheduler.http_address(), "/leaderhealth").filter(|(status, _)| *status == 200)
+    });
+    assert_eq!(tasks_row(&rig).unwrap()["state"], "well");
+    let client = SchedulerClient::new(
+        &format!("http://{}", scheduler.http_address()),
+        ClientOptions::default(),
+    )
+    .unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
+    runtime.block_on(client.perform_backup()).unwrap();
+    let dir = rig.cluster().layout().home(&scheduler.name).backup_dir();
+    let paths = fs::read_dir(&dir)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let states = paths.filter_map(|path| decode_snapshot(&fs::read(path).ok()?).ok());
+    let mut state = states.max_by_key(|state| state.timestamp_ms).unwrap();
+    let tasks = &mut state.tasks.as_mut().unwrap().0;
+    let mut second = tasks
+        .iter()
+        .find(|task| task.status.is_active())
+        .unwrap()
+        .clone();
+    let instance = format!(
+        "{}/{}",
+        second.job_key().unwrap(),
+        second.assigned_task.instance_id
+    );
+    second.assigned_task.task_id.push('2');
+    tasks.push(second);
+    fs::write(dir.join("scheduler-backup-twice"), encode_snapshot(&state)).unwrap();
+    runtime
+        .block_on(client.stage_recovery("scheduler-backup-twice"))
+        .unwrap();
+    runtime.block_on(client.commit_recovery());
+    let row = wait_for("the scheduler has the backup", RECOVERY_TIMEOUT, || {
+        tasks_row(&rig).filter(|row| row["state"] != "well")
+    });
+    assert!(
+        row["seen"]
+            .as_str()
+            .unwrap()
+            .starts_with(&format!("{instance} has 2 active tasks")),
+        "{row}"
+    );
+}
