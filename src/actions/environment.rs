@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use super::{EvidenceStore, Secrets, http_client};
-use crate::program_cache::ProgramCache;
+use crate::caches::Caches;
 use hosts::{Host, Hosts};
 use runbook::{
     inventory::{FirewallConfig, HostVars, Inventory, ServiceTemplates},
@@ -26,7 +26,7 @@ pub struct Environment {
     /// The session's journal, which must be writable for any change; none without a session.
     pub journal: Option<Arc<engine::journal::JournalFile>>,
     pub http: Result<reqwest::Client, String>,
-    pub program_cache: ProgramCache,
+    pub caches: Caches,
 }
 
 impl Environment {
@@ -50,7 +50,7 @@ impl Environment {
             evidence: None,
             journal: None,
             http: http_client::plain_client(),
-            program_cache: ProgramCache::default(),
+            caches: Caches::default(),
         }
     }
 

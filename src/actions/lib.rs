@@ -8,6 +8,7 @@
 //! and all knowledge of steps, journals and screens belong to other crates.
 
 pub mod action;
+pub mod caches;
 mod causes;
 pub mod context;
 pub mod credentials;

@@ -1,5 +1,5 @@
-//! Actions beside the steps, one at a time on each host: the offer of a waiting step, and the stop of a service that must
-//! not run, because somebody has started it, its excluded host is back, or a watch has failed.
+//! Actions beside the steps, one at a time on each host. One is the offer of a waiting step. The other stops a service
+//! that must not run: somebody has started it, its excluded host is back, or a watch has failed.
 //!
 //! The cleanup starts the services of included hosts, and the repairs of an excluded host end with its start. So this
 //! stop has no undo. If its result is lost, the checks that asked for it still tell whether the service runs.

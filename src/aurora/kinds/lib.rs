@@ -9,6 +9,7 @@ mod cluster_watch;
 mod committed;
 mod earlier_outputs;
 mod elections;
+mod fetched_logs;
 mod flags;
 mod impact;
 mod impact_table;

@@ -10,24 +10,17 @@ use futures_util::future::join_all;
 
 use super::{
     backups::count_or_unknown,
-    earlier_outputs::replica_path,
+    fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
     impact::fetch_live_side,
     log_begin::{last_written_positions, parse_begin},
-    progress::read_replica,
-    restored_log::{corresponding_path, renamed_path},
+    restored_log::corresponding_path,
     unknown_tasks,
 };
-use crate::remote_check::{self, FileProbe, FileReport};
-use actions::{
-    declare::register_names,
-    evidence::{EvidenceError, EvidenceStore},
-    prelude::*,
-};
+use actions::{declare::register_names, evidence::EvidenceError, prelude::*};
 use aurora::impact::{BackupSide, MasterAnswer, assess};
 use logs::replog::{
-    FirstPosition, Losses, MemoryDir, RebuildOutput, RebuildReport, ReplicaCopy, ReplicaInspection,
-    ReplicaSource, TaskIndex, describe_spans, describe_with_count, files_with_wal,
-    rebuild_and_verify, verdict::describe_replica,
+    FirstPosition, RebuildOutput, RebuildReport, ReplicaInspection, TaskIndex, describe_spans,
+    describe_with_count, rebuild_and_verify, verdict::describe_replica,
 };
 use runbook::kind::file_name;
 use text::digest::sha256_hex;
@@ -101,20 +94,7 @@ impl Probe for RebuiltLog {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let begin = parse_begin(&self.begin)?.map(FirstPosition::new);
         let begin = begin.transpose().map_err(error_text)?;
-        let hosts = context.results(&self.replicas).map(|(host, _)| host);
-        let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_excluded(host)).collect();
-        let results = join_all(hosts.iter().map(async |host| {
-            let path = replica_path(context, &self.replicas, host.as_str());
-            fetch_readable_entries(context, host, path.ok_or("its log is unknown")?).await
-        }))
-        .await;
-        let (mut sources, mut notes) = (Vec::new(), Vec::new());
-        for (host, inspection) in hosts.into_iter().zip(results) {
-            match inspection {
-                Ok(files) => sources.extend(files),
-                Err(why) => notes.push(format!("{host} could not be read: {why}")),
-            }
-        }
+        let (sources, mut notes) = fetch_logs(context, &self.replicas, WhichLog::Original).await;
         let around = self.around.as_str().trim().to_owned();
         let built = tokio::task::spawn_blocking(move || build_log(&sources, &around, begin)).await;
         let (built, inspection) =
@@ -254,7 +234,8 @@ async fn build_again(
         if context.is_excluded(host) {
             return Err("it is excluded".to_owned());
         }
-        fetch_readable_entries(context, host, &corresponding_path(context, host, path)).await
+        let path = corresponding_path(context, host, path);
+        fetch_readable_entries(context, host, &path, WhichLog::Original).await
     }))
     .await;
     let (mut sources, mut problems) = (Vec::new(), Vec::new());
@@ -272,127 +253,6 @@ async fn build_again(
     });
     let log = built.await.map_err(error_text)?;
     log.ok_or_else(|| problems.iter().joined_or("; ", "the old logs have changed"))
-}
-
-/// The intact entries of a host's replica, and the traces of the others.
-pub(super) struct FetchedLog {
-    host: String,
-    files: MemoryDir,
-    losses: Losses,
-    sha256: String,
-}
-
-impl FetchedLog {
-    pub fn source(&self) -> ReplicaSource<'_> {
-        ReplicaSource {
-            losses: self.losses.clone(),
-            ..ReplicaSource::new(&self.host, &self.files)
-        }
-    }
-
-    /// Equal for equal contents.
-    pub fn identity(&self) -> (String, String, Losses) {
-        (self.host.clone(), self.sha256.clone(), self.losses.clone())
-    }
-}
-
-/// Returns the readable entries of a host's old replica, even if this session has renamed it; none if it is empty.
-pub(super) async fn fetch_readable_entries(
-    context: &Context<'_>,
-    name: &HostName,
-    path: &str,
-) -> Result<Option<FetchedLog>, String> {
-    let host = context.env.hosts.get(name).ok_or("its log is unknown")?;
-    let session = context
-        .env
-        .evidence
-        .as_ref()
-        .and_then(EvidenceStore::session_name);
-    let renamed = match session {
-        Some(session) => renamed_path(&*host, path.trim_end_matches('/'), &session).await?,
-        None => None,
-    };
-    let path = renamed.as_deref().unwrap_or(path);
-    let remote = context.for_host(name, host);
-    let result = remote_check::read(
-        &remote,
-        FileProbe::Readable {
-            path: path.to_owned(),
-        },
-    )
-    .await;
-    let log = match verify_transfer(result) {
-        // The answer was too long for the program on the host, so the files are read over ssh.
-        Err(TransferError::Truncated) => {
-            verify_transfer(read_entries_on_host(&remote, path).await?)
-        }
-        log => log,
-    };
-    match log {
-        Ok(None) => Ok(None),
-        Ok(Some((copy, sha256))) => {
-            let files = files_with_wal(copy.wal)
-                .into_iter()
-                .map(|(name, bytes)| (name.to_owned(), bytes));
-            Ok(Some(FetchedLog {
-                host: name.to_string(),
-                files: MemoryDir::new(path, files.collect()),
-                losses: copy.losses,
-                sha256,
-            }))
-        }
-        Err(TransferError::Truncated) => Err("not everything was transferred".to_owned()),
-        Err(TransferError::Unreadable(why)) => Err(why),
-    }
-}
-
-enum TransferError {
-    Truncated,
-    Unreadable(String),
-}
-
-/// Checks that the data of a host arrived completely, and returns it with its digest.
-fn verify_transfer(result: FileReport) -> Result<Option<(ReplicaCopy, String)>, TransferError> {
-    let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
-    match (digest, result.values) {
-        (Some("none"), _) => Ok(None),
-        (Some(expected), Some(wal)) if sha256_hex(&wal) == expected => {
-            let losses = result
-                .report
-                .outputs
-                .get("losses")
-                .cloned()
-                .unwrap_or_default();
-            // Without them, a damaged end would look intact.
-            let losses = serde_json::from_value(losses).map_err(|_| TransferError::Truncated)?;
-            Ok(Some((ReplicaCopy { wal, losses }, expected.to_owned())))
-        }
-        (Some(_), _) => Err(TransferError::Truncated),
-        (None, _) => Err(TransferError::Unreadable(result.report.seen)),
-    }
-}
-
-/// Reads the replica on the host of the context.
-pub(crate) async fn read_entries_on_host(
-    context: &Context<'_>,
-    path: &str,
-) -> Result<FileReport, String> {
-    let name = path.to_owned();
-    let copy = read_replica(context, path, |source| {
-        ReplicaCopy::read(&ReplicaSource::new(name, source))
-    })
-    .await?;
-    let (values, losses) = copy
-        .map_err(error_text)?
-        .map(|copy| (copy.wal, copy.losses))
-        .unzip();
-    let (message, sha256) = match &values {
-        Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
-        None => ("no entry".to_owned(), "none".to_owned()),
-    };
-    let report =
-        Report::passes(message).with_outputs(json!({ "sha256": sha256, "losses": losses }));
-    Ok(FileReport { report, values })
 }
 
 /// Describes the entries that are missing in the new log. `written` is the last position in the schedulers' logs.

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout_at;
 
 use crate::{
-    Backup, Backups, LogLines, Replica, backup, backups, log_lines, log_source, rebuilt_log,
+    Backup, Backups, LogLines, Replica, backup, backups, fetched_logs, log_lines, log_source,
     replica, unknown_tasks,
 };
 use actions::{Environment, Secrets, Sink, prelude::*};
@@ -172,7 +172,7 @@ async fn check_here(context: &Context<'_>, probe: &FileProbe) -> FileReport {
             .await
             .map(FileReport::from),
         FileProbe::HeldTasks { path } => unknown_tasks::read_tasks_on_host(context, path).await,
-        FileProbe::Readable { path } => rebuilt_log::read_entries_on_host(context, path).await,
+        FileProbe::Readable { path } => fetched_logs::read_entries_on_host(context, path).await,
         FileProbe::Compared(replica) => replica::check_with_values_on_host(context, replica).await,
     };
     result.unwrap_or_else(|why| Report::unknown(why).into())

@@ -8,13 +8,10 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use futures_util::future::join_all;
-
 use super::{
     backups::{decode_file, output_entry, read_report},
-    earlier_outputs::replica_path,
+    fetched_logs::{FetchedLog, WhichLog, fetch_logs, read_together},
     impact::{describe_listed_kills, fetch_live_side, kills_of_side},
-    rebuilt_log::{FetchedLog, fetch_readable_entries},
 };
 use actions::prelude::*;
 use aurora::{
@@ -22,7 +19,7 @@ use aurora::{
     replay::{AppliedLog, ReplayError, ReplayReport, UnknownJob},
 };
 use hosts::lock;
-use logs::replog::{Losses, Reading};
+use logs::replog::Losses;
 use text::{
     digest::sha256_hex,
     table::{self, Column, ColumnKind, Table},
@@ -109,7 +106,7 @@ struct Applied {
 }
 
 /// A session replays before the stop, after it, and for each adoption, mostly with the same files.
-static LAST_APPLIED: Mutex<Option<Arc<Applied>>> = Mutex::new(None);
+type LastApplied = Mutex<Option<Arc<Applied>>>;
 
 /// An amended backup, before it is saved.
 struct Replayed {
@@ -291,7 +288,7 @@ impl Replayed {
 
 impl ReplayedBackup {
     async fn replay(&self, context: &Context<'_>) -> CheckResult {
-        let (logs, mut details) = self.fetch_logs(context).await;
+        let (logs, mut details) = fetch_logs(context, &self.replicas, WhichLog::Original).await;
         let why_nothing = if logs.is_empty() {
             details.iter().joined_or("; ", "no log has an entry")
         } else {
@@ -342,28 +339,6 @@ impl ReplayedBackup {
             .with_outputs(outputs))
     }
 
-    /// Returns the logs by host, and a line for each one that cannot be read.
-    async fn fetch_logs(&self, context: &Context<'_>) -> (Vec<FetchedLog>, Vec<String>) {
-        let hosts: Vec<_> = context
-            .results(&self.replicas)
-            .map(|(host, _)| host)
-            .filter(|host| !context.is_excluded(host))
-            .collect();
-        let fetched = join_all(hosts.iter().map(async |host| {
-            let path = replica_path(context, &self.replicas, host.as_str());
-            fetch_readable_entries(context, host, path.ok_or("its log is unknown")?).await
-        }))
-        .await;
-        let (mut logs, mut details) = (Vec::new(), Vec::new());
-        for (host, files) in hosts.into_iter().zip(fetched) {
-            match files {
-                Ok(files) => logs.extend(files),
-                Err(why) => details.push(format!("the log of {host} could not be read: {why}")),
-            }
-        }
-        (logs, details)
-    }
-
     /// Returns the entry of the newest usable backup, and that backup with the logs applied.
     async fn apply_logs<'a>(
         &self,
@@ -381,16 +356,14 @@ impl ReplayedBackup {
             quorum,
             logs.iter().map(FetchedLog::identity).collect(),
         );
-        let last = lock(&LAST_APPLIED)
-            .take()
-            .filter(|last| last.inputs == inputs);
+        let cache = context.env.caches.of::<LastApplied>();
+        let last = lock(&cache).take().filter(|last| last.inputs == inputs);
         let applied = match last {
             Some(last) => last,
             None => {
                 let backup = read_backup(context, host, entry).await?;
                 let applied = tokio::task::spawn_blocking(move || {
-                    let sources: Vec<_> = logs.iter().map(FetchedLog::source).collect();
-                    let mut reading = Reading::read(&sources, Some(quorum)).map_err(error_text)?;
+                    let mut reading = read_together(&logs, quorum)?;
                     let histories = reading.payloads().map_err(error_text)?;
                     Ok::<_, String>(Applied {
                         inputs,
@@ -401,7 +374,7 @@ impl ReplayedBackup {
                 Arc::new(applied.await.map_err(error_text)??)
             }
         };
-        *lock(&LAST_APPLIED) = Some(Arc::clone(&applied));
+        *lock(&cache) = Some(Arc::clone(&applied));
         Ok((entry, applied))
     }
 

@@ -5,6 +5,7 @@ use serde::Deserialize as _;
 use super::earlier_outputs::{
     LogEndOutputs, combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
 };
+use super::fetched_logs::{WhichLog, fetch_logs, read_together};
 use actions::{declare::register_names, prelude::*};
 use logs::{
     logscan::{judge_leadership, unusual_messages},
@@ -161,7 +162,7 @@ impl Probe for Verdict {
             .map(|logs| log_summaries(context, logs))
             .unwrap_or_default();
         let (leadership, leading) = judge_leadership(&summaries);
-        let evidence = VerdictInput {
+        let mut evidence = VerdictInput {
             replicas,
             quorum,
             answers: TriageAnswers {
@@ -187,7 +188,7 @@ impl Probe for Verdict {
                 "a process had the replica on {host} open while it was read: stop that process, and check again"
             )));
         }
-        let mut judged = verdict::judge(&evidence);
+        let mut judged = judge(context, &self.replicas, &mut evidence).await;
         judged.missing.append(&mut notes);
         let running = self.running.as_deref();
         judged
@@ -272,6 +273,44 @@ impl Probe for Verdict {
             ends: end_outputs(context, &self.replicas)?,
         };
         Ok(report.with_details(details).with_outputs(outputs.into()))
+    }
+}
+
+/// Only a log that has to be recovered is worth the transfer of its entries: they show which replicas are current, and
+/// what is lost.
+async fn judge(
+    context: &Context<'_>,
+    replicas: &str,
+    evidence: &mut VerdictInput,
+) -> verdict::LogVerdict {
+    let mut judged = verdict::judge(evidence);
+    if !matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. }) {
+        return judged;
+    }
+    let quorum = evidence.quorum as usize;
+    let read = tokio::time::timeout(context.time_left().mul_f32(0.8), async {
+        let (logs, unread) = fetch_logs(context, replicas, WhichLog::Present).await;
+        if !unread.is_empty() {
+            return Err(unread.join("; "));
+        }
+        let read =
+            tokio::task::spawn_blocking(move || Ok(read_together(&logs, quorum)?.summaries()));
+        read.await.map_err(error_text)?
+    });
+    match read
+        .await
+        .unwrap_or_else(|_| Err("reading the entries takes too long".to_owned()))
+    {
+        Ok(histories) => {
+            evidence.histories = histories;
+            verdict::judge(evidence)
+        }
+        Err(why) => {
+            judged
+                .missing
+                .push(format!("what a recovered log would lack: {why}"));
+            judged
+        }
     }
 }
 

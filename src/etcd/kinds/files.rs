@@ -28,10 +28,8 @@ pub struct ReadDatabase {
 
 /// Size, time and inode.
 type FileVersion = (u64, i64, u64);
-type Cache = BTreeMap<(String, String), (FileVersion, ReadDatabase)>;
-
 /// The snapshots were read before the stop, so the outage does not wait for them again.
-static CACHE: Mutex<Cache> = Mutex::new(BTreeMap::new());
+type Cache = Mutex<BTreeMap<(String, String), (FileVersion, ReadDatabase)>>;
 
 #[derive(Serialize, Deserialize)]
 struct HelperRequest {
@@ -62,7 +60,8 @@ impl MemberHost<'_> {
             (self.name().to_owned(), path.to_owned()),
             self.version_of(path).await?,
         );
-        if let Some((_, read)) = lock(&CACHE)
+        let cache = self.context.env.caches.of::<Cache>();
+        if let Some((_, read)) = lock(&cache)
             .get(&key)
             .filter(|(cached, _)| Some(*cached) == version)
         {
@@ -91,7 +90,7 @@ impl MemberHost<'_> {
                 has_keys: false,
             },
         };
-        let mut cache = lock(&CACHE);
+        let mut cache = lock(&cache);
         if cache
             .values()
             .map(|(_, read)| read.database.keys.len())

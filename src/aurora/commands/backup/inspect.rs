@@ -131,8 +131,13 @@ fn add_ongoing_work(page: &mut TextPage, report: &BackupReport, rows: usize) {
     let mut lines = Vec::new();
     for update in &lists.active_updates {
         let (job, user) = (or_unknown(&update.job), or_unknown(&update.user));
+        let next = if update.status.ends_with("_PAUSED") {
+            "stays paused"
+        } else {
+            "continues"
+        };
         lines.push(format!(
-            "update of {job} continues: {}, {}, by {user}",
+            "update of {job} {next}: {}, {}, by {user}",
             update.status, update.id
         ));
     }
@@ -163,7 +168,7 @@ fn add_ongoing_work(page: &mut TextPage, report: &BackupReport, rows: usize) {
     }
     add_heading(
         page,
-        "After a restore, Aurora continues these without being asked",
+        "Unfinished work, and what Aurora does with it after a restore",
     );
     for line in lines.iter().take(rows) {
         page.hanging("  - ", line);

@@ -108,7 +108,14 @@ fn print_hidden(
         ))?;
     }
     let mut rows = RowPrinter::default();
+    // If a replica sees other positions, their list has the holes.
+    let (is_all, mut next) = (inspection.actions().is_empty(), None);
     inspection.describe_hidden_positions(source, range, &mut |line| {
+        let expected = next.replace(line.position.saturating_add(1));
+        if let Some(first) = expected.filter(|first| is_all && *first < line.position) {
+            let span = PositionSpan::new(first, line.position - 1);
+            rows.add(&gap_row(span, json, inspection.mesos_view.certain));
+        }
         rows.add(&position_row(&line, json, true));
     });
     rows.finish()

@@ -150,6 +150,7 @@ pub(super) fn build_report(options: &InspectOptions<'_>) -> InspectReport {
         },
     };
     if let Some(mut evidence) = evidence {
+        evidence.histories = report.histories.clone();
         let verdict = judge_without_copies(&mut evidence, options.copies);
         report.add_verdict(verdict, evidence.unlisted_replicas());
     }
@@ -381,6 +382,14 @@ impl InspectReport {
             copy_first: verdict.copy_first,
         });
         self.decision = Some(verdict.decision);
+    }
+
+    /// Returns whether the verdict is that no quorum has the log.
+    pub fn lacks_quorum(&self) -> bool {
+        matches!(
+            self.decision,
+            Some(LogDecision::Reinitialize | LogDecision::DoNotTouchSurvivor { .. })
+        )
     }
 
     /// Returns the exit code.

@@ -54,6 +54,13 @@ pub(super) fn page(report: &InspectReport, all: bool) -> String {
             page.blank();
             add_history(&mut page, history, index == 0);
         }
+        if !report.histories.is_empty() && report.lacks_quorum() {
+            page.hanging(
+                "  → ",
+                "add these entries to the newest backup, and repair what is missing: `firstlight backup replay BACKUP \
+                 --log DIR --log DIR … --to NEW`",
+            );
+        }
     }
     page.blank();
     add_assumptions(&mut page, report);
@@ -141,6 +148,10 @@ fn add_directory(page: &mut TextPage, directory: &InspectedDirectory, shown: usi
             _ if !view.certain => format!(
                 "{}; the unreadable rest is unknown",
                 describe_content(&summary.content)
+            ),
+            _ if !view.opens && summary.salvage.learned > 0 => format!(
+                "{} can still be read from its files",
+                words::count(summary.salvage.learned, "position")
             ),
             _ => describe_content(&summary.content),
         };

@@ -20,6 +20,7 @@ use crate::{
 
 /// What replicas with the same log have together.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct LogPayloads {
     pub replicas: Vec<String>,
     /// The bytes at each position that can be trusted. Those of the log's own entries, such as a truncation, are empty.
@@ -29,6 +30,8 @@ pub struct LogPayloads {
     /// The last position that any replica had, trusted or not.
     pub end: u64,
     pub end_may_be_lost: bool,
+    /// True if it ends with a restore that the first history may have missed.
+    pub may_be_current: bool,
     /// True if a quorum of replicas has lost its end, so that nothing proves that the others were up to date.
     pub is_end_unconfirmed: bool,
 }

@@ -37,6 +37,13 @@ pub(super) fn replay<'a>(
                     .iter()
                     .enumerate()
                     .filter(|(other, _)| *other != index);
+                for (_, other) in others.clone().filter(|(_, other)| other.may_be_current) {
+                    report.warnings.push(format!(
+                        "a backup was restored on {}. If {} missed that restore, this result undoes it: then replay only the restored logs",
+                        other.replicas.join(", "),
+                        log.replicas.join(", ")
+                    ));
+                }
                 report.left_out = others
                     .flat_map(|(_, other)| other.replicas.clone())
                     .collect();
@@ -108,9 +115,10 @@ fn apply<'a>(
         }
     };
     for (index, (position, entry)) in later {
-        let at_ms = entry.time_ms().unwrap_or(0);
+        let at_ms = entry.time_ms();
+        report.end_holes(at_ms);
         match entry {
-            Entry::Hole(first) => report.add_missing(first, position),
+            Entry::Hole(first) => report.add_missing(first, position, store.timestamp_ms),
             Entry::Snapshot(snapshot) => {
                 store = snapshot.into_store()?;
                 report = ReplayReport {
@@ -128,7 +136,7 @@ fn apply<'a>(
                 }
                 // The time identifies a snapshot, so it must differ from that of the backup.
                 let after_ms = store.rest.timestamp_ms.saturating_add(1);
-                store.timestamp_ms = at_ms.max(store.timestamp_ms).max(after_ms);
+                store.timestamp_ms = at_ms.unwrap_or(0).max(store.timestamp_ms).max(after_ms);
                 report
                     .applied
                     .extend((index >= place.after).then_some(position));
@@ -137,7 +145,7 @@ fn apply<'a>(
     }
     for (position, entry) in doubtful {
         match entry {
-            Entry::Hole(first) => report.add_missing(first, position),
+            Entry::Hole(first) => report.add_missing(first, position, store.timestamp_ms),
             _ => report.unplaced.push(UnplacedEntry {
                 position,
                 change: entry.describe(),

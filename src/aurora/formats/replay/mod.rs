@@ -25,7 +25,7 @@ use crate::{
     tbinary::TBinaryError,
 };
 use store::Store;
-use text::words::count;
+use text::words::{count, utc_time};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
@@ -86,6 +86,8 @@ pub struct ReplayReport {
     pub applied: Vec<u64>,
     /// First and last position of each run of later entries that are lost or damaged.
     pub missing: Vec<(u64, u64)>,
+    /// For each of these runs, the last known time before it and the first one after it.
+    pub missing_between_ms: Vec<(i64, Option<i64>)>,
     /// True if one of the next two is.
     pub may_have_gap: bool,
     /// True if nothing shows that the readable log reaches back to the backup.
@@ -114,11 +116,21 @@ pub struct UnplacedEntry {
 }
 
 impl ReplayReport {
-    fn add_missing(&mut self, first: u64, last: u64) {
+    fn add_missing(&mut self, first: u64, last: u64, after_ms: i64) {
         match self.missing.last_mut() {
             Some((_, end)) if *end + 1 >= first => *end = last,
-            _ => self.missing.push((first, last)),
+            _ => {
+                self.missing.push((first, last));
+                self.missing_between_ms.push((after_ms, None));
+            }
         }
+    }
+
+    /// Notes that all holes so far are older than this.
+    fn end_holes(&mut self, at_ms: Option<i64>) {
+        let holes = self.missing_between_ms.iter_mut().rev();
+        let open = holes.take_while(|(_, before_ms)| before_ms.is_none());
+        open.for_each(|(after_ms, before_ms)| *before_ms = at_ms.filter(|at| at >= after_ms));
     }
 
     pub fn has_holes(&self) -> bool {
@@ -263,7 +275,15 @@ impl ReplayReport {
         let mut missing: Vec<String> = self
             .missing
             .iter()
-            .map(|positions| format!("position {}", span(*positions)))
+            .zip(&self.missing_between_ms)
+            .map(|(positions, (after_ms, before_ms))| {
+                let (positions, after) = (span(*positions), utc_time(*after_ms));
+                match before_ms.map(utc_time) {
+                    Some(before) if before == after => format!("position {positions} (at {after})"),
+                    Some(before) => format!("position {positions} (between {after} and {before})"),
+                    None => format!("position {positions} (after {after})"),
+                }
+            })
             .collect();
         missing.extend(
             self.start_may_be_lost

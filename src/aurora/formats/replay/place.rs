@@ -71,6 +71,8 @@ impl Place {
 /// What shows which of several histories is the current one.
 #[derive(Debug, Clone, Copy)]
 pub struct HistoryAge {
+    /// The first time in its entries.
+    pub oldest_ms: Option<i64>,
     /// The time of its last entry with a task.
     pub newest_task_ms: Option<i64>,
     /// True if that entry is a restore. It then has the time of the backup, and is newer than it seems.
@@ -82,6 +84,7 @@ impl HistoryAge {
         let entries = decode(log);
         let last = last_task_entry(&entries);
         Self {
+            oldest_ms: entries.iter().find_map(|(_, entry)| entry.time_ms()),
             newest_task_ms: last.and_then(|last| entries.get(last)?.1.time_ms()),
             is_unused_restore: last.is_some() && last == last_restore(log, &entries),
         }

@@ -182,7 +182,7 @@ impl<'a> FlagsStore<'a> {
             .fold(file, |file, script| script.with_same_shell(file));
         let mut flags = evaluate_flags_file(
             host,
-            &self.context.env.program_cache,
+            &self.context.env.caches.of(),
             self.path,
             &file,
             timeout,
@@ -191,7 +191,7 @@ impl<'a> FlagsStore<'a> {
         if let Some(script) = script
             && let Some(by_script) = evaluate_start_script(
                 host,
-                &self.context.env.program_cache,
+                &self.context.env.caches.of(),
                 script,
                 (self.path, &file),
                 timeout,

@@ -51,6 +51,8 @@ pub(super) struct History {
     pub end: u64,
     pub end_may_be_lost: bool,
     pub choices: BTreeMap<u64, Choice>,
+    /// See [`HistorySummary::may_be_current`].
+    may_be_current: bool,
 }
 
 impl History {
@@ -83,6 +85,15 @@ pub struct HistorySummary {
     pub missing: Vec<PositionSpan>,
     /// True if the log may have had more positions than these.
     pub end_may_be_lost: bool,
+    /// True if it ends with a restore and damage. The first history may continue that restore, or may have missed it.
+    pub may_be_current: bool,
+}
+
+impl HistorySummary {
+    /// Returns the positions for which no replica has a value.
+    pub fn lost(&self) -> Vec<PositionSpan> {
+        union([self.damaged.as_slice(), &self.missing].concat())
+    }
 }
 
 impl<'s> Reading<'s> {
@@ -146,6 +157,7 @@ impl<'s> Reading<'s> {
                 damaged: limit_spans(subtract_from_all(&absent, &missing)),
                 disputed: limit_spans(with(false)),
                 missing: limit_spans(missing),
+                may_be_current: history.may_be_current,
                 end_may_be_lost: history.end_may_be_lost,
             }
         };
@@ -196,6 +208,7 @@ impl<'s> Reading<'s> {
             has_beginning: is_begun_anew || entries.keys().next().is_some_and(|first| *first <= 1),
             entries,
             end: history.end,
+            may_be_current: history.may_be_current,
             end_may_be_lost: history.end_may_be_lost,
             is_end_unconfirmed: unsound.count() >= self.quorum,
         })
@@ -328,6 +341,7 @@ impl<'s> Reading<'s> {
             begin,
             end: end.unwrap_or(begin),
             end_may_be_lost: !is_whole,
+            may_be_current: false,
             choices,
             members: members.to_vec(),
         }
@@ -383,7 +397,7 @@ impl<'s> Reading<'s> {
     }
 
     /// The history with the latest change is the current one. A restore that no change followed has no time, so it
-    /// counts as the latest unless more replicas have another log.
+    /// counts as the latest unless more replicas have another log, or another log may be its lost continuation.
     fn put_current_first(&mut self) -> Result<(), ReadError> {
         let ages: Vec<_> = self.payloads()?.iter().map(HistoryAge::of).collect();
         let mut ranked: Vec<_> = std::mem::take(&mut self.histories)
@@ -394,11 +408,17 @@ impl<'s> Reading<'s> {
             .iter()
             .filter(|(_, age)| age.newest_task_ms.is_some());
         let most = with_state.map(|(history, _)| history.members.len()).max();
+        let latest_start_ms = ranked.iter().filter_map(|(_, age)| age.oldest_ms).max();
         ranked.sort_by_key(|(history, age)| {
             let count = history.members.len();
-            let is_fresh = age.is_unused_restore && history.is_whole() && Some(count) >= most;
+            let may_be_continued = !history.is_whole() && latest_start_ms > age.newest_task_ms;
+            let is_fresh = age.is_unused_restore && !may_be_continued && Some(count) >= most;
             Reverse((is_fresh, age.newest_task_ms, count, history.end))
         });
+        for (history, age) in ranked.iter_mut().skip(1) {
+            history.may_be_current =
+                age.is_unused_restore && !history.is_whole() && Some(history.members.len()) >= most;
+        }
         self.histories = ranked.into_iter().map(|(history, _)| history).collect();
         Ok(())
     }

@@ -229,3 +229,18 @@ fn a_blank_in_place_of_a_lost_entry_is_missing() {
     let (_, report) = replay(&recorded("recovered-log-runs-twice", "backup"), &[log]).unwrap();
     assert_eq!(report.missing, [(80, 80)]);
 }
+
+#[test]
+fn a_restore_with_a_damaged_end_is_not_dropped_silently() {
+    let mut all = replicas("restored-low", &["old", "r1", "r2"]);
+    for replica in &mut all[1..] {
+        let mut files = replica.files().clone();
+        files.retain(|name, _| !name.starts_with("MANIFEST"));
+        *replica = MemoryDir::new("log", files);
+    }
+    let (_, report) = replay(&recorded("restored-low", "backup"), &histories(&all)).unwrap();
+    assert!(
+        report.warnings[0].contains("restored on r2, r3"),
+        "{report:?}"
+    );
+}

@@ -214,12 +214,19 @@ fn a_new_log_begins_beyond_every_old_one() {
 }
 
 fn verdict(from: Vec<(String, MemoryDir)>) -> LogVerdict {
+    let sources = from
+        .iter()
+        .map(|(host, files)| ReplicaSource::new(host, files));
+    let histories = logs::replog::Reading::read(&Vec::from_iter(sources), Some(2))
+        .unwrap()
+        .summaries();
     let replica = |(host, files): (String, MemoryDir)| {
         ReplicaEvidence::new(host, Some(inspect(&files).summary))
     };
     let replicas = from.into_iter().map(replica).collect();
     judge(&VerdictInput {
         replicas,
+        histories,
         quorum: 2,
         leadership: LeaderStability::Stable,
         ..VerdictInput::default()
@@ -243,4 +250,32 @@ fn the_verdict_does_not_call_rebuildable_data_lost() {
         "{holes:#?}"
     );
     assert!(holes.lacks.is_empty(), "{holes:#?}");
+}
+
+#[test]
+fn the_verdict_names_the_same_losses_as_the_rebuilt_log() {
+    let from = recorded_replicas("disasters/recovered-log-rolls-back");
+    let report = built(&from, None, None).unwrap().report;
+    assert_eq!(spans(&report.missing), [(37, 43)]);
+    assert_eq!(verdict(from).lacks, report.missing);
+}
+
+#[test]
+fn the_verdict_prefers_the_current_history_to_higher_positions() {
+    let decide = |damaged: &[&str], site: &str| {
+        let replicas = ["old", "r1", "r2"].map(|name| {
+            let mut files = directory(&format!("disasters/restored-{site}/{name}"))
+                .files()
+                .clone();
+            files.retain(|file, _| !(damaged.contains(&name) && file.starts_with("MANIFEST")));
+            (name.to_owned(), MemoryDir::new(name, files))
+        });
+        let decision = verdict(replicas.into()).decision;
+        (decision.as_str(), decision.host() == Some("old"))
+    };
+    assert_eq!(decide(&["r1", "r2"], "twice"), ("survivor", false));
+    assert_eq!(decide(&["old", "r1", "r2"], "twice"), ("survivor", false));
+    assert_eq!(decide(&["old"], "low"), ("one_replica", true));
+    // No change follows their restore, and their end is unknown: `old` may as well have continued it.
+    assert_eq!(decide(&["r1", "r2"], "low"), ("cannot_tell", false));
 }

@@ -495,3 +495,63 @@ fn adoption_keeps_the_tasks_of_the_chosen_jobs() {
     let (bytes, _) = applied.complete(Some(&master()), &adopt).unwrap();
     assert_eq!(killed(&bytes).len(), 3);
 }
+
+#[test]
+fn a_hole_lies_between_the_times_of_its_neighbours() {
+    let (_, report) = replayed(&file("backup"), &log_without(&[100, 170])).unwrap();
+    let [(after, Some(before)), (last, None)] = report.missing_between_ms[..] else {
+        panic!("{report:?}");
+    };
+    assert!(snapshot(&file("backup")).timestamp_ms < after && after <= before && before < last);
+}
+
+/// Adopts all that it can, from a master whose tasks were changed like this.
+fn adopted(change: impl Fn(&mut serde_json::Value)) -> (Snapshot, Vec<(String, bool)>) {
+    let mut state: serde_json::Value =
+        serde_json::from_slice(&recorded("adoption", "master")).unwrap();
+    state["frameworks"][0]["tasks"]
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .for_each(change);
+    state["frameworks"][0]["completed_tasks"] = serde_json::json!([]);
+    let master = MasterState::from_slice(state.to_string().as_bytes()).unwrap();
+    let applied = AppliedLog::new(&recorded("adoption", "backup"), &[]).unwrap();
+    let mut jobs = applied.complete(Some(&master), &[]).unwrap().1.unknown_jobs;
+    jobs.retain(|job| job.can_adopt);
+    let names: Vec<_> = jobs.iter().map(|job| job.job.clone()).collect();
+    let (bytes, _) = applied.complete(Some(&master), &names).unwrap();
+    (
+        snapshot(&bytes),
+        jobs.into_iter()
+            .map(|job| (job.job, job.is_in_doubt))
+            .collect(),
+    )
+}
+
+#[test]
+fn the_overhead_of_an_old_executor_is_no_sign_of_an_update() {
+    let (_, doubts) = adopted(|_| ());
+    assert!(doubts.iter().any(|(_, is_in_doubt)| !is_in_doubt));
+    let with_overhead = adopted(|task| {
+        task["resources"]["mem"] = (task["resources"]["mem"].as_f64().unwrap() + 127.0).into();
+    });
+    assert_eq!(with_overhead.1, doubts);
+}
+
+#[test]
+fn adopted_tasks_get_the_ports_that_the_master_names() {
+    let (state, _) = adopted(|task| {
+        let ports =
+            serde_json::json!([{ "name": "http", "number": 2 }, { "name": "admin", "number": 1 }]);
+        task["discovery"] = serde_json::json!({ "ports": { "ports": ports } });
+    });
+    let named = Some([("admin".to_owned(), 1), ("http".to_owned(), 2)].into());
+    assert!(
+        state
+            .tasks
+            .unwrap()
+            .iter()
+            .any(|task| task.assigned_task.assigned_ports == named)
+    );
+}

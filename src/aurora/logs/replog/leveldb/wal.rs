@@ -75,7 +75,7 @@ pub(crate) struct LogReader<'s> {
     /// LevelDB before 1.6 reports an incomplete record at the end of the file.
     strict_eof: bool,
     is_salvaging: bool,
-    /// Where the last bytes begin that are neither a record nor zeros up to the end of the file.
+    /// The offset of the last damage. Zeros at the end of the file do not count.
     pub last_damage: Option<u64>,
     pub drops: Vec<DroppedRange>,
     /// Offset and length of zeros in place of records, which the library skips silently.

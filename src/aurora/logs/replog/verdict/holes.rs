@@ -1,8 +1,7 @@
 //! Finds positions that every replica has lost.
 
-use super::ReplicaEvidence;
 use super::judge::{VerdictBuilder, pointers};
-use super::model::{EvidencePointer, LogDecision};
+use super::model::LogDecision;
 use super::replica_state::ReplicaState;
 use crate::replog::positions::{PositionSpan, describe_counted, subtract_from_all, union};
 
@@ -10,32 +9,6 @@ use crate::replog::positions::{PositionSpan, describe_counted, subtract_from_all
 const NEVER_WRITTEN: PositionSpan = PositionSpan::single(0);
 
 impl VerdictBuilder<'_> {
-    /// Reports positions that the last good copy lacks, although a quorum once had them.
-    pub fn report_gaps(&mut self, survivor: &ReplicaEvidence) {
-        let Some(summary) = &survivor.summary else {
-            return;
-        };
-        let holes = subtract_from_all(&summary.mesos_view.hole_spans, &[NEVER_WRITTEN]);
-        let lost = self.unreadable_positions(&holes);
-        if holes.is_empty() {
-            return;
-        }
-        let (host, spans) = (&survivor.host, describe_counted(&holes));
-        let text = match lost.as_slice() {
-            [] => format!(
-                "{host} lacks {spans}, but the files of another replica still have this data"
-            ),
-            lost => {
-                format!(
-                    "{host} lacks {spans}, and no replica has {}: this data is lost",
-                    describe_counted(lost)
-                )
-            }
-        };
-        self.add_reason(text, vec![EvidencePointer::on_host(host, "holes", &holes)]);
-        self.lost_positions = union(self.lost_positions.drain(..).chain(lost).collect());
-    }
-
     /// Returns positions that no replica has, although all have later ones. A leader writes positions in order,
     /// each to a quorum, so these were written and then lost.
     pub fn positions_lost_everywhere(&self) -> Vec<PositionSpan> {

@@ -48,6 +48,7 @@ pub fn judge(evidence: &VerdictInput) -> LogVerdict {
         missing: Vec::new(),
         copy_first: Vec::new(),
         lost_positions: Vec::new(),
+        lacks_end: TriageAnswer::No,
     };
     weighing.list_missing();
     let behind = weighing.mark_stale();
@@ -76,6 +77,7 @@ pub fn judge(evidence: &VerdictInput) -> LogVerdict {
         copy_first: weighing.copy_first,
         replicas,
         lacks: weighing.lost_positions,
+        lacks_end: weighing.lacks_end,
     }
 }
 
@@ -125,6 +127,7 @@ pub(super) struct VerdictBuilder<'e> {
     pub missing: Vec<String>,
     copy_first: Vec<String>,
     pub lost_positions: Vec<PositionSpan>,
+    pub lacks_end: TriageAnswer,
 }
 
 impl<'e> VerdictBuilder<'e> {
@@ -163,7 +166,7 @@ impl<'e> VerdictBuilder<'e> {
     }
 
     /// Adds a reason without evidence.
-    fn add_remark(&mut self, text: impl Into<String>) {
+    pub fn add_remark(&mut self, text: impl Into<String>) {
         self.add_reason(text, Vec::new());
     }
 
@@ -449,7 +452,7 @@ impl<'e> VerdictBuilder<'e> {
             vec![EvidencePointer::on_host(&replica.host, code, spans)],
         );
         self.require_backup(&[replica]);
-        self.report_gaps(replica);
+        self.report_losses(replica);
         if let Some(stray) = replica.finding("wal-stray") {
             let file = stray.file.as_deref().unwrap_or_default();
             let text = format!(
@@ -503,7 +506,7 @@ impl<'e> VerdictBuilder<'e> {
         let best = self
             .good_replicas()
             .into_iter()
-            .max_by_key(|replica| replica.end())?;
+            .max_by_key(|replica| (self.recency(replica), replica.end()))?;
         let text = format!(
             "the state is on only {good} of {total} replicas (quorum: {}). Initializing the log would destroy it. \
              Back up the log directory on {} first",
@@ -511,14 +514,10 @@ impl<'e> VerdictBuilder<'e> {
             best.host
         );
         self.require_backup(&self.good_replicas());
-        let last = best.end().unwrap_or_default();
-        if self.has_damaged_state_after(last) {
+        let mut damaged = self.rebuildable_replicas().into_iter();
+        if damaged.any(|replica| self.is_later(replica, best)) {
             return self.decide_rebuild();
         }
-        let text = match self.report_positions_after(last) {
-            Some(beyond) => format!("{text}. {beyond}"),
-            None => text,
-        };
         Some(self.decide_survivor(best, text, "only-good-copy", &[]))
     }
 
@@ -652,16 +651,17 @@ impl<'e> VerdictBuilder<'e> {
         {
             return None;
         }
-        let reached = self
-            .good_replicas()
-            .into_iter()
-            .filter_map(ReplicaEvidence::end)
-            .max()?;
-        let bad = self.replicas_in(&[
+        let good = self.good_replicas().into_iter();
+        let furthest = good.max_by_key(|replica| replica.end())?;
+        let reached = furthest.end()?;
+        let mut bad = self.replicas_in(&[
             ReplicaState::Damaged,
             ReplicaState::Empty,
             ReplicaState::CatchingUp,
         ]);
+        // A log from before a restore can have higher positions. Only a whole state shows that it is older.
+        let whole = self.rebuildable_replicas();
+        bad.retain(|replica| !(whole.contains(replica) && self.is_later(furthest, replica)));
         let candidates = bad.into_iter().filter_map(|replica| {
             let learned = &replica.summary.as_ref()?.salvage.learned_spans;
             let spans = subtract_from_all(learned, &[PositionSpan::new(0, reached)]);

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::{ValueDigests, replica_state::UNREPLAYABLE};
 use crate::replog::content::LogSnapshot;
 use crate::replog::{
-    LogFinding, PositionSpan, ReplicaSummary, group_size, positions::describe_counted,
+    HistorySummary, LogFinding, PositionSpan, ReplicaSummary, group_size,
+    positions::describe_counted,
 };
 
 /// An answer of the engineer, or of the evidence.
@@ -362,6 +363,9 @@ pub struct VerdictInput {
     pub running_tasks: Option<u64>,
     /// Positions that a recovered log lacks knowingly: they count as no damage.
     pub accepted_losses: Vec<PositionSpan>,
+    /// The replicas' [`Reading`](crate::replog::Reading), the current history first. If it is empty, the losses of a
+    /// recovered log are unknown.
+    pub histories: Vec<HistorySummary>,
 }
 
 impl VerdictInput {
@@ -404,6 +408,9 @@ pub struct LogVerdict {
     /// Positions that were written, but that the last good copy lacks. They are lost.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lacks: Vec<PositionSpan>,
+    /// Whether it also lacks entries after these.
+    #[serde(default)]
+    pub lacks_end: TriageAnswer,
 }
 
 impl LogVerdict {
@@ -514,10 +521,15 @@ impl LogVerdict {
 
     /// Returns what is lost if the last good copy is used on every host.
     pub fn describe_copy_loss(&self) -> String {
-        if self.lacks.is_empty() {
-            return "nothing, as far as is known".to_owned();
+        let entries = || format!("the entries at {}", describe_counted(&self.lacks));
+        match (self.lacks.is_empty(), self.lacks_end) {
+            (true, TriageAnswer::No) => "nothing, as far as is known".to_owned(),
+            (true, TriageAnswer::Unsure) => "perhaps some entries".to_owned(),
+            (true, TriageAnswer::Yes) => "all later changes".to_owned(),
+            (false, TriageAnswer::No) => entries(),
+            (false, TriageAnswer::Unsure) => format!("{}, and perhaps later ones", entries()),
+            (false, TriageAnswer::Yes) => format!("{}, and all later changes", entries()),
         }
-        format!("the entries at {}", describe_counted(&self.lacks))
     }
 
     /// Returns what happens to the cluster if the session is aborted.

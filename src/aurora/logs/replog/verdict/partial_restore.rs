@@ -94,7 +94,7 @@ impl<'e> VerdictBuilder<'e> {
         Some(LogDecision::CannotTell)
     }
 
-    /// Returns another good replica whose newest snapshot is a restored backup that this one never had.
+    /// Returns another replica whose newest snapshot is a restored backup that this one never had.
     pub fn replica_with_other_restore(
         &self,
         replica: &ReplicaEvidence,
@@ -106,6 +106,14 @@ impl<'e> VerdictBuilder<'e> {
                 other
                     .newest_snapshot()
                     .is_some_and(|newest| newest.restored && !own.may_have_had_snapshot(newest))
+            })
+            .or_else(|| {
+                let mut histories = self.evidence.histories.iter();
+                let restored = histories.find(|history| {
+                    history.may_be_current && !history.replicas.contains(&replica.host)
+                })?;
+                let mut all = self.evidence.replicas.iter();
+                all.find(|other| restored.replicas.contains(&other.host))
             })
     }
 }

@@ -1,61 +1,67 @@
 //! Finds data that is still in the files, although no replica would load it: a new log can be built from it.
 
+use std::cmp::Reverse;
+
+use super::ReplicaEvidence;
 use super::judge::{VerdictBuilder, host_list};
-use super::model::{EvidencePointer, LogDecision, VerdictReason};
+use super::model::{EvidencePointer, LogDecision, TriageAnswer, VerdictReason};
 use super::replica_state::{ReplicaState, files_missing_everywhere};
-use crate::replog::positions::{
-    PositionSpan, describe_counted, describe_spans, subtract_from_all, union,
-};
+use crate::replog::HistorySummary;
+use crate::replog::positions::{PositionSpan, describe_counted};
 
-impl VerdictBuilder<'_> {
-    /// Returns all positions that can be read on any replica of this log.
-    pub fn readable_positions(&self) -> Vec<PositionSpan> {
-        let of_this_log = self.replica_states.iter().filter(|(_, state)| {
-            !matches!(
-                state,
-                ReplicaState::Diverged
-                    | ReplicaState::Stale
-                    | ReplicaState::Blank
-                    | ReplicaState::Unknown
-            )
+impl<'e> VerdictBuilder<'e> {
+    /// Returns the history of a replica, if it was read.
+    fn history_of(&self, replica: &ReplicaEvidence) -> Option<&'e HistorySummary> {
+        self.evidence.histories.get(self.recency(replica)?.0)
+    }
+
+    /// Greater for a later history, and equal within one; `None` if it was not read.
+    pub fn recency(&self, replica: &ReplicaEvidence) -> Option<Reverse<usize>> {
+        let mut histories = self.evidence.histories.iter();
+        histories
+            .position(|history| history.replicas.contains(&replica.host))
+            .map(Reverse)
+    }
+
+    /// Returns whether a replica has a later log than another one. Without their histories, only a log that begins after
+    /// the other's end counts.
+    pub fn is_later(&self, replica: &ReplicaEvidence, other: &ReplicaEvidence) -> bool {
+        match self.recency(replica).zip(self.recency(other)) {
+            Some((own, theirs)) => own > theirs,
+            None => {
+                let begin = replica.summary.as_ref().and_then(|own| own.salvage.begin);
+                let end = other.summary.as_ref().and_then(|theirs| theirs.salvage.end);
+                begin > Some(end.unwrap_or(0).saturating_add(1))
+            }
+        }
+    }
+
+    /// Returns the damaged replicas whose files still have a whole state.
+    pub fn rebuildable_replicas(&self) -> Vec<&'e ReplicaEvidence> {
+        let mut damaged = self.replicas_in(&[ReplicaState::Damaged]);
+        damaged.retain(|replica| {
+            let summary = replica.summary.as_ref();
+            summary.is_some_and(|summary| summary.salvage.has_state())
         });
-        let summaries = of_this_log.filter_map(|(replica, _)| replica.summary.as_ref());
-        union(
-            summaries
-                .flat_map(|summary| summary.salvage.learned_spans.clone())
-                .collect(),
-        )
+        damaged
     }
 
-    /// Returns which of these positions cannot be read anywhere.
-    pub fn unreadable_positions(&self, spans: &[PositionSpan]) -> Vec<PositionSpan> {
-        subtract_from_all(spans, &self.readable_positions())
-    }
-
-    /// Decides to build a new log if no quorum is good, but damaged replicas still have a state. The replica
-    /// with the highest end is the base.
+    /// Decides to build a new log if no quorum is good, but damaged replicas still have a state. The base is the
+    /// replica with the highest end in the latest history.
     pub fn decide_rebuild(&mut self) -> Option<LogDecision> {
-        let (damaged, salvages): (Vec<_>, Vec<_>) = self
-            .replicas_in(&[ReplicaState::Damaged])
-            .into_iter()
-            .filter_map(|replica| Some((replica, &replica.summary.as_ref()?.salvage)))
-            .filter(|(_, salvage)| salvage.has_state())
-            .unzip();
+        let damaged = self.rebuildable_replicas();
         let (best, salvage) = damaged
             .iter()
-            .zip(salvages)
-            .max_by_key(|(_, salvage)| salvage.end)?;
+            .filter_map(|replica| Some((*replica, &replica.summary.as_ref()?.salvage)))
+            .max_by_key(|(replica, salvage)| (self.recency(replica), salvage.end))?;
         let begin = salvage.begin.unwrap_or(0);
         let range = PositionSpan::new(begin, salvage.end.unwrap_or(begin));
-        let (hosts, missing) = (host_list(&damaged), self.unreadable_positions(&[range]));
-        let except = if missing.is_empty() {
-            String::new()
-        } else {
-            format!(", except {}", describe_spans(&missing))
-        };
+        let mut current = damaged.clone();
+        current.retain(|replica| !self.is_later(best, replica));
         let text = format!(
-            "the data still exists: no replica can start with it, but the files on {hosts} contain positions \
-             {range}{except}. Build a new log from them, and do not initialize an empty one"
+            "the data still exists: no replica can start with it, but the files on {} contain entries of positions \
+             {range}. Build a new log from them, and do not initialize an empty one",
+            host_list(&current)
         );
         self.require_backup(&damaged);
         if let Some(files) = files_missing_everywhere(self.evidence) {
@@ -63,50 +69,33 @@ impl VerdictBuilder<'_> {
                 "{files}: missing in every directory. If these are copies, copy the complete directories"
             ));
         }
-        self.lost_positions = missing;
         self.warn_about_excluded();
         Some(self.decide_survivor(best, text, VerdictReason::REBUILD, &[range]))
     }
 
-    /// Returns whether a damaged replica has a complete state that begins after the end of every good one.
-    pub fn has_damaged_state_after(&self, end: u64) -> bool {
-        let mut salvages = self
-            .summaries(ReplicaState::Damaged)
-            .map(|summary| &summary.salvage);
-        salvages.any(|salvage| salvage.has_state() && salvage.begin > Some(end.saturating_add(1)))
-    }
-
-    /// Returns the highest position that damaged replicas ever had.
-    fn highest_damaged_position(&self) -> Option<u64> {
-        let ends = self.summaries(ReplicaState::Damaged).flat_map(|summary| {
-            let lost = summary
-                .findings
-                .iter()
-                .flat_map(|finding| &finding.positions)
-                .map(|span| span.last);
-            lost.chain(summary.salvage.end)
-        });
-        ends.max()
-    }
-
-    /// Describes what the damaged replicas had after the end of the good one, and whether it can still be read.
-    pub fn report_positions_after(&mut self, last: u64) -> Option<String> {
-        let reached = self
-            .highest_damaged_position()
-            .filter(|reached| *reached > last)?;
-        let lost = self.unreadable_positions(&[PositionSpan::new(last + 1, reached)]);
-        let between = if lost.is_empty() {
-            "the entries between can still be read on the others".to_owned()
-        } else {
-            format!(
-                "{} cannot be read anywhere, and a backup may be newer",
+    /// Notes what a log lacks that is built around this replica.
+    pub fn report_losses(&mut self, survivor: &ReplicaEvidence) {
+        let (host, history) = (&survivor.host, self.history_of(survivor));
+        let lost = history.map(HistorySummary::lost).unwrap_or_default();
+        if !lost.is_empty() {
+            let text = format!(
+                "no replica has {}: this data is lost, and a backup may be newer",
                 describe_counted(&lost)
-            )
-        };
-        self.lost_positions.extend(lost);
-        Some(format!(
-            "The others had reached position {reached}, but this one ends at {last}: {between}"
-        ))
+            );
+            self.add_reason(text, vec![EvidencePointer::on_host(host, "holes", &lost)]);
+        }
+        self.lost_positions = lost;
+        let mut later = self.replicas_in(&[ReplicaState::Damaged, ReplicaState::Unreplayable]);
+        later.retain(|replica| self.is_later(replica, survivor));
+        if !later.is_empty() {
+            self.add_remark(format!(
+                "the log on {host} is outdated. What is left on {} is newer, and so may a backup be",
+                host_list(&later)
+            ));
+            self.lacks_end = TriageAnswer::Yes;
+        } else if history.is_none_or(|history| history.end_may_be_lost) {
+            self.lacks_end = TriageAnswer::Unsure;
+        }
     }
 
     /// Warns about excluded hosts that may have newer entries.

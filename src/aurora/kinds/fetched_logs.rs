@@ -1,0 +1,166 @@
+//! Brings the intact entries of the hosts' replicas to this machine, to read them together.
+
+use futures_util::future::join_all;
+
+use super::{earlier_outputs::replica_path, progress::read_replica, restored_log::renamed_path};
+use crate::remote_check::{self, FileProbe, FileReport};
+use actions::{evidence::EvidenceStore, prelude::*};
+use logs::replog::{Losses, MemoryDir, Reading, ReplicaCopy, ReplicaSource, files_with_wal};
+use text::digest::sha256_hex;
+
+/// Which directory to read if this session has renamed a host's log.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum WhichLog {
+    Original,
+    Present,
+}
+
+/// Returns the logs of the hosts in a register of `replica`, and a line for each one that cannot be read.
+pub(super) async fn fetch_logs(
+    context: &Context<'_>,
+    replicas: &str,
+    which: WhichLog,
+) -> (Vec<FetchedLog>, Vec<String>) {
+    let hosts = context.results(replicas).map(|(host, _)| host);
+    let hosts: Vec<_> = hosts.filter(|host| !context.is_excluded(host)).collect();
+    let fetched = join_all(hosts.iter().map(async |host| {
+        let path = replica_path(context, replicas, host.as_str());
+        fetch_readable_entries(context, host, path.ok_or("its log is unknown")?, which).await
+    }))
+    .await;
+    let (mut logs, mut unread) = (Vec::new(), Vec::new());
+    for (host, files) in hosts.into_iter().zip(fetched) {
+        match files {
+            Ok(files) => logs.extend(files),
+            Err(why) => unread.push(format!("the log of {host} could not be read: {why}")),
+        }
+    }
+    (logs, unread)
+}
+
+pub(super) fn read_together(logs: &[FetchedLog], quorum: usize) -> Result<Reading<'_>, String> {
+    let sources: Vec<_> = logs.iter().map(FetchedLog::source).collect();
+    Reading::read(&sources, Some(quorum)).map_err(error_text)
+}
+
+/// The intact entries of a host's replica, and the traces of the others.
+pub(super) struct FetchedLog {
+    host: String,
+    files: MemoryDir,
+    losses: Losses,
+    sha256: String,
+}
+
+impl FetchedLog {
+    pub fn source(&self) -> ReplicaSource<'_> {
+        ReplicaSource {
+            losses: self.losses.clone(),
+            ..ReplicaSource::new(&self.host, &self.files)
+        }
+    }
+
+    /// Equal for equal contents.
+    pub fn identity(&self) -> (String, String, Losses) {
+        (self.host.clone(), self.sha256.clone(), self.losses.clone())
+    }
+}
+
+/// Returns the readable entries of a host's replica; none if it is empty.
+pub(super) async fn fetch_readable_entries(
+    context: &Context<'_>,
+    name: &HostName,
+    path: &str,
+    which: WhichLog,
+) -> Result<Option<FetchedLog>, String> {
+    let host = context.env.hosts.get(name).ok_or("its log is unknown")?;
+    let session = context
+        .env
+        .evidence
+        .as_ref()
+        .and_then(EvidenceStore::session_name);
+    let renamed = match session.filter(|_| which == WhichLog::Original) {
+        Some(session) => renamed_path(&*host, path.trim_end_matches('/'), &session).await?,
+        None => None,
+    };
+    let path = renamed.as_deref().unwrap_or(path);
+    let remote = context.for_host(name, host);
+    let result = remote_check::read(
+        &remote,
+        FileProbe::Readable {
+            path: path.to_owned(),
+        },
+    )
+    .await;
+    let log = match verify_transfer(result) {
+        // The answer was too long for the program on the host, so the files are read over ssh.
+        Err(TransferError::Truncated) => {
+            verify_transfer(read_entries_on_host(&remote, path).await?)
+        }
+        log => log,
+    };
+    match log {
+        Ok(None) => Ok(None),
+        Ok(Some((copy, sha256))) => {
+            let files = files_with_wal(copy.wal)
+                .into_iter()
+                .map(|(name, bytes)| (name.to_owned(), bytes));
+            Ok(Some(FetchedLog {
+                host: name.to_string(),
+                files: MemoryDir::new(path, files.collect()),
+                losses: copy.losses,
+                sha256,
+            }))
+        }
+        Err(TransferError::Truncated) => Err("not everything was transferred".to_owned()),
+        Err(TransferError::Unreadable(why)) => Err(why),
+    }
+}
+
+enum TransferError {
+    Truncated,
+    Unreadable(String),
+}
+
+/// Checks that the data of a host arrived completely, and returns it with its digest.
+fn verify_transfer(result: FileReport) -> Result<Option<(ReplicaCopy, String)>, TransferError> {
+    let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
+    match (digest, result.values) {
+        (Some("none"), _) => Ok(None),
+        (Some(expected), Some(wal)) if sha256_hex(&wal) == expected => {
+            let losses = result
+                .report
+                .outputs
+                .get("losses")
+                .cloned()
+                .unwrap_or_default();
+            // Without them, a damaged end would look intact.
+            let losses = serde_json::from_value(losses).map_err(|_| TransferError::Truncated)?;
+            Ok(Some((ReplicaCopy { wal, losses }, expected.to_owned())))
+        }
+        (Some(_), _) => Err(TransferError::Truncated),
+        (None, _) => Err(TransferError::Unreadable(result.report.seen)),
+    }
+}
+
+/// Reads the replica on the host of the context.
+pub(crate) async fn read_entries_on_host(
+    context: &Context<'_>,
+    path: &str,
+) -> Result<FileReport, String> {
+    let name = path.to_owned();
+    let copy = read_replica(context, path, |source| {
+        ReplicaCopy::read(&ReplicaSource::new(name, source))
+    })
+    .await?;
+    let (values, losses) = copy
+        .map_err(error_text)?
+        .map(|copy| (copy.wal, copy.losses))
+        .unzip();
+    let (message, sha256) = match &values {
+        Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
+        None => ("no entry".to_owned(), "none".to_owned()),
+    };
+    let report =
+        Report::passes(message).with_outputs(json!({ "sha256": sha256, "losses": losses }));
+    Ok(FileReport { report, values })
+}
