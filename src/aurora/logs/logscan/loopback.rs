@@ -126,16 +126,12 @@ impl ReplicaRequests {
 
 /// Returns the addresses in a message, each with the whole name before it: `log-replica(1)@127.0.1.1:8083`.
 fn addresses(message: &[u8]) -> impl Iterator<Item = (&[u8], SocketAddr)> {
-    let words = message.split(|byte| b" ,{}'\"".contains(byte));
-    words.filter_map(|word| {
-        let at_sign = word.iter().position(|byte| *byte == b'@')?;
-        Some((
-            word,
-            std::str::from_utf8(word.get(at_sign + 1..)?)
-                .ok()?
-                .parse()
-                .ok()?,
-        ))
+    let is_separator = |byte: &u8| matches!(byte, b' ' | b',' | b'{' | b'}' | b'\'' | b'"');
+    memchr::memchr_iter(b'@', message).filter_map(move |at| {
+        let name = message.get(..at)?.rsplit(is_separator).next()?;
+        let address = message.get(at + 1..)?.split(is_separator).next()?;
+        let word = message.get(at - name.len()..=at + address.len())?;
+        Some((word, std::str::from_utf8(address).ok()?.parse().ok()?))
     })
 }
 

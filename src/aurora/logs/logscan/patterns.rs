@@ -469,7 +469,12 @@ impl PatternTable {
 
     /// Searches for a message after other text, such as the prefix of another logback pattern.
     pub(super) fn find_embedded(&self, line: &[u8]) -> EmbeddedMessage {
-        let Some(search) = &self.known.embedded_search else {
+        // Most lines without a level are frames of a stack trace. With a space, another thread has written into one.
+        let frame = line
+            .strip_prefix(b"\tat ")
+            .filter(|frame| !frame.contains(&b' '));
+        let search = self.known.embedded_search.as_ref();
+        let Some(search) = search.filter(|_| frame.is_none()) else {
             return EmbeddedMessage::Nothing;
         };
         let (mut result, mut floating) = (EmbeddedMessage::Nothing, None);
@@ -589,6 +594,10 @@ mod tests {
         check(
             "2026-11-22 15:35:34,175 ERROR [main] L - Lost leadership, committing suicide.",
             EmbeddedMessage::At(41),
+        );
+        check(
+            "\tat a.b(C.java:1)Lost leadership, committing suicide.",
+            EmbeddedMessage::At(17),
         );
         check(
             "ERROR Lost leadership, committing suicide.</td>",

@@ -217,7 +217,7 @@ fn verdict(from: Vec<(String, MemoryDir)>) -> LogVerdict {
     let sources = from
         .iter()
         .map(|(host, files)| ReplicaSource::new(host, files));
-    let histories = logs::replog::Reading::read(&Vec::from_iter(sources), Some(2))
+    let histories = logs::replog::Reading::read(&sources.collect::<Vec<_>>(), Some(2))
         .unwrap()
         .summaries();
     let replica = |(host, files): (String, MemoryDir)| {
