@@ -161,6 +161,8 @@ fn program(place: &Path, table: &Table) -> Result<()> {
     command.cwd(place);
     let mut pty = Pty::start(command, SIZE)?;
     pty.shows("Which are left out?")?;
+    // An optional question is not selected at first.
+    frame_after(&mut pty, "\x1b[A")?;
     let start = Instant::now();
     pty.send("\r")?;
     pty.shows("staged tasks: 100,000")?;
@@ -179,7 +181,7 @@ fn program(place: &Path, table: &Table) -> Result<()> {
     }
     report("a letter of a filter to frame", times);
     pty.send("\r")?;
-    pty.shows("g group")?;
+    pty.shows("[g] group")?;
     for (keys, what) in [
         ("ssssssssS", "sort"),
         ("gggggg", "group"),
