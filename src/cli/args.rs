@@ -25,8 +25,7 @@ use driver::{
 use engine::journal::JournalError;
 use runbook::{Mode, Problems};
 
-/// The runbook that `start` and `plan` use if none is named.
-pub const DEFAULT_RUNBOOK: &str = "aurora-restore-from-backup";
+pub use runbook::shipped::DEFAULT_RUNBOOK;
 
 /// Recover Apache Aurora schedulers and etcd clusters, step by step.
 #[derive(Parser)]
@@ -124,8 +123,11 @@ enum Command {
         #[command(subcommand)]
         command: journal::JournalCommand,
     },
-    /// List the runbooks: shipped, your own and your team's.
-    Runbooks,
+    /// List the runbooks, or print one as a single file.
+    Runbooks {
+        /// The name or the path of a runbook. It is printed with its included files and its scripts.
+        name: Option<String>,
+    },
     /// Create a runbook to fill in, or from a Markdown page.
     New(new::NewArgs),
     /// Check runbooks for errors and unsafe steps.
@@ -241,7 +243,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::Brief { id } => brief::run(id)?,
         Command::Report(args) => report::run(&args)?,
         Command::Journal { command } => journal::run(command)?,
-        Command::Runbooks => runbooks::run()?,
+        Command::Runbooks { name } => runbooks::run(name.as_deref())?,
         Command::New(args) => new::run(&args)?,
         Command::Lint { files } => exit = lint::run(&files)?,
         Command::Schema { of } => schema::run(of)?,

@@ -21,7 +21,14 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             }
             source
         } else {
-            locate::runbook(name)?
+            match locate::runbook(name) {
+                Err(problems) if problems.is::<runbook::Problems>() => {
+                    writeln!(out, "{problems}")?;
+                    exit = Exit::BadInput;
+                    continue;
+                }
+                source => source?,
+            }
         };
         if is_inventory(&source.bytes) {
             writeln!(
@@ -42,7 +49,9 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             }
             loaded.err().unwrap_or_default()
         } else {
-            lint_source(&source.name, &source.bytes)
+            source
+                .origins
+                .relocate(lint_source(&source.name, &source.bytes))
         };
         if problems.has_errors() {
             exit = Exit::BadInput;

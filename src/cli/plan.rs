@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use super::args::{DEFAULT_RUNBOOK, parse_mode};
 use driver::{headless::answers_template, locate, output::print, run::SessionSetup};
 use runbook::{
-    Mode, load_runbook,
+    Mode,
     plan::{KnownValues, make_plan, outline, plan_digest},
 };
 
@@ -65,8 +65,7 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
         }
         (None, _) => {
             let source = locate::runbook(&args.runbook)?;
-            let runbook =
-                load_runbook(&source.name, &source.bytes).context("loading the runbook")?;
+            let runbook = locate::parse_runbook(&source).context("loading the runbook")?;
             if args.digest && runbook.needs_inventory() {
                 tell!(
                     "firstlight: an answers file needs the digest for a cluster: add --cluster CLUSTER"

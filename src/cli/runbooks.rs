@@ -1,31 +1,43 @@
-//! `runbooks`: lists all runbooks with title and place.
+//! `runbooks`: lists all runbooks with title and place, or prints one.
 
-use driver::{output::print, own_runbooks, page::TextPage};
-use runbook::{load_runbook, shipped::RUNBOOKS};
+use driver::{
+    locate,
+    output::{print, print_exact},
+    own_runbooks,
+    page::TextPage,
+};
+use runbook::{Problems, shipped::RUNBOOKS};
 
-pub fn run() -> anyhow::Result<()> {
+pub fn run(name: Option<&str>) -> anyhow::Result<()> {
+    let Some(name) = name else { return list() };
+    let source = locate::runbook(name)?;
+    locate::parse_runbook(&source)?;
+    print_exact(&String::from_utf8_lossy(&text::decode::to_utf8(
+        &source.bytes,
+    )))
+}
+
+fn list() -> anyhow::Result<()> {
     let mut page = TextPage::default();
     let mut listed = Vec::new();
-
-    let shipped = RUNBOOKS.iter().map(|shipped| {
-        let place = "shipped with Firstlight".to_owned();
-        (
-            shipped.name.to_owned(),
-            shipped.yaml.as_bytes().to_vec(),
-            place,
-        )
-    });
-    let own = own_runbooks::all().map(|(name, path)| {
-        let bytes = driver::input_file::read_regular_yaml(&path).unwrap_or_default();
-        (name, bytes, path.display().to_string())
-    });
-    for (name, bytes, mut place) in shipped.chain(own) {
-        let title = match load_runbook(&place, &bytes) {
+    let shipped = RUNBOOKS
+        .iter()
+        .map(|shipped| (shipped.name.to_owned(), None));
+    let own = own_runbooks::all().map(|(name, path)| (name, Some(path.display().to_string())));
+    for (name, path) in shipped.chain(own) {
+        let source = locate::runbook(path.as_ref().unwrap_or(&name));
+        let mut place = path.unwrap_or_else(|| "shipped with Firstlight".to_owned());
+        let title = match source.and_then(|source| locate::parse_runbook(&source)) {
             Ok(runbook) => runbook.title,
-            Err(problems) => format!(
-                "does not load, {} problems: firstlight lint {place}",
-                problems.0.len()
-            ),
+            Err(error) => {
+                let problems = error
+                    .downcast_ref::<Problems>()
+                    .map_or(1, |all| all.0.len());
+                format!(
+                    "does not load, {}: firstlight lint {place}",
+                    text::words::count(problems as u64, "problem")
+                )
+            }
         };
         page.line(&name);
         page.hanging("    ", &title);
@@ -41,7 +53,7 @@ pub fn run() -> anyhow::Result<()> {
         .collect();
     page.blank();
     page.paragraph(&format!(
-        "Your own runbooks go into {}. `firstlight new NAME` creates one.",
+        "Your own runbooks go into {}. `firstlight new NAME` creates one, and `firstlight runbooks NAME` prints one.",
         dirs.join(" or ")
     ));
     print(page.text())

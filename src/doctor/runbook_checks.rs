@@ -62,8 +62,8 @@ pub fn fits(runbook: &Runbook, inventory: &Inventory) -> bool {
 /// Loads the shipped runbooks that fit the inventory.
 pub fn shipped(inventory: &Inventory) -> anyhow::Result<Vec<Runbook>> {
     let mut all = Vec::new();
-    for shipped in RUNBOOKS {
-        all.push(load_runbook(shipped.file, shipped.yaml.as_bytes())?);
+    for shipped in RUNBOOKS.iter() {
+        all.push(load_runbook(shipped.file, shipped.yaml().as_bytes())?);
     }
     all.retain(|runbook| fits(runbook, inventory));
     Ok(all)

@@ -22,6 +22,7 @@ use engine::{
 use hosts::user_name;
 use runbook::{
     Mode, Problem, ProblemSeverity, Problems,
+    includes::{self, Origins},
     inventory::{Inventory, check_needs, load_inventory},
     load_runbook,
     locate::parse_structure,
@@ -42,7 +43,9 @@ pub const NO_INVENTORY: &str = "none";
 pub struct RunbookSource {
     /// The file name of a shipped runbook, or a path.
     pub name: String,
+    /// With its included files and its scripts.
     pub bytes: Vec<u8>,
+    pub origins: Origins,
     /// Before the first screen, the same text is needed to choose it, to check it, and to open the session.
     loaded: std::sync::OnceLock<Runbook>,
 }
@@ -52,6 +55,7 @@ impl RunbookSource {
         Self {
             name,
             bytes,
+            origins: Origins::default(),
             loaded: std::sync::OnceLock::new(),
         }
     }
@@ -103,7 +107,7 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
         RunbookRef::Shipped(embedded) => Ok(RunbookSource::new(
             embedded.file.to_owned(),
-            embedded.yaml.as_bytes().to_vec(),
+            embedded.yaml().as_bytes().to_vec(),
         )),
         // The directory of a practice system.
         RunbookRef::Path(path) if Path::new(path).is_dir() => {
@@ -119,10 +123,17 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             } else {
                 name.to_owned()
             };
-            Ok(RunbookSource::new(
-                name,
-                with_scripts(Path::new(path), bytes)?,
-            ))
+            if includes::is_list_of_steps(&bytes) {
+                return Err(bad_input(format!(
+                    "{path} is a list of steps: name the runbook that includes it"
+                )));
+            }
+            let path = Path::new(path);
+            let (bytes, origins) = includes::join(&name, bytes, &|part| read_part(path, part))?;
+            Ok(RunbookSource {
+                origins,
+                ..RunbookSource::new(name, with_scripts(path, bytes)?)
+            })
         }
         RunbookRef::Unknown => {
             if let Some(path) = own_runbooks::find(name) {
@@ -138,6 +149,27 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             Err(bad_input(why))
         }
     }
+}
+
+/// Reads a file that a runbook includes. If the runbook is a link, the folder of its target counts.
+fn read_part(runbook: &Path, part: &str) -> Result<Vec<u8>, String> {
+    let read = || {
+        let folder = runbook.canonicalize()?.with_file_name("");
+        let file = folder.join(part).canonicalize()?;
+        if !file.starts_with(&folder) {
+            Err(std::io::Error::other(
+                "a link leads outside the runbook's folder",
+            ))
+        } else if file.is_file() {
+            input_file::read_yaml(&file)
+        } else {
+            Err(std::io::Error::other("it is not a file"))
+        }
+    };
+    read().map_err(|error| match error.kind() {
+        ErrorKind::NotFound => "it does not exist".to_owned(),
+        _ => error.to_string(),
+    })
 }
 
 /// Adds the scripts next to a runbook to its text. The loader reports a missing one, because it knows the line.
@@ -174,7 +206,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
-        load_runbook(shipped.file, shipped.yaml.as_bytes()).is_ok_and(|runbook| {
+        load_runbook(shipped.file, shipped.yaml().as_bytes()).is_ok_and(|runbook| {
             let mut groups = runbook.needs.groups.keys();
             groups.all(|group| inventory.groups.contains_key(group))
         })
@@ -314,7 +346,8 @@ pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
     if let Some(runbook) = source.loaded.get() {
         return Ok(runbook.clone());
     }
-    let runbook = load_runbook(&source.name, &source.bytes)?;
+    let runbook = load_runbook(&source.name, &source.bytes)
+        .map_err(|problems| source.origins.relocate(problems))?;
     Ok(source.loaded.get_or_init(|| runbook).clone())
 }
 

@@ -8,7 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runbook::shipped::RUNBOOKS;
+use crate::input_file::read_regular_yaml;
+use runbook::{includes::is_list_of_steps, shipped::RUNBOOKS};
 
 /// Returns the directories in the order of the search.
 pub fn search_dirs() -> Vec<PathBuf> {
@@ -35,6 +36,7 @@ fn in_directory(dir: &Path) -> Vec<(String, PathBuf)> {
         if let Some(name) = path.file_stem().and_then(|name| name.to_str())
             && is_yaml(&path)
             && path.is_file()
+            && !read_regular_yaml(&path).is_some_and(|bytes| is_list_of_steps(&bytes))
         {
             runbooks.push((name.to_owned(), path));
         }

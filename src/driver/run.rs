@@ -108,6 +108,7 @@ impl SessionSetup {
         let runbook = locate::parse_runbook(source)?;
         let dangers = runbook::lint::destructive_step_errors(&source.name, &source.bytes, &runbook);
         if dangers.has_errors() {
+            let dangers = source.origins.relocate(dangers);
             return Err(bad_input(format!(
                 "{dangers}\nNo session starts with these errors in steps that destroy something. `firstlight lint` shows them, too"
             )));

@@ -449,7 +449,7 @@ mod tests {
                 .iter()
                 .find(|runbook| runbook.name == "etcd-restore")
                 .unwrap();
-            let runbook = runbook::load_runbook(runbook.file, runbook.yaml.as_bytes()).unwrap();
+            let runbook = runbook::load_runbook(runbook.file, runbook.yaml().as_bytes()).unwrap();
             runbook::inventory::check_needs("west.yaml", &runbook, &inventory).unwrap();
         }
         assert_eq!(

@@ -10,6 +10,7 @@ pub mod compare;
 pub mod describe;
 mod hidden_failure;
 mod ids;
+pub mod includes;
 pub mod inventory;
 pub mod kind;
 pub mod lint;

@@ -154,7 +154,7 @@ pub struct Phase {
     /// result comes first in the report. A gate that does not pass in time is a result, and does not block the phase.
     #[serde(default)]
     pub serves: bool,
-    /// Its steps, in order.
+    /// Its steps, in order. An entry `include: FILE` stands for the steps in that file.
     pub steps: Vec<Step>,
 }
 

@@ -10,10 +10,16 @@ use serde_json::Value;
 /// Stands for `required` in the keys of a kind. Editors ignore it, because such a key can come from `defaults`.
 pub const NEEDED_KEYWORD: &str = "x-needed";
 
-/// The schema of a runbook, format 1.
+/// The schema of a runbook, format 1, after its files are joined.
 pub fn runbook_schema() -> &'static Value {
-    static SCHEMA: LazyLock<Value> =
-        LazyLock::new(|| parse(include_str!("../../assets/runbook.schema.json")));
+    static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
+        let mut schema = parse(include_str!("../../assets/runbook.schema.json"));
+        // The other form of an entry is `include`.
+        if let Some(entry) = schema.pointer_mut("/$defs/Phase/properties/steps/items") {
+            *entry = serde_json::json!({ "$ref": "#/$defs/Step" });
+        }
+        schema
+    });
     &SCHEMA
 }
 

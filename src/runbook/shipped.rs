@@ -1,33 +1,77 @@
-//! The runbooks in the binary. The caller reads runbooks that the user names by a path.
+//! The runbooks in the binary. Each system registers its own next to its kinds. The caller reads runbooks that the user
+//! names by a path.
+
+use std::sync::{LazyLock, OnceLock};
+
+use super::includes;
 
 /// A runbook in the binary.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub struct ShippedRunbook {
     /// Its id: the file's name without the ending.
     pub name: &'static str,
     /// The file's name, for messages.
     pub file: &'static str,
-    pub yaml: &'static str,
+    files: Files,
+    joined: OnceLock<String>,
 }
 
-/// Every runbook in the binary.
-pub const RUNBOOKS: &[ShippedRunbook] = &[
-    ShippedRunbook {
-        name: "aurora-restore-from-backup",
-        file: "aurora-restore-from-backup.yaml",
-        yaml: include_str!("../../runbooks/aurora-restore-from-backup.yaml"),
-    },
-    ShippedRunbook {
-        name: "etcd-restore",
-        file: "etcd-restore.yaml",
-        yaml: include_str!("../../runbooks/etcd-restore.yaml"),
-    },
-    ShippedRunbook {
-        name: "etcd-replace-member",
-        file: "etcd-replace-member.yaml",
-        yaml: include_str!("../../runbooks/etcd-replace-member.yaml"),
-    },
-];
+/// Paths below `runbooks`, each with its text.
+type Files = &'static [(&'static str, &'static str)];
+
+/// The files of one system. Those in folders are included by the others.
+pub struct SystemRunbooks(pub Files);
+
+inventory_registry::collect!(SystemRunbooks);
+
+/// Registers files of the folder `runbooks`, from a package in `src/SYSTEM`. The system's usual runbook comes first.
+#[macro_export]
+macro_rules! ship {
+    ($($path:literal,)*) => {
+        $crate::kind::register! {
+            $crate::shipped::SystemRunbooks(&[$(
+                ($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../runbooks/", $path))),
+            )*])
+        }
+    };
+}
+
+/// The runbook that `start` and `plan` use if none is named.
+pub const DEFAULT_RUNBOOK: &str = "aurora-restore-from-backup";
+
+/// Every runbook in the binary, the default one first.
+pub static RUNBOOKS: LazyLock<Vec<ShippedRunbook>> = LazyLock::new(|| {
+    let mut systems = Vec::from_iter(inventory_registry::iter::<SystemRunbooks>);
+    systems.sort_by_key(|system| system.0);
+    let mut all = Vec::new();
+    for SystemRunbooks(files) in systems {
+        let whole = files.iter().filter(|(path, _)| !path.contains('/'));
+        all.extend(whole.map(|(file, _)| ShippedRunbook {
+            name: file.trim_end_matches(".yaml"),
+            file,
+            files,
+            joined: OnceLock::new(),
+        }));
+    }
+    all.sort_by_key(|runbook| runbook.name != DEFAULT_RUNBOOK);
+    all
+});
+
+impl ShippedRunbook {
+    /// Returns its text, with the steps of the files that it includes.
+    pub fn yaml(&self) -> &str {
+        self.joined.get_or_init(|| {
+            let read = |wanted: &str| {
+                let file = self.files.iter().find(|(path, _)| *path == wanted);
+                Ok(file.ok_or("add it to `ship!`")?.1.into())
+            };
+            match includes::join(self.file, read(self.file).unwrap_or_default(), &read) {
+                Ok((bytes, _)) => String::from_utf8_lossy(&bytes).into_owned(),
+                Err(problems) => unreachable!("{problems}"),
+            }
+        })
+    }
+}
 
 /// Returns the runbook that a session records under this name. A file with the same name is recorded as `./NAME`.
 pub fn by_file(name: &str) -> Option<&'static ShippedRunbook> {

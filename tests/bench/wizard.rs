@@ -136,7 +136,7 @@ fn session(place: &Path, number: usize) -> Result<String> {
     let mut inventory = load_inventory("bench", &std::fs::read(&path)?)?;
     // Otherwise `resume` would start the cluster first.
     inventory.practice = false;
-    sessions(place).create(&opened(&id, shipped.yaml, inventory), system_clock())?;
+    sessions(place).create(&opened(&id, shipped.yaml(), inventory), system_clock())?;
     Ok(id)
 }
 

@@ -13,7 +13,7 @@ use session::State;
 /// A session of the shipped runbook that has not begun.
 fn begins(mode: Mode) -> State {
     let inventory = INVENTORY.replace("name: west", "name: practice");
-    Sim::over(&inventory, RUNBOOKS[0].yaml, mode, Healthy).state
+    Sim::over(&inventory, RUNBOOKS[0].yaml(), mode, Healthy).state
 }
 
 fn lacks(mode: Mode, text: &str) -> AnswerProblems {

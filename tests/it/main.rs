@@ -63,6 +63,7 @@ mod report;
 mod report_since;
 mod runbook;
 mod runbook_definitions;
+mod runbook_includes;
 mod runbook_reference;
 mod runbook_templates;
 mod safety_table;

@@ -80,7 +80,7 @@ fn new_session(id: &str, mode: Mode) -> State {
         machine: "bastion".to_owned(),
         version: "0".to_owned(),
         runbook_name: shipped.file.to_owned(),
-        runbook: shipped.yaml.to_owned(),
+        runbook: shipped.yaml().to_owned(),
         runbook_sha256: String::new(),
         inventory_name: "inventory.yaml".to_owned(),
         inventory: load_inventory("inventory.yaml", inventory.as_bytes()).unwrap(),

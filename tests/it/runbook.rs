@@ -373,8 +373,8 @@ fn a_plan_lists_every_command() {
 
 #[test]
 fn every_shipped_runbook_passes_lint() {
-    for runbook in runbook::shipped::RUNBOOKS {
-        let problems = lint_source(runbook.file, runbook.yaml.as_bytes());
+    for runbook in runbook::shipped::RUNBOOKS.iter() {
+        let problems = lint_source(runbook.file, runbook.yaml().as_bytes());
         assert!(problems.0.is_empty(), "{problems}");
     }
 }
@@ -410,7 +410,7 @@ proptest! {
 #[test]
 fn a_plan_names_the_last_step_that_found_a_value() {
     let shipped = runbook::shipped::RUNBOOKS.first().unwrap();
-    let runbook = load_runbook(shipped.file, shipped.yaml.as_bytes()).unwrap();
+    let runbook = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
     let explained = make_plan(&runbook, None, &KnownValues::default()).explained_text();
     let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
     let first = "found by the step \u{201c}Diagnose the stopped log";
@@ -573,7 +573,7 @@ fn what_pasting_leaves_in_a_file_is_named() {
     }
     let with_spaces = ROLLING.replace("is there", "is\u{a0}there");
     assert!(load_runbook("r.yaml", with_spaces.as_bytes()).is_ok());
-    let shipped = runbook::shipped::RUNBOOKS.first().unwrap().yaml;
+    let shipped = runbook::shipped::RUNBOOKS.first().unwrap().yaml();
     let runbook = load_runbook("r.yaml", shipped.as_bytes()).unwrap();
     for end in ["\r", "\r\n"] {
         assert!(load_runbook("r.yaml", shipped.replace('\n', end).as_bytes()).unwrap() == runbook);

@@ -101,7 +101,7 @@ fn a_mistake_is_reported_once() {
 
 #[test]
 fn the_aurora_runbook_begins_with_its_outline() {
-    let source = include_str!("../../runbooks/aurora-restore-from-backup.yaml");
+    let source = runbook::shipped::RUNBOOKS[0].yaml();
     let printed = std::process::Command::new(crate::screen::PROGRAM)
         .args(["plan", "--outline"])
         .output()

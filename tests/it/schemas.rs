@@ -17,7 +17,7 @@ use runbook::{inventory::raw::RawInventory, model::Runbook, schema::NEEDED_KEYWO
 #[test]
 fn the_committed_schemas_match_the_types() {
     for (name, schema) in [
-        ("runbook", runbook()),
+        ("runbook", with_includes(runbook())),
         ("inventory", inventory()),
         ("answers", schemars::schema_for!(AnswersFile).into()),
         ("surprises", drills::surprises_schema().into()),
@@ -114,6 +114,15 @@ pub fn runbook() -> Value {
         schema["$defs"][name]["anyOf"].as_array_mut().unwrap()[position..].rotate_right(1);
     }
     finish(schema, "Firstlight runbook, format 1")
+}
+
+/// Editors see a runbook before its files are joined.
+fn with_includes(mut schema: Value) -> Value {
+    let file = json!({ "type": "string", "description": "A file with a list of steps, relative to this file." });
+    let include = json!({ "type": "object", "properties": { "include": file }, "required": ["include"], "additionalProperties": false });
+    let entry = &mut schema["$defs"]["Phase"]["properties"]["steps"]["items"];
+    *entry = json!({ "anyOf": [entry.take(), include] });
+    schema
 }
 
 /// Adds `conditions` and `defaults`, which the check of the shape inserts.

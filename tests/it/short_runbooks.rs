@@ -254,8 +254,8 @@ fn an_imported_page_runs_without_an_inventory_and_none_of_its_commands_does() {
 
 #[test]
 fn the_outline_of_a_shipped_runbook_has_every_change_and_decision_on_one_page() {
-    for shipped in RUNBOOKS {
-        let runbook = load_runbook(shipped.file, shipped.yaml.as_bytes()).unwrap();
+    for shipped in RUNBOOKS.iter() {
+        let runbook = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
         let page = outline(&runbook, None, &KnownValues::default());
         assert!(page.lines().count() <= 60, "{page}");
         let words = page.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -93,3 +93,7 @@ actions::kinds! {
     "unknown_tasks" = UnknownTasks in unknown_tasks: "Find running tasks that the log does not have.",
     "newest_backup" = NewestBackup in newest_backup: "Compare the age of the newest usable backup with a limit.",
 }
+
+runbook::ship! {
+    "aurora-restore-from-backup.yaml",
+}

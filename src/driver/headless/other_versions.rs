@@ -116,7 +116,7 @@ fn ids_of_versions(shipped: &ShippedRunbook) -> Vec<Ids> {
         .into_iter()
         .filter_map(|release| release.shipped_runbook(shipped.name));
     let runbooks = released
-        .chain([shipped.yaml.as_bytes().to_vec()])
+        .chain([shipped.yaml().as_bytes().to_vec()])
         .filter_map(|source| load_runbook(shipped.file, &source).ok());
     runbooks.map(|runbook| ids_in(&runbook)).collect()
 }

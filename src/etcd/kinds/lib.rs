@@ -29,3 +29,8 @@ actions::kinds! {
     "etcd_replace" = EtcdReplace in replace: "Do one part of replacing or adding a member of etcd.",
     "kubernetes_ready" = KubernetesReady in kubernetes_ready: "Ask the Kubernetes API server on a member's host whether it is ready.",
 }
+
+runbook::ship! {
+    "etcd-restore.yaml",
+    "etcd-replace-member.yaml",
+}

@@ -19,7 +19,7 @@ const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
     let mut fixture = Fixture::recovery();
     let mut opened = opened(Mode::Recovery, false);
-    opened.runbook = include_str!("../../../runbooks/aurora-restore-from-backup.yaml").to_owned();
+    opened.runbook = runbook::shipped::RUNBOOKS[0].yaml().to_owned();
     let mut state =
         State::open(opened, fixture.now).unwrap_or_else(|problems| panic!("{problems}"));
     state.lifecycle = SessionLifecycle::Running;

@@ -33,7 +33,7 @@ use self::{
     walk::Simulation,
 };
 use crate::session::{
-    RUNBOOK,
+    aurora_runbook,
     sim::{Healthy, Sim},
 };
 use runbook::Mode;
@@ -65,7 +65,7 @@ fn run_seed(start: &Sim<Healthy>, seed: u64, traced: bool) -> (Result<(), String
 /// was committed, and the tasks that it killed.
 #[test]
 fn undisturbed_model_ends_like_the_practice_cluster() {
-    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     let original = Some(ModelContent::Original);
     for (logs, survivor, commits, tasks) in [
         ([None; 3], "restore", 1, TASKS_IN_BACKUP),
@@ -107,7 +107,7 @@ fn undisturbed_model_ends_like_the_practice_cluster() {
 
 #[test]
 fn session_keeps_its_invariants_and_ends_under_interference() {
-    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     if let Some(seed) = number("FIRSTLIGHT_SEED") {
         let (ended, story) = run_seed(&start, seed, true);
         println!("{}\n{ended:?}", story.join("\n"));

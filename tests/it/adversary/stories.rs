@@ -7,7 +7,7 @@ use super::{
     walk::Simulation,
 };
 use crate::session::{
-    RUNBOOK,
+    aurora_runbook,
     sim::{Healthy, Sim},
 };
 use driver::{
@@ -30,7 +30,7 @@ pub fn answers(scenario: Scenario) -> String {
 }
 
 pub fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
-    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     let mut walk = Simulation::over(logs, &start, fastrand::Rng::with_seed(1), true);
     walk.steady = true;
     tell(&mut walk);

@@ -10,7 +10,7 @@ use super::{
     walk::Simulation,
 };
 use crate::session::{
-    RUNBOOK,
+    aurora_runbook,
     sim::{Healthy, Sim},
 };
 use driver::plain::{ParsedInput, current_question, parse_line};
@@ -206,7 +206,7 @@ fn assert_all_recover(
     cases: impl Iterator<Item = ([Option<ModelContent>; 3], Vec<Trouble>)>,
     run: impl Fn(&mut Simulation) -> Result<(), String>,
 ) {
-    let start = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     let wrong = cases.filter_map(|(logs, troubles)| {
         let mut walk = Simulation::troubled(&start, logs, &troubles);
         let why = run(&mut walk).err()?;

@@ -25,12 +25,8 @@ use testing::needs;
 #[test]
 fn broken_runbook_reports_every_error_with_its_line() {
     let rig = Rig::created(Scenario::WipedLog, 1);
-    let text = fs::read_to_string(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/runbooks/aurora-restore-from-backup.yaml"
-    ));
-    let text = text
-        .unwrap()
+    let text = runbook::shipped::RUNBOOKS[0]
+        .yaml()
         .replacen("danger: reads", "danger: raeds", 1)
         .replacen(
             "-server {{ cluster.zookeeper }}",

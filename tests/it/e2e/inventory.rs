@@ -14,7 +14,7 @@ use session::Event;
 
 #[test]
 fn invalid_values_are_found_before_a_session_starts() {
-    let runbook = load_runbook("shipped", RUNBOOKS[0].yaml.as_bytes()).unwrap();
+    let runbook = load_runbook("shipped", RUNBOOKS[0].yaml().as_bytes()).unwrap();
     let zone = "    vars:\n      http_at";
     let s2 = "{ name: s2, reach: local";
     // The original text, its replacement, the path of the error, and its message.

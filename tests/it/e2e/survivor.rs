@@ -42,7 +42,8 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
     let renamed = |event: &Event| matches!(event, Event::RowVerifying { step, host, .. } if (step.as_str(), host.as_str()) == ("set-lost-aside", "s1"));
     assert!(rig.events().iter().any(renamed));
 
-    let runbook = runbook::load_runbook("", runbook::shipped::RUNBOOKS[0].yaml.as_bytes()).unwrap();
+    let runbook =
+        runbook::load_runbook("", runbook::shipped::RUNBOOKS[0].yaml().as_bytes()).unwrap();
     let steps = runbook
         .all_steps()
         .map(|step| step.id.as_str())

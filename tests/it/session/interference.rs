@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{
     sim::{Healthy, Sim, World, report},
-    walk::{RUNBOOK, run_until},
+    walk::{aurora_runbook, run_until},
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Process, Service};
@@ -34,7 +34,7 @@ impl World for Leaderless {
 /// The gate that finds the leader is overridden. The next step reports that its host is unknown, and can be skipped.
 #[test]
 fn a_step_with_an_unknown_host_is_blocked_with_a_reason() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Leaderless);
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Leaderless);
     sim.begin();
     run_until(&mut sim, "registered");
     for _ in 0..20 {
@@ -101,7 +101,7 @@ impl World for Started {
 #[test]
 fn a_start_before_the_last_verdict_repeats_stop_and_log_reads() {
     let mut sim = Sim::new(
-        RUNBOOK,
+        aurora_runbook(),
         Mode::Recovery,
         Started {
             up: false,
@@ -128,7 +128,7 @@ fn a_start_before_the_last_verdict_repeats_stop_and_log_reads() {
 #[test]
 fn the_user_can_go_back_to_cleanup_steps_after_an_abandon() {
     let mut sim = Sim::new(
-        RUNBOOK,
+        aurora_runbook(),
         Mode::Recovery,
         Started {
             up: false,
@@ -226,7 +226,7 @@ impl World for Replaced {
 /// repeated from its first step. A scheduler's own writes since its start do not count as a replacement.
 #[test]
 fn no_scheduler_starts_if_its_log_was_replaced_after_the_verdict() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Replaced::default());
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Replaced::default());
     sim.begin();
     run_until(&mut sim, "start-normal");
     sim.world.files.insert("s2".to_owned(), REPLACED);
@@ -266,7 +266,7 @@ fn no_scheduler_starts_if_its_log_was_replaced_after_the_verdict() {
 /// Two hosts were done by hand, and the third is included again. The destructive action on it waits for the phrase.
 #[test]
 fn done_by_hand_starts_nothing_on_a_host_that_is_included_again() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     sim.begin();
     run_until(&mut sim, "move-aside");
     let (host, reason) = (HostName::from("s3"), "it is dead".to_owned());
@@ -310,7 +310,7 @@ fn done_by_hand_starts_nothing_on_a_host_that_is_included_again() {
 /// There is no leader, and the user overrides the gate. The outcome reports the evidence, not that the cluster is up.
 #[test]
 fn an_override_does_not_make_the_cluster_count_as_up() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Leaderless);
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Leaderless);
     sim.begin();
     run_until(&mut sim, "decide");
     sim.send(&Command::Abandon {

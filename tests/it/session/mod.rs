@@ -16,4 +16,4 @@ pub mod sim;
 mod unknown;
 mod walk;
 
-pub(crate) use self::walk::RUNBOOK;
+pub(crate) use self::walk::aurora_runbook;

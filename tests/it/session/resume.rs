@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{
     sim::{Sim, World, report},
-    walk::{RUNBOOK, advance, run_until},
+    walk::{advance, aurora_runbook, run_until},
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Port, Process, Service};
@@ -198,7 +198,7 @@ fn resume_succeeds_whatever_happened_to_the_schedulers() {
         }),
         ("nothing", |_| {}),
     ];
-    let fresh = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
+    let fresh = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
     for (at, (what, change)) in meanwhile.iter().enumerate() {
         for effects in (at..).step_by(17) {
             let Some(mut sim) = killed_after(&fresh, effects) else {
@@ -238,7 +238,7 @@ fn resume_succeeds_whatever_happened_to_the_schedulers() {
 /// The session is killed after the first flags file was restored, but before that was recorded. The clean-up continues.
 #[test]
 fn resume_during_the_cleanup_does_not_edit_the_flags_again() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
     sim.begin();
     run_until(&mut sim, "put-back");
     sim.run().unwrap();
@@ -253,7 +253,7 @@ fn resume_during_the_cleanup_does_not_edit_the_flags_again() {
 /// The session is killed after it started the schedulers with the new log. A colleague restores the original flags.
 #[test]
 fn schedulers_that_had_to_be_stopped_again_are_started_again() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
     sim.begin();
     run_until(&mut sim, "start-initialized");
     sim.run().unwrap();
@@ -280,7 +280,7 @@ fn schedulers_that_had_to_be_stopped_again_are_started_again() {
 /// The same scheduler leads again, as a new process.
 #[test]
 fn the_backup_is_staged_again_after_the_leader_restarts() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
     sim.begin();
     run_until(&mut sim, "commit");
     sim.world.unstaged = true;
@@ -309,7 +309,7 @@ fn retry_until(sim: &mut Sim<Cluster>, step: &str) {
 /// One of three schedulers exits after the last start. The other two keep running.
 #[test]
 fn only_the_scheduler_that_ended_is_started_again() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Cluster::new());
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
     sim.begin();
     run_until(&mut sim, "fresh-backup");
     sim.world.machines.get_mut("s1").unwrap().up = false;

@@ -10,7 +10,9 @@ use session::{
     SessionLifecycle, StepState, StepStatus, UndoStatus,
 };
 
-pub(crate) const RUNBOOK: &str = include_str!("../../../runbooks/aurora-restore-from-backup.yaml");
+pub(crate) fn aurora_runbook() -> &'static str {
+    runbook::shipped::RUNBOOKS[0].yaml()
+}
 
 /// Ticks the checklist of the current step and runs it, as a user does.
 fn confirm_step(sim: &mut Sim<Healthy>) {
@@ -35,7 +37,7 @@ fn walk(sim: &mut Sim<Healthy>) {
 
 #[test]
 fn a_successful_run_leaves_nothing_to_undo() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     let left_stopped = |sim: &Sim<Healthy>| {
         sim.state
             .step_that_left_stopped()
@@ -76,7 +78,7 @@ fn a_successful_run_leaves_nothing_to_undo() {
 
 #[test]
 fn replaying_the_journal_gives_the_same_state() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     walk(&mut sim);
     let folded = sim.replay();
     assert_eq!(folded.seq, sim.state.seq);
@@ -93,7 +95,7 @@ fn replaying_the_journal_gives_the_same_state() {
 /// Truncates the journal after each event, as a crash does, resumes, and runs to the end.
 #[test]
 fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
-    let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let mut whole = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     let opened = whole.state.clone();
     walk(&mut whole);
     // Cut after every start and end of an action, and after some of the other events.
@@ -179,7 +181,7 @@ fn requires_no_process(kind: &Kind) -> bool {
 /// If a step needs stopped schedulers, they are stopped again first.
 #[test]
 fn schedulers_that_run_again_after_a_crash_are_stopped_again() {
-    let mut whole = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let mut whole = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     let opened = whole.state.clone();
     walk(&mut whole);
     let handed_out =
@@ -411,7 +413,7 @@ fn the_restore_follows_the_leader_until_the_commit() {
         "doomed",
         "commit",
     ];
-    let fresh = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
+    let fresh = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
     for (at, next) in steps.iter().flat_map(|at| [(*at, "s3"), (*at, "s2")]) {
         for late in [0, 1, 2] {
             let mut sim = fresh.fork(Elects {
@@ -453,7 +455,7 @@ fn the_restore_follows_the_leader_until_the_commit() {
 #[test]
 fn a_commit_whose_answer_was_lost_is_not_done_again_for_the_next_leader() {
     let mut sim = Sim::new(
-        RUNBOOK,
+        aurora_runbook(),
         Mode::Recovery,
         Elects {
             leader: "s2",
@@ -517,7 +519,7 @@ impl World for GaveUp {
 
 #[test]
 fn schedulers_that_gave_up_at_the_end_are_restarted() {
-    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, GaveUp { given_up: false });
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, GaveUp { given_up: false });
     sim.begin();
     let turn = |sim: &Sim<GaveUp>, step: &str| sim.current().as_deref() == Some(step);
     run_until(&mut sim, "registered");

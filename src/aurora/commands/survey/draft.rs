@@ -501,7 +501,7 @@ mod tests {
         let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
             .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
         let runbook = &runbook::shipped::RUNBOOKS[0];
-        let runbook = runbook::load_runbook(runbook.file, runbook.yaml.as_bytes()).unwrap();
+        let runbook = runbook::load_runbook(runbook.file, runbook.yaml().as_bytes()).unwrap();
         runbook::inventory::check_needs("west.yaml", &runbook, &inventory).unwrap();
         assert_eq!(
             inventory.host_var(&HostName::from("s2"), "log_dir"),
