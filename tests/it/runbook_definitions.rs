@@ -98,17 +98,3 @@ fn a_mistake_is_reported_once() {
         );
     }
 }
-
-#[test]
-fn the_aurora_runbook_begins_with_its_outline() {
-    let source = runbook::shipped::RUNBOOKS[0].yaml();
-    let printed = std::process::Command::new(crate::screen::PROGRAM)
-        .args(["plan", "--outline"])
-        .output()
-        .unwrap();
-    assert!(printed.status.success());
-    let outline = String::from_utf8(printed.stdout).unwrap();
-    for (line, comment) in outline.lines().zip(source.lines()) {
-        assert_eq!(format!("# {line}").trim_end(), comment);
-    }
-}

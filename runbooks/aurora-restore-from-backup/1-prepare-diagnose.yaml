@@ -1,0 +1,450 @@
+# Prepare: find out what is wrong, and decide what to do.
+#
+# These steps only read. Everything that could stop the recovery halfway is checked here, while stopping costs nothing.
+# A simulated training ends in this file.
+
+- id: running-tasks
+  title: Count the running tasks
+  why: >-
+    The Mesos master knows which tasks really run, even while every scheduler is down. At the end, Firstlight
+    compares this count with a new one.
+  expect: >-
+    The number of running tasks. If the master cannot say, the recovery goes on, but Firstlight cannot predict which
+    tasks it kills.
+  by_hand: "curl -sL MASTER/state   # MASTER: one of {{ cluster.master_url }}"
+  danger: reads
+  may_skip: true
+  timeout: 40s
+  do:
+    - master: {}
+      register: before
+
+- id: early-backups
+  title: Check the backups
+  why: >-
+    Each scheduler has only the backups that it wrote while it was leader. Without a recent backup that can be
+    read, a restore makes little sense.
+  expect: >-
+    At least one usable backup of the age that you expect. File names are in the time zone of their host; ages
+    come from the time inside the files.
+  by_hand: ls -l {{ host.backup_dir }}
+  on: schedulers
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - backups: {}
+      register: early
+
+- id: watch-leader
+  title: Watch who leads
+  why: >-
+    Without a quorum, leaders come and go, and ZooKeeper's election nodes show it within seconds. No scheduler has
+    been stopped yet.
+  expect: >-
+    One leader that stays and is advertised, or none. Every change has its time, and so has any gap in which
+    ZooKeeper did not answer.
+  by_hand: "zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.serverset_path }}   # several times"
+  when: has_zookeeper
+  danger: reads
+  may_skip: true
+  timeout: 60s
+  do:
+    - leadership:
+        among: schedulers
+        url_var: api_url
+        connect: "{{ cluster.zookeeper }}"
+        path: "{{ cluster.serverset_path }}"
+        for: 10s
+      register: watched
+
+- id: logs
+  title: Read the schedulers' logs
+  why: >-
+    If the log lost its quorum, the schedulers' logs show it. Leaders come and go, and replicas in different
+    states answer the recover requests.
+  expect: >-
+    The number of lines of each kind, and how often the leader changed. In a healthy cluster one leader stays, and
+    the replicas vote.
+  by_hand: grep -c -e 'Elected as leading' -e 'recover request' -e 'recover response' {{ host.log_file }}
+  on: schedulers
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - log_lines: {}
+      register: logs
+
+- id: elections
+  title: List who led when
+  why: >-
+    Leaders that come and go can mean a lost quorum or a corrupt log. They can also mean that the Mesos master
+    does not register the scheduler. In that case the log is not the cause.
+  expect: Each leader with its host, how long it led, and why it stopped. In a healthy cluster the last one still leads.
+  by_hand: |-
+    # LOG…: the log file of every scheduler. Sort the lines by time.
+    grep -h -e 'Elected as leading' -e 'committing suicide' LOG…
+  danger: reads
+  may_skip: true
+  do:
+    - elections: { logs: logs, watched: watched }
+      register: elections
+
+- id: replicas
+  title: Check each replica of the log
+  why: >-
+    A scheduler that starts hides damage. If the file CURRENT is missing, it deletes the old tables; damaged
+    entries are dropped without a message. Firstlight therefore checks every log before any scheduler starts. It
+    changes nothing.
+  expect: >-
+    One line for each replica, with its status, its positions and any damage. Healthy replicas are VOTING, and end
+    at about the same position.
+  by_hand: |-
+    sudo cp -a {{ host.log_dir }} /tmp/log-copy   # work on a copy
+    sudo mesos-log read --path=/tmp/log-copy
+  on: schedulers
+  danger: reads
+  timeout: 300s
+  do:
+    - replica: {}
+      register: replicas
+
+- id: quorum
+  title: Count the voting replicas
+  why: >-
+    A write needs {{ cluster.quorum }} voting replicas. With fewer, the schedulers ask each other forever. A
+    quorum of blank replicas is worse, because it overrules the one that still has the data.
+  expect: >-
+    How many replicas vote, how many could not be checked, and what happens if all schedulers start. If ZooKeeper
+    lists more replicas than it should, an unknown scheduler votes.
+  by_hand: |-
+    # Count the replicas that are VOTING. One that you could not check is unknown, not missing.
+    zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
+  danger: reads
+  do:
+    - quorum:
+        replicas: replicas
+        quorum: "{{ cluster.quorum }}"
+        connect: "{{ cluster.zookeeper }}"
+        log_group: "{{ cluster.log_group_path }}"
+      register: quorum
+
+- id: judge
+  title: Diagnose the log
+  why: >-
+    Firstlight compares your answers with the evidence. It changes nothing. If you are unsure, the log is
+    reinitialized, as the procedure demands.
+  expect: A verdict with its reasons. It warns you if reinitializing the log would destroy the only good copy.
+  by_hand: >-
+    Answer the three questions. After one “yes” or “unsure”, the log has to be reinitialized, unless a replica has
+    the only good copy.
+  danger: reads
+  confirm: key
+  with: begin
+  inputs:
+    - id: flapping
+      title: Does the leadership keep changing?
+      type: yes_no_unsure
+      default: unsure
+    - id: messages
+      title: Do the logs show unusual replica messages?
+      type: yes_no_unsure
+      default: unsure
+    - id: damaged
+      title: Is the log missing or corrupt on any replica?
+      type: yes_no_unsure
+      default: unsure
+  do:
+    - verdict:
+        replicas: replicas
+        logs: logs
+        running: before
+        watched: watched
+        flapping: "{{ inputs.flapping }}"
+        messages: "{{ inputs.messages }}"
+        damaged: "{{ inputs.damaged }}"
+      register: verdict
+
+- id: challenged
+  title: Check your answers again
+  why: >-
+    The evidence contradicts your answer: {{ outputs.verdict.challenge }}. The verdict uses the evidence:
+    {{ outputs.verdict.headline }}.
+  expect: >-
+    Either you missed something, or you know something that the evidence does not show. Write down which it is. To
+    answer again, go back (b).
+  by_hand: compare your answers with the lines and findings of the steps before
+  when: { text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }
+  decision:
+    headline: The evidence contradicts your answer
+    means: "Check this: {{ outputs.verdict.challenge }}. Firstlight follows the evidence. To correct your answer, go back (b)."
+    table: { from: verdict, list: replicas, show: [host, log, holds] }
+    evidence:
+      - { step: watch-leader, as: leader }
+      - { step: logs, as: logs }
+  danger: reads
+  checklist:
+    - id: looked-again
+      text: I checked the evidence again, and my answer still differs from it.
+  confirm: key
+
+- id: way-is-open
+  title: Check that the later steps can run
+  why: >-
+    Problems that would stop you in the middle of the outage show up here, before anything is stopped. Examples
+    are flags that cannot be edited, a log that cannot be renamed, a full disk, and a missing password. Firstlight
+    also compares the inventory with the schedulers.
+  expect: >-
+    No problem on any host. Otherwise each problem is listed with its step. If the inventory is wrong, correct it,
+    and continue with firstlight resume last --inventory FILE. A scheduler that is down is no problem.
+  by_hand: firstlight doctor {{ cluster.name }}
+  on: schedulers
+  danger: reads
+  gates:
+    - possible:
+        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
+      say: each host has what the later steps need
+      every: 10s
+      within: 30s
+    - flags:
+        running:
+          version: "{{ cluster.version }}"
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            http_port: "{{ host.http_at }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            native_log_zk_group_path: "{{ cluster.log_group_path }}"
+            serverset_path: "{{ cluster.serverset_path }}"
+            backup_dir: "{{ host.backup_dir }}"
+      say: the inventory matches the running scheduler
+      every: 10s
+      within: 30s
+    - flags:
+        file:
+          version: "{{ cluster.version }}"
+          has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            native_log_zk_group_path: "{{ cluster.log_group_path }}"
+            serverset_path: "{{ cluster.serverset_path }}"
+            backup_dir: "{{ host.backup_dir }}"
+      say: the flags file matches the inventory, and has its mesos_master_address
+      every: 10s
+      within: 30s
+    - port: { master_address: "{{ cluster.mesos_master_address }}" }
+      say: the address of the Mesos master can be read
+      every: 10s
+      within: 30s
+    - aurora_login: { url: "{{ host.api_url }}", file: "{{ host.flags_file }}", service: scheduler }
+      say: no problem with the login to Aurora is known
+      every: 10s
+      within: 30s
+
+- id: backup-age
+  title: Compare the newest backup with your limit
+  why: A restore kills every task that was started after the backup. No scheduler has been stopped yet.
+  expect: The newest usable backup is younger than {{ inputs.max_backup_age }}. If it is not, the next page says so.
+  by_hand: Compare the time of the newest backup with {{ inputs.max_backup_age }}.
+  when: { not: seems_recoverable }
+  danger: reads
+  may_skip: true
+  do:
+    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
+      register: newest
+
+- id: backup-accepted
+  title: Check that the master accepts a backup
+  why: >-
+    The Mesos master refuses a scheduler whose framework it has removed. A restore would then leave the cluster down.
+    No scheduler has been stopped yet.
+  expect: >-
+    The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
+    step if you will bring a backup from somewhere else.
+  by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+
+- id: early-replay
+  title: Look for changes after the backup
+  why: A damaged log usually still has transactions from after the backup. With them, a restore kills fewer tasks.
+  expect: How many there are, and what a restore with them would kill.
+  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  when: seems_lost
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - replayed_backup: { backups: early, replicas: replicas, preview: true }
+      register: replayed
+
+- id: decide
+  title: Choose what to do
+  why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
+  expect: >-
+    “stop here” ends the session and changes nothing. “{{ outputs.verdict.way }}” starts the outage: Firstlight
+    stops the schedulers, and nobody can change a job until the end. It then checks the replicas again, and asks you
+    before it changes a log. A replica can only copy the log from a good one. If none is good, copying never ends.
+  # One bad replica needs no restore: its scheduler copies the log from the others.
+  by_hand: |-
+    {{ service.scheduler.stop }}
+    sudo mv {{ host.log_dir }} {{ host.log_dir }}.bad && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
+    {{ service.scheduler.start }}
+  by_hand_when:
+    all:
+      - { text: "{{ outputs.verdict.decision }}", is: [one_replica] }
+      - { text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }
+  on: schedulers
+  decision:
+    headline: "{{ outputs.verdict.diagnosis }}: {{ outputs.verdict.because }}"
+    means: "Seen: {{ outputs.verdict.seen }}."
+    costs: "{{ outputs.newest.warning }}"
+    table: { from: verdict, list: replicas, show: [host, log, holds] }
+    evidence:
+      - { step: running-tasks, as: tasks }
+      - { step: early-backups, as: backups }
+      - { step: early-replay, as: with log }
+  danger: reads
+  confirm: key
+  inputs:
+    - id: course
+      title: What do you want to do?
+      help: If an excluded host comes back, Firstlight notices it, and offers “look again”.
+      type: choice
+      choices:
+        - choice: restore
+          shown: "{{ outputs.verdict.way }}"
+          means: "{{ outputs.verdict.way_back }}"
+          # A dead host may still have what the others lost: only the engineer can weigh that. Killing tasks of a healthy
+          # cluster is never recommended, not even in a training.
+          advised:
+            all:
+              - no_host_is_back
+              - any:
+                  - seems_recoverable
+                  - all:
+                      - seems_lost
+                      - { text: "{{ session.left_out }}", is: [none] }
+                      - { text: "{{ outputs.verdict.unnamed }}", is: [none] }
+                      # Without a backup there is nothing to restore.
+                      - not: { text: "{{ outputs.newest.usable }}", is: ["no"] }
+        - choice: do not restore
+          shown: stop here
+          means: changes nothing
+          advised:
+            all:
+              - { mode: recovery }
+              - no_host_is_back
+              - { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
+        - choice: simulate
+          shown: simulate a lost log
+          means: an exercise; changes nothing
+          when: { mode: training }
+        # It comes last, so that the other answers keep their numbers when a host returns.
+        - choice: look again
+          means: "{{ session.back }} is back: include it, and check all logs again"
+          when: { not: no_host_is_back }
+          advised: { not: no_host_is_back }
+          takes_in: true
+      default: restore
+  ends:
+    when: { text: "{{ inputs.course }}", is: [do not restore] }
+    outcome: stopped by you after the diagnosis ({{ outputs.verdict.decision }}); nothing was changed
+
+- id: simulated-backup
+  title: Choose a backup for the simulation
+  why: >-
+    Suppose that the log is lost now, and no replica has a copy. The cluster would go back to a backup. This step
+    only reads the file.
+  expect: The backup can be read to its last byte, and has about as many tasks as its neighbours.
+  by_hand: firstlight backup list --cluster {{ cluster.name }}
+  on: { host: "{{ inputs.simulated.host }}" }
+  when: simulates
+  decision:
+    headline: "SIMULATION: the log is lost, and no replica has a copy"
+    means: >-
+      You would now stop the schedulers, isolate them from Mesos, start them with a new log, and commit a backup.
+      Firstlight does none of this.
+  danger: reads
+  confirm: key
+  timeout: 300s
+  inputs:
+    - id: simulated
+      title: Which backup would you restore?
+      type: pick
+      from: early
+      list: backups
+      value: path
+      show: [age, host, fit, impact, name]
+      default: first
+  do:
+    - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
+      register: simulated_file
+    - impact: { backup: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
+      register: simulated_loss
+
+- id: simulated-commit
+  title: End the simulation
+  why: A real restore shows the same list before the commit, so that you can tell the owners.
+  expect: You know whom you would tell, and how you would reach them.
+  by_hand: firstlight backup impact {{ inputs.simulated.path }} --cluster {{ cluster.name }}
+  when: simulates
+  decision:
+    headline: "SIMULATION: {{ outputs.simulated_loss.kills_text }}"
+    means: >-
+      This is the cost of committing {{ inputs.simulated.name }}. Whom would you tell, and how? b: try another backup.
+    table: { from: simulated_loss, list: killed_jobs, show: [kills, job, after, owners] }
+  danger: reads
+  confirm: key
+  ends:
+    when: { text: "{{ inputs.course }}", is: [simulate] }
+    outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
+
+- id: still-serves
+  title: Confirm that a working cluster has to be stopped
+  why: >-
+    {{ cluster.name }} is up: a scheduler is registered with the Mesos master. No change has been made yet. The next steps
+    stop it for everybody, and a restore kills the tasks that were started after the backup.
+  expect: >-
+    A reason to interrupt a cluster that works, such as a state that was overwritten. A slow scheduler, a lost leadership
+    or curiosity are not reasons.
+  by_hand: Ask who wants the restore and why, and write down the reason.
+  when: { all: [{ mode: recovery }, { text: "{{ outputs.before.registered }}", is: ["yes"] }] }
+  decision:
+    headline: "{{ cluster.name }} is still up"
+    means: >-
+      A scheduler is registered with the Mesos master. The next steps stop it for everybody, and a restore kills the tasks
+      that were started after the backup.
+    evidence: [{ step: running-tasks, as: tasks }]
+  danger: reads
+  checklist:
+    - id: meant
+      text: The cluster is up, and I know why it has to be restored anyway.
+  confirm: key
+
+- id: keep-or-anew
+  title: Keep the replicated log?
+  why: >-
+    The log is healthy. Keeping it is quicker; with a new one you practise the whole procedure. Either way, tasks
+    that are not in the backup are killed.
+  expect: The old log stays where it is, or is renamed and kept.
+  by_hand: Decide.
+  when: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
+  decision:
+    headline: The log is healthy. Keep it, or practise with a new one?
+    means: Either way the backup replaces the state, and tasks that were started after it are killed.
+  danger: reads
+  confirm: key
+  inputs:
+    - id: keep_log
+      title: Keep the replicated log as it is?
+      type: choice
+      choices:
+        - { choice: "yes", means: restores the backup into this log, advised: { mode: training } }
+        - { choice: "no", means: "renames and keeps it, and initializes a new one, as after a loss" }
+      default: "no"

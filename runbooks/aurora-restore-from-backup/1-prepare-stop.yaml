@@ -1,0 +1,91 @@
+# Prepare: stop the schedulers, and keep them stopped.
+#
+# The outage begins here. A running scheduler writes to its log, so the log can only be judged and replaced after this.
+
+- id: stop-schedulers
+  title: Stop every scheduler
+  why: >-
+    A scheduler reads its flags only when it starts. While it runs it keeps its log open, and would corrupt a log
+    that is replaced. From here on nobody can change a job.
+  expect: >-
+    On every host the process is gone, the HTTP port refuses connections, nothing is advertised, and the log's
+    lock is free. Running tasks are not touched. If a host cannot be reached, its scheduler is unknown, not
+    stopped. If files of the log were deleted under a running scheduler, Firstlight saves them next to the log
+    first.
+  by_hand: |-
+    # If this lists files, copy them first. They are lost when the process ends.
+    sudo ls -l /proc/*/fd 2>/dev/null | grep '{{ host.log_dir }}.*(deleted)'
+    {{ service.scheduler.stop }}
+  on: schedulers
+  decision:
+    headline: Stop every scheduler of {{ cluster.name }}
+    means: "{{ outputs.before.continue_text }} Nobody can change a job until the end."
+  danger: changes
+  confirm: { type: "stop {{ cluster.name }}" }
+  idempotent: true
+  timeout: 60s
+  holds_until: move-aside
+  again_from: replicas-stopped
+  undo: { unneeded: "the cleanup starts them again; after an abort only if the log is healthy" }
+  guard:
+    - flags:
+        file:
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            backup_dir: "{{ host.backup_dir }}"
+  do:
+    - files: { save_deleted: { path: "{{ host.log_dir }}" } }
+      register: deleted
+    - service: { stop_unwatched: scheduler }
+  gates:
+    - process: { absent: scheduler }
+      say: the scheduler's process is gone
+      every: 250ms
+      stable_for: 2s
+    - service: { stopped: scheduler }
+      say: its service manager will not restart it
+      every: 250ms
+      stable_for: 2s
+    - port: { closed: "{{ host.http_at }}" }
+      say: its HTTP port refuses connections
+    - serverset:
+        connect: "{{ cluster.zookeeper }}"
+        path: "{{ cluster.serverset_path }}"
+        member: "{{ host.http_at }}"
+        is: absent
+      say: it is not advertised in ZooKeeper
+      when: has_zookeeper
+      within: 120s
+    - replica: { unlocked: true }
+      say: the log's lock is free
+
+- id: hold
+  title: Block the start of every scheduler
+  why: >-
+    A scheduler must not start while its log is being replaced, because its vote would be worthless. Blocking the
+    start also stops a supervisor, a reboot or a colleague. Not every service manager can block it.
+  expect: >-
+    A file next to each log directory says which session blocks the start, since when, why, and how to unblock it
+    by hand. A later step unblocks the schedulers.
+  by_hand: "{{ service.scheduler.hold }}"
+  on: schedulers
+  when: replaces_log
+  danger: changes
+  confirm: key
+  with: stop-schedulers
+  idempotent: true
+  holds_until: move-aside
+  undo: inverse
+  guard:
+    - process: { absent: scheduler }
+  do:
+    - service:
+        hold:
+          because: >-
+            Firstlight is replacing its replicated log to restore a backup. If it started now, it would vote with
+            an incomplete log.
+  gates:
+    - service: { held: {} }
+      say: a file next to its log says not to start it

@@ -1,0 +1,327 @@
+# Assess log damage: judge the stopped replicas, and recover the log if they still have it.
+#
+# A recovered log needs no backup: the session then goes straight to the clean-up. Otherwise the next file replaces the log.
+
+- id: replicas-stopped
+  title: Check each replica again, stopped
+  why: >-
+    Before the stop the logs were still being written, so nobody could say for sure what a quorum has. From here
+    on Firstlight relies on this check.
+  expect: The same as before the stop, perhaps a few positions more.
+  by_hand: |-
+    sudo cp -a {{ host.log_dir }} /tmp/log-stopped   # work on a copy
+    sudo mesos-log read --path=/tmp/log-stopped
+  on: schedulers
+  danger: reads
+  timeout: 300s
+  do:
+    - replica: {}
+      register: stopped
+
+- id: judge-stopped
+  title: Diagnose the stopped log
+  why: >-
+    This is the last diagnosis before the log is reinitialized. The verdict before the stop:
+    {{ outputs.verdict.headline }}.
+  expect: >-
+    Usually the same verdict. No replica is registered in ZooKeeper any more. If one is, its scheduler is missing
+    from the inventory, and would vote in the new log.
+  by_hand: |-
+    # Answer the three questions again. No replica may be listed here:
+    zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
+  danger: reads
+  do:
+    - verdict:
+        replicas: stopped
+        logs: logs
+        running: before
+        flapping: "{{ inputs.flapping }}"
+        messages: "{{ inputs.messages }}"
+        damaged: "{{ inputs.damaged }}"
+        stopped: true
+      register: final
+  gates:
+    - log_group: { at_most: "0" }
+      say: no replica is registered in ZooKeeper
+      when: has_zookeeper
+      within: 45s
+
+- id: decide-again
+  title: Continue after a new diagnosis?
+  why: >-
+    The diagnosis of the stopped log is different. Before the stop: {{ outputs.verdict.headline }}. Now:
+    {{ outputs.final.headline }}. {{ outputs.final.reason }}
+  expect: >-
+    Trust the new diagnosis. No log has been changed yet. If you stop here, the cleanup starts the schedulers
+    again, provided that the log is healthy.
+  by_hand: Compare both diagnoses with their reasons, and write down why you continue or stop.
+  when: { not: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] } }
+  decision:
+    headline: "The stopped log shows something else: {{ outputs.final.headline }}"
+    means: >-
+      {{ outputs.final.reason }}. Before the stop: {{ outputs.verdict.headline }}. No log has been changed yet.
+    evidence: [{ step: replicas-stopped, as: log }]
+  danger: reads
+  confirm: key
+  inputs:
+    - id: course_at_rest
+      title: What do you want to do?
+      type: choice
+      choices:
+        - { choice: restore, shown: continue, means: "recovers the log if that is possible, or restores a backup" }
+        - { choice: do not restore, shown: stop here, means: "restores nothing, and changes no log" }
+  ends:
+    when: { text: "{{ inputs.course_at_rest }}", is: [do not restore] }
+    outcome: stopped by you after the stopped log was diagnosed ({{ outputs.final.decision }}); no log was changed
+
+- id: rebuild-log
+  title: Build one log from all replicas
+  why: >-
+    No quorum of replicas is good, but the data is still there. {{ outputs.final.reason }}. Firstlight takes each
+    entry from any replica that still has it, even from a damaged one. No host is changed yet.
+  expect: One log, what it lacks, and which running tasks Aurora would kill or start because of that. You decide next.
+  by_hand: |-
+    # Stop every scheduler, and copy all log directories to one machine. Then there:
+    firstlight log rebuild DIRECTORY… --to NEW
+    # If a host is dead, add --begin POSITION, beyond the end of its log.
+  when: can_recover_log
+  danger: reads
+  timeout: 30min
+  do:
+    - log_begin: { replicas: stopped, quorum: quorum, logs: logs }
+      register: beyond
+    - rebuilt_log:
+        replicas: stopped
+        around: "{{ outputs.final.host }}"
+        begin: "{{ outputs.beyond.at }}"
+        master: "{{ cluster.master_url }}"
+        logs: logs
+      register: rebuilt
+  # The file is only on this machine. Anyone who takes the session over builds it again, before a log is renamed.
+  holds_until: set-lost-aside
+  again_from: bring-back
+  gates:
+    - files: { exists: { path: "{{ outputs.rebuilt.log.path }}" } }
+      say: the new log is on this machine
+      when: log_was_rebuilt
+
+- id: bring-back
+  title: Recover the log, or restore a backup?
+  why: >-
+    {{ outputs.final.reason }}. Firstlight can build one log from what is left, and write it to every host. You
+    then need no backup. Every scheduler is stopped, and its start is blocked.
+  expect: >-
+    If you recover the log, Firstlight renames and keeps the old directories, writes the new log to every host,
+    and checks it there. If it is good, this session ends, and its cleanup starts the schedulers. If you restore a
+    backup, the remaining log is only renamed and kept. If someone has copied a log by hand, Firstlight checks the
+    copies.
+  # Every directory goes into the new log, so that no damaged one is copied over the others.
+  by_hand: |-
+    # On your machine, for each host: copy its log directory.
+    mkdir -p logs/{{ host.name }} && ssh {{ host.name }} "sudo tar -C {{ host.log_dir }} -cf - ." | tar -C logs/{{ host.name }} -xf -
+    # Once, when you have all of them: build one log.
+    firstlight log rebuild logs/* --to recovered
+    # For each host: put the new log in the place of the old one, which is kept.
+    tar -C recovered -cf - . | ssh {{ host.name }} "sudo mkdir {{ host.log_dir }}.copy && sudo tar -C {{ host.log_dir }}.copy -xf - && sudo chown -R {{ cluster.scheduler_user }} {{ host.log_dir }}.copy && sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo mv {{ host.log_dir }}.copy {{ host.log_dir }}"
+  on: schedulers
+  when: can_recover_log
+  decision:
+    headline: "{{ outputs.final.diagnosis }}"
+    means: "Every scheduler is stopped. No log has been changed. If you recover the log: {{ outputs.rebuilt.kills_text }}."
+    costs: "{{ outputs.rebuilt.costs }}."
+    table: { from: rebuilt, list: killed_jobs, show: [kills, job, owners] }
+    evidence: [{ step: replicas-stopped, as: log }]
+  danger: reads
+  inputs:
+    - id: survivor
+      title: The log was checked again after the stop. What do you want to do?
+      type: choice
+      choices:
+        - choice: copy
+          shown: recover the log
+          means: "builds one log from all replicas; loses {{ outputs.rebuilt.loses }}"
+          when: log_was_rebuilt
+          advised: { all: [log_was_rebuilt, { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }] }
+        - choice: restore
+          shown: restore a backup instead
+          means: gives this log up; loses every change since the backup
+        - choice: copied
+          shown: check a copy that was made by hand
+          means: changes nothing; h shows how to copy
+        - choice: stop here
+          means: "{{ cluster.name }} stays down, and no log is changed"
+  confirm: key
+  ends:
+    when: { text: "{{ inputs.survivor }}", is: [stop here] }
+    outcome: >-
+      stopped by you: the log can still be recovered from {{ outputs.rebuilt.from }}. Until then, do not
+      initialize a log or start a scheduler; their start is blocked
+
+- id: set-lost-aside
+  title: Rename the old logs
+  why: The recovered log takes their place on every host. The old logs are kept, and come back if you abort.
+  expect: An empty directory on every host. Each old log is kept under a new name.
+  by_hand: |-
+    sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
+  on: schedulers
+  when: writes_recovered_log
+  decision:
+    headline: Write the recovered log to every host
+    means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.kills_text }}."
+    costs: "{{ outputs.rebuilt.costs }}."
+    evidence: [{ step: replicas-stopped, as: log }]
+  danger: destroys
+  confirm: { type: "copy the log of {{ outputs.final.host }}" }
+  undo: inverse
+  guard:
+    - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+    - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+    - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
+  do:
+    - files: { move_aside: { path: "{{ host.log_dir }}" } }
+  gates:
+    # Puppet or Chef may initialize a blank log there at once.
+    - replica: { blank: true }
+      say: no old data is left in the log's directory
+  on_return: >-
+    Its scheduler may have started with the host, using a log from before the recovery. Stop it and rename that
+    log: {{ service.scheduler.stop }} ; sudo mv {{ host.log_dir }} {{ host.log_dir }}.old ; do not initialize a
+    new one. Without a log, the scheduler copies it from the others.
+
+- id: copy-log
+  title: Write the recovered log
+  why: Every replica then has the same log, so an election loses nothing.
+  expect: The same files on every host, each compared by its SHA-256.
+  by_hand: See the commands (h) of “Recover the log, or restore a backup?”.
+  on: schedulers
+  when: writes_recovered_log
+  danger: changes
+  confirm: key
+  with: set-lost-aside
+  idempotent: true
+  timeout: 30min
+  undo: { unneeded: "restoring the old logs moves the new one away" }
+  guard:
+    - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+  do:
+    - initialize_log: { with: none, log: rebuilt }
+  gates:
+    - replica: { status: VOTING, sound: true, unlocked: true }
+      say: the new log is complete, and its lock is free
+    - replica: { begins: "{{ outputs.rebuilt.begin }}" }
+      say: it begins beyond the end of every old replica
+      when: { not: { text: "{{ outputs.rebuilt.begin }}", is: [none] } }
+
+- id: copies
+  title: Check the copies
+  why: A blank replica votes like a good one, but has no data.
+  expect: The same positions and the same snapshot on every host.
+  by_hand: "firstlight log inspect DIRECTORY…   # copies of all log directories"
+  on: schedulers
+  when: checks_copies
+  danger: reads
+  timeout: 300s
+  do:
+    - replica: {}
+      register: copies
+
+- id: judge-copies
+  title: Diagnose the copies
+  why: The schedulers start with these logs next. Two blank replicas would overrule the good one without a message.
+  expect: >-
+    The log is healthy on every replica. The session then ends, and its cleanup starts the schedulers. Older
+    messages in the schedulers' logs do not count here.
+  by_hand: Compare what you read in the directories.
+  when: checks_copies
+  danger: reads
+  do:
+    - verdict:
+        replicas: copies
+        running: before
+        brought_back: final
+        flapping: "no"
+        messages: "no"
+        damaged: "no"
+        stopped: true
+      register: copied
+
+- id: copies-hold
+  title: Keep the recovered log
+  why: Every replica has the recovered log. The old logs stay renamed.
+  expect: The session ends, and its cleanup starts the schedulers.
+  by_hand: There is nothing to do.
+  on: schedulers
+  when: { all: [checks_copies, copies_are_good] }
+  danger: reads
+  settles: [set-lost-aside]
+  gates:
+    - replica: { unlocked: true }
+      say: the log's lock is free
+  ends:
+    when: copies_are_good
+    outcome: >-
+      the log was recovered from {{ outputs.rebuilt.from }}; no backup was restored. Lost: {{ outputs.rebuilt.loses }}
+
+- id: copies-suffice
+  title: Start although one replica lacks the log?
+  why: >-
+    The log is recovered: a quorum of replicas has it. One replica does not have it yet.
+    {{ outputs.copied.reason }}
+  expect: >-
+    If you go on, this session ends, and its cleanup starts the schedulers. It is better to write the log to the
+    last host too. To do that, go back (b) to “Recover the log, or restore a backup?”.
+  by_hand: Compare the directories with that of {{ outputs.final.host }}.
+  when: { all: [checks_copies, one_copy_is_bad] }
+  danger: reads
+  checklist:
+    - id: quorum-suffices
+      text: Start the schedulers although one replica does not have the recovered log.
+  confirm: key
+  settles: [set-lost-aside]
+  ends:
+    when: one_copy_is_bad
+    outcome: >-
+      the log was recovered on a quorum of hosts; no backup was restored. Lost: {{ outputs.rebuilt.loses }}
+
+- id: copies-fail
+  title: The copies are not good. Give up this log for a backup?
+  why: >-
+    The logs on the hosts differ from what can still be recovered. Verdict: {{ outputs.copied.headline }}.
+    {{ outputs.copied.reason }}
+  decision:
+    headline: "The copies are not good: {{ outputs.copied.headline }}"
+    means: "{{ outputs.copied.reason }}. To recover the log after all, go back (b)."
+  expect: >-
+    To recover the log after all, go back (b) to “Recover the log, or restore a backup?”. It has not been given up
+    yet. If you go on, you restore a backup next, and all logs that are there now are renamed and kept.
+  by_hand: Compare the directories with that of {{ outputs.final.host }}.
+  on: schedulers
+  when: checks_copies
+  danger: reads
+  checklist:
+    - id: copies-given-up
+      text: Give up the log, and restore a backup. Every change since the backup is lost.
+  confirm: key
+  do:
+    # Only a log that was checked may be renamed.
+    - replica: {}
+      register: stopped
+
+- id: copy-survivor
+  title: Give up the log that can be recovered?
+  why: >-
+    The log can still be recovered: {{ outputs.final.reason }}. You chose to restore a backup instead.
+  expect: >-
+    To recover the log, go back (b) to “Recover the log, or restore a backup?”. If you go on, the old logs are renamed with the
+    others and kept, and every change since the backup is lost.
+  by_hand: Decide, and write down why.
+  when: can_recover_log
+  decision:
+    headline: The log can still be recovered. Give it up?
+    warns: true
+    means: A backup loses every later change. The old logs are renamed and kept. To recover the log, go back (b).
+  danger: reads
+  checklist:
+    - id: survivor-considered
+      text: I know that the log can be recovered, and I want a backup instead.
+  confirm: { type: "restore a backup although a survivor exists" }

@@ -1,0 +1,98 @@
+# Clean up: check whether the cluster is up.
+#
+# These steps run however the session ends, and change nothing. The last page, the report and the exit code begin with
+# their result.
+
+- id: all-run
+  title: Check that every scheduler runs
+  why: The last page, the report and the exit code say first whether {{ cluster.name }} is up.
+  expect: On every host, a process that stays and a port that accepts connections. If one is missing, the last page says so.
+  by_hand: |-
+    pgrep -af aurora
+    curl -s http://{{ host.http_at }}/vars
+  on: schedulers
+  danger: reads
+  may_skip: true
+  gates:
+    - process: { present: scheduler }
+      say: the scheduler runs
+      stable_for: 2s
+      within: 30s
+    - port: { open: "{{ host.http_at }}" }
+      say: its HTTP port accepts connections
+      within: 30s
+    - flags: { running: { where_given: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
+      say: its flags do not isolate it from Mesos
+      within: 30s
+
+- id: one-leads
+  title: Check that one of them leads
+  why: Users need one leader that is registered with the master. If the log is lost, no scheduler becomes leader.
+  expect: >-
+    An election takes some seconds after the start, and a minute if the log is long. If nobody leads after that, the
+    cluster is DOWN, and the last page says what to do.
+  by_hand: aurora_admin get_scheduler {{ cluster.name }}
+  danger: reads
+  may_skip: true
+  gates:
+    - leader: {}
+      register: leads
+      say: one scheduler leads
+      within: 180s
+    - master: { registered: true }
+      say: it is registered with the master
+      within: 180s
+
+- id: sweep-ahead
+  title: Find out when Aurora kills unknown tasks
+  why: >-
+    The schedulers started with another log, and this session does not wait for their first implicit
+    reconciliation. It kills every task that is not in this log.
+  expect: The time. The last page shows it, and whom to tell.
+  by_hand: |-
+    # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
+    # reconciliation_initial_delay and reconciliation_schedule_spread.
+  on: { host: "{{ outputs.leads.name }}" }
+  when:
+    all:
+      - { not: runs_to_the_end }
+      - { any: [{ text: "{{ session.no_way_back }}", is: ["yes"] }, { text: "{{ outputs.unknown.kills }}", known: true }] }
+      - has_leader
+  danger: reads
+  may_skip: true
+  gates:
+    - sweep: {}
+      register: sweep
+      say: Firstlight knows when unknown tasks are killed
+      within: 30s
+
+- id: tasks-run
+  title: Count the running tasks again
+  why: Tasks run with or without a scheduler. Their number is what users notice.
+  expect: About as many as before.
+  by_hand: "curl -sL MASTER/state   # MASTER: one of {{ cluster.master_url }}"
+  danger: reads
+  may_skip: true
+  gates:
+    - master: {}
+      say: tasks
+      within: 30s
+
+- id: still-run
+  title: Check that every scheduler still runs
+  why: A scheduler may have given up in the meantime. Then its process still runs, but its port is closed.
+  expect: The same processes as before, with their ports open.
+  by_hand: |-
+    pgrep -af aurora
+    curl -s http://{{ host.http_at }}/vars
+  on: schedulers
+  when: has_leader
+  danger: reads
+  may_skip: true
+  gates:
+    - process: { present: scheduler }
+      say: the scheduler still runs
+      within: 1s
+    - port: { open: "{{ host.http_at }}" }
+      say: its HTTP port still accepts connections
+      within: 1s
