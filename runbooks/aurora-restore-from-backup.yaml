@@ -182,12 +182,12 @@ outline:
   - title: Assess log damage
     items:
       - { title: Check every replica, from: replicas-stopped }
+      - { title: Write the recovered log, from: set-lost-aside, when: seems_recoverable }
       - { title: Give up the log, from: copies-fail, when: { text: "{{ inputs.survivor }}", is: [restore] } }
       - { title: Isolate from Mesos, from: block-traffic }
       - { title: Reinitialize the log, from: move-aside }
   - title: Restore
     items:
-      - { title: Write the recovered log, from: set-lost-aside, when: seems_recoverable }
       - { title: Elect a leader, from: start-initialized }
       - { title: Choose a backup, from: list-backups }
       - { title: Stage it on the leader, from: copy-backup }
@@ -197,6 +197,58 @@ outline:
       - { title: Undo temporary changes, from: stop-for-cleanup }
       - { title: Start the schedulers, from: start-normal }
       - { title: Check the result, from: sweep-time }
+
+# The conditions in words, for `firstlight plan`.
+branches:
+  - { when: has_zookeeper, say: the cluster uses ZooKeeper }
+  - { when: has_firewall, say: the inventory has a firewall }
+  - { when: never_reconciles, say: Aurora is older than 0.9 }
+  - { when: { not: never_reconciles }, say: Aurora is 0.9 or newer }
+  - { when: blocks_traffic, say: you chose to block traffic }
+  - { when: simulates, say: you chose a simulation }
+  - { when: seems_recoverable, say: the log can be recovered }
+  - { when: seems_lost, say: the log is lost }
+  - { when: replaces_log, say: the log is being replaced }
+  - { when: can_recover_log, say: the stopped log can be recovered }
+  - { when: log_was_rebuilt, say: a log could be built }
+  - { when: writes_recovered_log, say: you chose to recover the log }
+  - { when: checks_copies, say: the recovered log was copied }
+  - { when: copies_are_good, say: every copy is good }
+  - { when: one_copy_is_bad, say: only a quorum of the copies is good }
+  - { when: log_begins_at_start, say: every old log was renamed }
+  - { when: someone_restored, say: someone else has restored a backup }
+  - { when: has_changed, say: this session has changed something }
+  - { when: runs_to_the_end, say: the procedure has not ended early }
+  - { when: { not: runs_to_the_end }, say: the procedure has ended early }
+  - { when: quorum_has_state, say: a quorum has the right state }
+  - { when: { not: logs_conflict }, say: at most one log conflicts with it }
+  - { when: start_is_unsafe, say: the logs make a start unsafe }
+  - { when: starts_anyway, say: you chose to start anyway }
+  - { when: log_needs_copy, say: the log is not empty }
+  - { when: has_leader, say: a scheduler leads }
+  - { when: { text: "{{ inputs.survivor }}", is: [restore] }, say: you prefer a backup to the recovered log }
+  - { when: { not: { text: "{{ inputs.survivor }}", is: [stop here] } }, say: you did not stop before recovering the log }
+  - { when: { not: { text: "{{ inputs.delete_tasks }}", is: [""] } }, say: you chose tasks to remove }
+  - { when: { text: "{{ inputs.backup.host }}", is: ["{{ outputs.leader.name }}"] }, say: the backup is on the leader }
+  - { when: { text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }, say: the evidence contradicts an answer }
+  - { when: { text: "{{ outputs.verdict.decision }}", is: [healthy] }, say: the log is healthy }
+  - { when: { text: "{{ outputs.verdict.decision }}", is: [one_replica] }, say: a quorum is good }
+  - { when: { text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }, say: this host has the bad replica }
+  - { when: { text: "{{ outputs.before.registered }}", is: ["yes"] }, say: the cluster is up }
+  - { when: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }, say: the diagnosis is unchanged }
+  - { when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }, say: the stopped log is lost }
+  - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
+  - { when: { text: "{{ outputs.begin.sure }}", is: ["no"] }, say: the end of an old log is unknown }
+  - { when: { not: { text: "{{ cluster.outside }}", is: [none] } }, say: the inventory names a machine outside }
+  - { when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }, say: the replay has made a backup }
+  - { when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }, say: the backup is older than your limit }
+  - { when: { text: "{{ outputs.doomed.kills }}", is: ["0"] }, say: no task is killed }
+  - { when: { text: "{{ outputs.meant.decision }}", is: [one_replica] }, say: a replica outside the quorum is bad }
+  - { when: { text: "{{ outputs.meant.contrary }}", is: [one] }, say: one log conflicts with the others }
+  - { when: { text: "{{ outputs.last.start_loses }}", is: ["yes"] }, say: a start would delete data }
+  - { when: { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }, say: Aurora has reconciled }
+  - { when: { text: "{{ session.no_way_back }}", is: ["yes"] }, say: a backup was committed }
+  - { when: { text: "{{ outputs.unknown.kills }}", known: true }, say: the kills were predicted }
 
 host_columns:
   - title: log

@@ -1,20 +1,3 @@
-# Replace a member of etcd
-# - reads   ? you decide   * changes   ! replaces or deletes data
-# (…) only if needed   [exit] the procedure can end here
-#
-# 1 Check
-#   Look at the cluster     - Compare the members [exit]
-#   Choose the member       ? Choose the member to replace
-# 2 Replace
-#   Stop it                 * Stop the member
-#   Rename its data         * Rename its data
-#   Add it again            * Change its settings so that it joins the cluster
-#                           * Remove it from the cluster, and add it again
-#   Start it                * Start it
-#                           * (Give it a vote)
-# 3 Final check, also after an abort or an early end
-#   Check the result        - Check that every member is up
-#
 # Replaces one etcd member whose data is lost or corrupt, while the others still have a quorum. For etcd 3.4 to 3.6. If there is no
 # quorum, use `etcd-restore`. It also adds a host of the inventory that a restore has left out.
 format: 1
@@ -59,6 +42,17 @@ outline:
   - title: Clean up
     items:
       - { title: Check the result, from: serves }
+
+# The conditions in words, for `firstlight plan`.
+branches:
+  - { when: list-elsewhere, say: Firstlight cannot edit the list of members }
+  - { when: list-in-file, say: the members are listed in an environment file }
+  - { when: list-in-configuration, say: the members are listed in a configuration file }
+  - { when: list-in-manifest, say: the members are listed in a manifest }
+  - { when: { text: "{{ outputs.seen.quorum }}", is: ["no"] }, say: the cluster has no quorum }
+  - { when: { text: "{{ outputs.lost.there }}", is: ["yes"] }, say: the data directory exists }
+  - { when: { text: "{{ outputs.lost.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }
+  - { when: { text: "{{ outputs.names.promote }}", is: ["yes"] }, say: the member joins as a learner }
 
 host_columns:
   - title: data

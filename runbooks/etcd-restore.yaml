@@ -1,32 +1,3 @@
-# Restore etcd
-# - reads   ? you decide   * changes   ! replaces or deletes data
-# (…) only if needed   [exit] the procedure can end here
-#
-# 1 Check
-#   Look at the cluster     - Check that there is something to restore [exit]
-#   Decide what to do       ? Decide whether to restore [exit]
-# 2 Stop
-#   Stop the members        * Stop every member
-#                           * Block the start of every member
-#   Read what is left       * Read the data of every member
-# 3 Restore
-#   Choose what to restore  ? Choose what to restore
-#   Copy it to each member  * Copy the file to every member
-#   Replace the data        * Rename the old data
-#                           * Restore the data of every member
-#                           * Unblock the start of every member
-#   Start the members       * Start every member
-#                           * Check that every member accepts writes
-#                           ? (Keep the restored data, although Kubernetes is
-#                             not ready?)
-#                           ? (Put the old data back) [exit]
-#   Restart the clients     branch: <inputs.source.what> is snapshot
-#                           ? (Restart the clients that watch for changes)
-# 4 Clean up, also after an abort or an early end
-#   Undo temporary changes  * Remove temporary changes
-# 5 Final check, also after an abort or an early end
-#   Check the result        - Check that every member is up
-#
 # Restores an etcd cluster that lost its quorum, for etcd 3.4 to 3.6.
 #
 # Every member gets the same data: that of a member that still has it, or a snapshot. The old data is renamed and kept, never
@@ -85,6 +56,17 @@ outline:
       - { title: Restart the clients, from: watchers, when: { text: "{{ inputs.source.what }}", is: snapshot } }
       - { title: Undo temporary changes, from: put-back }
       - { title: Check the result, from: serves }
+
+# The conditions in words, for `firstlight plan`.
+branches:
+  - { when: in-a-container, say: etcd runs in a container }
+  - { when: has-api-servers, say: the hosts have API servers of Kubernetes }
+  - { when: goes-back, say: you chose the old data }
+  - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
+  - { when: { text: "{{ inputs.source.what }}", is: [surviving data] }, say: you restore surviving data }
+  - { when: { text: "{{ inputs.source.lacks }}", is: ["0"] }, say: no revision is lost }
+  - { when: { text: "{{ outputs.api.ready }}", is: ["no"] }, say: Kubernetes is not ready }
+  - { when: { text: "{{ outputs.survivor.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }
 
 host_columns:
   - title: data

@@ -67,11 +67,8 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     ))?;
     let mut earlier = PrecedingActions::new();
     let (mut answers_valid, mut possible, mut has_ended) = (true, Finding::Holds, false);
-    for (phase, step) in runbook.steps_with_phases() {
-        print(&format!(
-            "\n{} / {} [{:?}]\n",
-            phase.title, step.title, step.danger
-        ))?;
+    for (_, phase, step) in runbook.numbered_steps() {
+        print(&format!("\n{phase} / {} [{:?}]\n", step.title, step.danger))?;
         if let Some(why) = answers.skip.get(&step.id) {
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;

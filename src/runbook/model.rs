@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     kind::{Command, Kind},
-    overview::{HostColumn, OfferedAction, OutlineSection},
+    overview::{Branch, HostColumn, OfferedAction, OutlineSection},
     raw,
     text::Text,
 };
@@ -62,6 +62,9 @@ pub struct Runbook {
     /// The wizard's checklist. Without it, each phase is a heading and each step an item.
     #[serde(default)]
     pub outline: Vec<OutlineSection>,
+    /// Words that `firstlight plan` prints in place of conditions.
+    #[serde(default)]
+    pub branches: Vec<Branch>,
     /// More columns for the wizard's table of hosts.
     #[serde(default)]
     pub host_columns: Vec<HostColumn>,

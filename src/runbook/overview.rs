@@ -9,13 +9,13 @@ use serde::Deserialize;
 use crate::{
     checker::Checker,
     kind::Kind,
-    model::{Condition, Danger, DecisionTable, GroupName, Runbook, StepId},
+    model::{Condition, Danger, DecisionTable, GroupName, Phase, Runbook, Step, StepId},
     names::steps_with_paths,
     problem::DocPath,
     text::Text,
 };
 
-/// A heading of the wizard's checklist, with its items.
+/// A phase as people see it, with its items in the wizard's checklist.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OutlineSection {
@@ -36,6 +36,79 @@ pub struct OutlineItem {
     /// For a branch: until the session gets there, it is listed only if this is true. If one of its steps `ends` the
     /// procedure, it hides the items that would then not run.
     pub when: Option<Condition>,
+}
+
+/// A condition in words.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Branch {
+    /// The condition, as the steps have it.
+    pub when: Condition,
+    /// Words that can follow “if”.
+    pub say: String,
+}
+
+/// A phase as the wizard, the plan and the report show it.
+pub struct ShownPhase<'a> {
+    pub title: &'a str,
+    /// Its steps in their order, each with the entry of `phases` that has it.
+    pub steps: Vec<(&'a Phase, &'a Step)>,
+}
+
+impl ShownPhase<'_> {
+    /// Returns whether all its steps also run after an abort.
+    pub fn runs_always(&self) -> bool {
+        self.steps.iter().all(|(phase, _)| phase.always)
+    }
+}
+
+impl Runbook {
+    /// Returns the sections of `outline`, or else the phases. Steps keep the order in which they run: an item that runs
+    /// before one of an earlier section is shown in that section.
+    pub fn shown_phases(&self) -> Vec<ShownPhase<'_>> {
+        if self.outline.is_empty() {
+            let phases = self.phases.iter().map(|phase| ShownPhase {
+                title: &phase.title,
+                steps: phase.steps.iter().map(|step| (phase, step)).collect(),
+            });
+            return phases.collect();
+        }
+        let mut rest: Vec<_> = self.steps_with_phases().collect();
+        let mut shown = Vec::new();
+        for section in &self.outline {
+            let Some(last) = rest
+                .iter()
+                .rposition(|(_, step)| section.has_item_from(step))
+            else {
+                continue;
+            };
+            let begins_item = |step| self.outline.iter().any(|other| other.has_item_from(step));
+            let tail = rest
+                .iter()
+                .skip(last + 1)
+                .take_while(|(_, step)| !begins_item(step))
+                .count();
+            shown.push(ShownPhase {
+                title: &section.title,
+                steps: rest.drain(..=last + tail).collect(),
+            });
+        }
+        shown
+    }
+
+    /// Returns each step with its number, such as `2.1`, and the title of its shown phase.
+    pub fn numbered_steps(&self) -> impl Iterator<Item = (String, &str, &Step)> {
+        (1..).zip(self.shown_phases()).flat_map(|(major, phase)| {
+            let steps = (1..).zip(phase.steps);
+            steps.map(move |(minor, (_, step))| (format!("{major}.{minor}"), phase.title, step))
+        })
+    }
+}
+
+impl OutlineSection {
+    fn has_item_from(&self, step: &Step) -> bool {
+        self.items.iter().any(|item| item.from == step.id)
+    }
 }
 
 /// A column of the table of hosts.
@@ -76,6 +149,9 @@ pub struct OfferedAction {
 impl Checker<'_> {
     pub(crate) fn check_overview(&mut self, runbook: &Runbook) {
         let root = DocPath::root();
+        for (path, branch) in root.list("branches", &runbook.branches) {
+            self.require_literal(&branch.say, &path.key("say"));
+        }
         let sections = root.list("outline", &runbook.outline);
         let items: Vec<_> = sections
             .iter()

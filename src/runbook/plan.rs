@@ -179,8 +179,8 @@ pub fn make_plan(
     RunbookPlan { blocks, text }
 }
 
-fn step_heading(phase_number: usize, step_number: usize, step: &Step) -> String {
-    let heading = format!("{phase_number}.{step_number} {}", step.title);
+fn step_heading(number: &str, step: &Step) -> String {
+    let heading = format!("{number} {}", step.title);
     match step.danger {
         Danger::Reads => heading,
         _ => format!("{heading}  [{}]", step.danger_label()),
@@ -234,28 +234,27 @@ impl<'a> Planner<'a> {
         );
         if self.explains {
             // An overview with one line for each step, because the details fill many pages.
-            let lines = (1..)
-                .zip(&runbook.phases)
-                .flat_map(|(phase_number, phase)| {
-                    (1..).zip(&phase.steps).map(move |(step_number, step)| {
-                        step_heading(phase_number, step_number, step)
-                            + step.when.as_ref().map_or("", |_| ", if needed")
-                    })
-                });
+            let lines = runbook.numbered_steps().map(|(number, _, step)| {
+                step_heading(&number, step) + step.when.as_ref().map_or("", |_| ", if needed")
+            });
             self.push_list("steps", lines);
         }
-        for (phase_number, phase) in (1..).zip(&runbook.phases) {
-            let always = match (phase.serves, phase.always) {
+        for (major, shown) in (1..).zip(runbook.shown_phases()) {
+            let serves = shown.steps.iter().all(|(phase, _)| phase.serves);
+            let always = match (serves, shown.runs_always()) {
                 (true, _) => " (always; its result comes first in the report)",
                 (false, true) => " (always)",
                 (false, false) => "",
             };
             self.blocks.push(Block::Heading(
                 2,
-                format!("{phase_number}. {}{always}", phase.title),
+                format!("{major}. {}{always}", shown.title),
             ));
-            for (step_number, step) in (1..).zip(&phase.steps) {
-                self.push_step(step_heading(phase_number, step_number, step), step);
+            for (minor, (phase, step)) in (1..).zip(&shown.steps) {
+                self.push_step(step_heading(&format!("{major}.{minor}"), step), step);
+                if phase.always && !shown.runs_always() {
+                    self.push_field("runs", "also after an abort or an early end".to_owned());
+                }
             }
         }
         if !runbook.commands.is_empty() {
@@ -716,12 +715,36 @@ impl<'a> RowContext<'a> {
     /// Returns a condition with the word in front of it. A negated condition becomes an exception.
     fn labeled_condition(&self, condition: &Condition) -> (&'static str, String) {
         match condition {
-            Condition::Not(part) => ("unless", self.describe_condition(part)),
+            Condition::Not(part) if self.in_words(condition).is_none() => {
+                ("unless", self.describe_condition(part))
+            }
             _ => ("only if", self.describe_condition(condition)),
         }
     }
 
+    /// Returns the author's words for a condition, or those of the question that it is about.
+    fn in_words(&self, condition: &Condition) -> Option<String> {
+        let mut branches = self.runbook.branches.iter();
+        if let Some(branch) = branches.find(|branch| branch.when == *condition) {
+            return Some(branch.say.clone());
+        }
+        let Condition::Is { text, values } = condition else {
+            return None;
+        };
+        let id = template::between_braces(&text.0)?.strip_prefix("inputs.")?;
+        let (_, input) = self.runbook.input(&id.into())?;
+        let answers: Vec<_> = values.iter().map(|value| self.display(value)).collect();
+        Some(format!(
+            "your answer to “{}” is “{}”",
+            input.title,
+            answers.join("” or “")
+        ))
+    }
+
     pub(crate) fn describe_condition(&self, condition: &Condition) -> String {
+        if let Some(words) = self.in_words(condition) {
+            return words;
+        }
         match condition {
             Condition::Mode(mode) => format!("the mode is {}", mode.as_str()),
             Condition::Is { text, values } => {

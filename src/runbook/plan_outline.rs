@@ -25,8 +25,8 @@ pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownVa
     let indent = " ".repeat(column + 2);
     let mut lines = wrap_hanging("", "", &runbook.title, WIDTH);
     lines.extend([LEGEND.to_owned(), String::new()]);
-    for (number, phase) in (1..).zip(&runbook.phases) {
-        let always = if phase.always {
+    for (number, shown) in (1..).zip(runbook.shown_phases()) {
+        let always = if shown.runs_always() {
             ", also after an abort or an early end"
         } else {
             ""
@@ -34,12 +34,12 @@ pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownVa
         lines.extend(wrap_hanging(
             &format!("{number} "),
             "  ",
-            &format!("{}{always}", phase.title),
+            &format!("{}{always}", shown.title),
             WIDTH,
         ));
         // An item shares its line with the first text that follows it.
         let mut label: Option<String> = None;
-        for step in &phase.steps {
+        for &(phase, step) in &shown.steps {
             let mut texts = Vec::new();
             let mut items = runbook.outline.iter().flat_map(|section| &section.items);
             if let Some(item) = items.find(|item| item.from == step.id) {
@@ -48,8 +48,15 @@ pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownVa
                 texts.extend(
                     item.when
                         .as_ref()
-                        .map(|when| format!("branch: {}", context.describe_condition(when))),
+                        .map(|when| format!("only if {}:", context.describe_condition(when))),
                 );
+            }
+            if phase.always
+                && !phase.serves
+                && !shown.runs_always()
+                && phase.steps.first() == Some(step)
+            {
+                texts.push("also after an abort or an early end:".to_owned());
             }
             let applies = step
                 .when

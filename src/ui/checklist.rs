@@ -79,7 +79,21 @@ pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
             .filter_map(|&(title, start, _)| item(state, now, title, range(start), own(start)))
             .collect(),
     });
-    listed.filter(|section| !section.items.is_empty()).collect()
+    // An outline always shows the same phases, also one that a branch leaves out.
+    let has_outline = !state.runbook().outline.is_empty();
+    listed
+        .filter(|section| has_outline || !section.items.is_empty())
+        .collect()
+}
+
+impl Section<'_> {
+    pub fn heading(&self) -> String {
+        format!(
+            "{}{}",
+            self.title,
+            crate::compose::only_if(self.items.is_empty(), ": left out")
+        )
+    }
 }
 
 fn declared_sections(state: &State) -> Vec<(&str, Vec<Declared<'_>>)> {
@@ -182,7 +196,7 @@ pub fn checklist_text(state: &State, now: Stamp) -> String {
                 theme.condition(item.status).1
             )
         });
-        format!("{}{}", section.title, items.joined(""))
+        section.heading() + &items.joined("")
     });
     theme.clean(&sections.joined("\n"))
 }

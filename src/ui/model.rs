@@ -411,12 +411,10 @@ pub fn render_for_display(context: &RenderContext<'_>, kind: &Kind) -> Kind {
 
 /// The number of a step, such as `2.1`: phase and step, both counted from 1.
 pub fn step_number(state: &State, id: &StepId) -> String {
-    for (phase_index, phase) in state.runbook().phases.iter().enumerate() {
-        if let Some(step_index) = phase.steps.iter().position(|step| &step.id == id) {
-            return format!("{}.{}", phase_index + 1, step_index + 1);
-        }
-    }
-    String::new()
+    let mut steps = state.runbook().numbered_steps();
+    steps
+        .find_map(|(number, _, step)| (step.id == *id).then_some(number))
+        .unwrap_or_default()
 }
 
 /// When this process began to wait for a step. The time before a resume does not count.

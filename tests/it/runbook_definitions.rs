@@ -98,3 +98,55 @@ fn a_mistake_is_reported_once() {
         );
     }
 }
+
+#[test]
+fn plans_show_the_phases_of_the_wizard_and_branches_in_words() {
+    use runbook::plan::{KnownValues, make_plan, outline};
+    for shipped in runbook::shipped::RUNBOOKS.iter() {
+        let runbook = runbook::load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
+        let plan = make_plan(&runbook, None, &KnownValues::default()).explained_text();
+        let page = outline(&runbook, None, &KnownValues::default());
+        assert!(
+            runbook
+                .numbered_steps()
+                .map(|(.., step)| step)
+                .eq(runbook.all_steps())
+        );
+        for (number, section) in (1..).zip(&runbook.outline) {
+            let title = &section.title;
+            assert!(
+                plan.contains(&format!("\n{number}. {title}"))
+                    && page.contains(&format!("\n{number} {title}"))
+            );
+            for item in &section.items {
+                assert!(
+                    runbook
+                        .numbered_steps()
+                        .any(|(_, phase, step)| step.id == item.from && phase == title)
+                );
+            }
+        }
+        let branches = plan
+            .lines()
+            .filter(|line| line.starts_with("  only if:") || line.starts_with("  unless:"));
+        let raw: Vec<_> = branches
+            .chain(page.lines())
+            .filter(|line| line.contains('<'))
+            .collect();
+        assert_eq!(raw, [""; 0]);
+    }
+}
+
+#[test]
+fn an_outline_in_another_order_does_not_reorder_the_plan() {
+    let yaml = "format: 1\nid: x\ntitle: X\noutline:\n\
+        - { title: One, items: [{ title: A, from: a }, { title: C, from: c }] }\n\
+        - { title: Two, items: [{ title: B, from: b }, { title: D, from: d }] }\n\
+        phases: [{ title: All, steps: [{ title: a }, { title: b }, { title: c }, { title: d }, { title: e }] }]";
+    let runbook = runbook::load_runbook("", yaml.as_bytes()).unwrap();
+    let steps: Vec<_> = runbook
+        .numbered_steps()
+        .map(|(number, _, step)| number + &step.title)
+        .collect();
+    assert_eq!(steps, ["1.1a", "1.2b", "1.3c", "2.1d", "2.2e"]);
+}

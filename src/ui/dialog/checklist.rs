@@ -51,7 +51,7 @@ impl DialogContent for Checklist {
             Some(PageItem::ListEntry(self.selected)),
         );
         for section in sections(scene.state(), scene.situation.now) {
-            doc.text(TextRole::Strong, section.title);
+            doc.text(TextRole::Strong, &section.heading());
             for item in section.items {
                 let (symbol, role) = item_mark(doc.theme, &item);
                 let time = item.took_ms.map(text::words::clock).unwrap_or_default();

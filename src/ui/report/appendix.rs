@@ -35,8 +35,8 @@ fn write_steps(report: &SessionReport, page: &mut ReportPage) {
     if reached.is_empty() {
         page.text(plain("No step was started."));
     }
-    for steps in reached.chunk_by(|entry, next| entry.phase == next.phase) {
-        if let Some(phase) = steps.first().and_then(|step| non_empty(&step.phase)) {
+    for steps in reached.chunk_by(|entry, next| entry.shown_phase == next.shown_phase) {
+        if let Some(phase) = steps.first().and_then(|step| non_empty(&step.shown_phase)) {
             page.push(ReportBlock::Subheading(phase.to_owned()));
         }
         let entries = steps.iter().map(|step| {

@@ -386,6 +386,9 @@ pub struct LossEntry {
 pub struct StepTime {
     /// The phase's title.
     pub phase: String,
+    /// The phase that people see.
+    #[serde(skip)]
+    pub shown_phase: String,
     /// The step's title.
     pub step: String,
     /// Its status in one word.

@@ -589,7 +589,8 @@ impl<'a> Gatherer<'a> {
 
     fn add_steps(&mut self) {
         let state = self.state;
-        for step in &state.steps {
+        for (step, (_, shown_phase, _)) in state.steps.iter().zip(state.runbook().numbered_steps())
+        {
             let Some((phase, model)) = state.phase_and_step(&step.id) else {
                 continue;
             };
@@ -597,6 +598,7 @@ impl<'a> Gatherer<'a> {
             let end = step.closed_at.unwrap_or(state.last_event_at);
             self.report.steps.push(StepTime {
                 phase: phase.title.clone(),
+                shown_phase: shown_phase.to_owned(),
                 step: model.title.clone(),
                 status,
                 ready: step.ready_at.map(Moment::from),

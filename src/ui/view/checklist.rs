@@ -19,7 +19,7 @@ const GAP: usize = 3;
 
 enum ListLine<'a> {
     Blank,
-    Heading(&'a str),
+    Heading(String),
     NoUndo,
     Item(&'a Item<'a>),
 }
@@ -32,7 +32,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let mut can_undo = true;
     for section in &sections {
         lines.extend((!lines.is_empty()).then_some(ListLine::Blank));
-        lines.push(ListLine::Heading(section.title));
+        lines.push(ListLine::Heading(section.heading()));
         for item in &section.items {
             lines.extend(
                 (item.has_no_undo && std::mem::take(&mut can_undo)).then_some(ListLine::NoUndo),
@@ -55,7 +55,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         let bar = theme.horizontal_bar();
         let (role, text) = match line {
             ListLine::Blank => continue,
-            ListLine::Heading(title) => (TextRole::Strong, theme.fit(title, row.width.into())),
+            ListLine::Heading(title) => (TextRole::Strong, theme.fit(&title, row.width.into())),
             ListLine::NoUndo => (
                 TextRole::Warn,
                 format!(
@@ -120,6 +120,8 @@ pub fn draw_headings(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         let mut statuses = section.items.iter().map(|item| item.status);
         let status = if section.items.iter().any(|item| item.is_current) {
             StepDisplayStatus::Ready
+        } else if section.items.is_empty() {
+            StepDisplayStatus::NotNeeded
         } else {
             statuses
                 .find(|status| *status != StepDisplayStatus::Done)
