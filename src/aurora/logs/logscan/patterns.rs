@@ -600,6 +600,10 @@ mod tests {
             EmbeddedMessage::At(17),
         );
         check(
+            "\tat a.B.deleteRecoveryTasks(B.java:643)",
+            EmbeddedMessage::Nothing,
+        );
+        check(
             "ERROR Lost leadership, committing suicide.</td>",
             EmbeddedMessage::At(6),
         );
