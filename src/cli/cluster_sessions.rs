@@ -217,7 +217,7 @@ fn describe_kept(hosts: &[&str], kept: &[(HostName, String)]) -> String {
 fn append_to_record(sessions: &SessionStore, id: &str, text: &str) -> Result<()> {
     let (mut journal, ..) = sessions.open_for_writing(id, &locate::journal_holder())?;
     let text = text.to_owned();
-    journal.append(system_clock(), &[Event::Noted { text }])?;
+    journal.append(system_clock(), &[Event::note(text)])?;
     Ok(())
 }
 
@@ -231,12 +231,7 @@ fn append_note(sessions: &SessionStore, lock: &FoundLock, text: &str) -> Result<
     let dir = sessions.dir(id)?;
     if dir.path().is_dir() && dir.claim()? == lock.owner.claim {
         let (mut journal, ..) = sessions.open_for_writing(id, &holder)?;
-        journal.append(
-            now,
-            &[Event::Noted {
-                text: text.to_owned(),
-            }],
-        )?;
+        journal.append(now, &[Event::note(text.to_owned())])?;
         dir.remove_claim()?;
         return Ok(());
     }

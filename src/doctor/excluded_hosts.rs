@@ -4,7 +4,7 @@ use super::check_up::{CheckKind, CheckRow, CheckState};
 use driver::{locate, sessions::load};
 use engine::journal::StoredStatus;
 use runbook::inventory::Inventory;
-use session::{FollowUp, REPAIR_MARKER};
+use session::FollowUp;
 
 /// Returns a row for each such host. `seen` are the rows that say whether it answers again.
 pub fn rows(inventory: &Inventory, checked: &[CheckRow]) -> Vec<CheckRow> {
@@ -14,7 +14,7 @@ pub fn rows(inventory: &Inventory, checked: &[CheckRow]) -> Vec<CheckRow> {
     };
     for listing in sessions.list().unwrap_or_default() {
         if listing.header.is_some_and(|heading| heading.cluster == inventory.cluster)
-            && matches!(&listing.status, StoredStatus::Ended { outcome } if outcome.contains(REPAIR_MARKER))
+            && matches!(&listing.status, StoredStatus::Ended { outcome } if !outcome.to_repair.is_empty())
             && let Ok((_, state)) = load(sessions.root(), &listing.id)
             // Practice clusters share a name.
             && (!inventory.practice || state.inventory() == inventory)

@@ -215,7 +215,7 @@ fn describe_best_recovery(record: &DrillRecord, fault: &DrillFault, debrief: &De
     let (_, best) = fault.lesson();
     let mut happened = debrief.incidents.iter();
     if happened.any(|happening| happening.kind == Some(SurpriseKind::NewestBackupDamaged)) {
-        return best.replace("the newest ", "the newest undamaged ");
+        return format!("{best} The damaged backup does not count.");
     }
     best.to_owned()
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::record::DrillRecord;
-use engine::journal::{JournalRecord, TAKEN_OVER};
+use engine::journal::JournalRecord;
 use runbook::model::StepId;
 use session::{Event, State, StepDisplayStatus, display_status};
 use text::units::Stamp;
@@ -97,7 +97,7 @@ impl WaitTimes {
         match &record.event {
             // Nobody was there before, even if the last process ended without a record.
             Event::Resumed { .. } => self.has_person = true,
-            Event::Noted { text } if text.starts_with(TAKEN_OVER) => {}
+            event if session::old_journals::is_takeover(event, state.has_old_writer) => {}
             _ if !self.has_person => {}
             _ if !self.has_begun => self.before_start_ms += elapsed_ms,
             _ => {
@@ -107,10 +107,7 @@ impl WaitTimes {
             }
         }
         self.has_begun |= matches!(record.event, Event::Began);
-        // Without a person, the record has the title and the reason of the step.
-        if let Event::Confirmed { step, shown, .. } = &record.event
-            && shown.starts_with(&format!("{}: ", ui::report::title(state, step)))
-        {
+        if state.is_unattended(&record.event) {
             self.has_person = false;
             self.steps.clear();
         }

@@ -5,7 +5,7 @@ use std::slice::from_ref;
 use super::surprise::{SurpriseKind, TriggeredSurprise};
 use engine::journal::JournalRecord;
 use runbook::model::HostName;
-use session::{Cause, Event, Finding, Outcome, RecordedAnswer, State};
+use session::{AttemptId, Cause, Event, Finding, Outcome, RecordedAnswer, State, old_journals};
 
 /// Something that happened during the drill, and how long it took until someone reacted.
 #[derive(Debug)]
@@ -40,8 +40,8 @@ pub fn list_incidents(
 ) -> Vec<Incident> {
     let began_ms = state.session.opened_at.utc_ms;
     let surprises = happened.iter().map(|surprise| {
-        let noticed =
-            records_since(records, surprise.at_ms).find(|record| reveals(&record.event, surprise));
+        let noticed = records_since(records, surprise.at_ms)
+            .find(|record| reveals(records, &record.event, surprise));
         Incident {
             kind: Some(surprise.what),
             description: surprise.describe(),
@@ -109,9 +109,9 @@ fn first_reaction(
     let mut reopened = Vec::new();
     for record in records_since(records, happened.at_ms) {
         let event = &record.event;
-        is_noticed |= reveals(event, happened);
+        is_noticed |= reveals(records, event, happened);
         let what = match event {
-            Event::StepReopened { step, .. } if reveals(event, happened) => {
+            Event::StepReopened { step, .. } if reveals(records, event, happened) => {
                 reopened.push(step);
                 continue;
             }
@@ -148,56 +148,65 @@ fn first_reaction(
     None
 }
 
-/// True if this record shows the surprise: a check that does not pass names its host or its file.
-fn reveals(event: &Event, happened: &TriggeredSurprise) -> bool {
+/// True if this record shows the surprise: something does not pass because of its host, or because of a damaged file.
+fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurprise) -> bool {
     if happened.what == SurpriseKind::SessionKilled {
         return matches!(event, Event::Resumed { .. });
     }
-    let (hosts, text) = match event {
+    let (hosts, cause, text) = match event {
         Event::Observed {
             host,
             finding,
             seen,
+            cause,
             ..
-        }
-        | Event::Rechecked {
+        } if *finding != Finding::Holds => (from_ref(host), cause.as_ref(), seen.as_str()),
+        Event::Rechecked {
             host,
             finding,
             seen,
             ..
-        } if *finding != Finding::Holds => (from_ref(host), seen.as_str()),
+        } if *finding != Finding::Holds => (from_ref(host), None, seen.as_str()),
         Event::AttemptFinished {
-            outcome:
-                Outcome::Refused {
-                    why,
-                    cause: Some(Cause::ServiceRuns { host, .. } | Cause::HostUnreachable { host }),
-                    ..
-                },
-            ..
-        } => (from_ref(host), why.as_str()),
-        Event::AttemptFinished {
-            outcome:
-                Outcome::Refused { why, .. } | Outcome::Failed { why, .. } | Outcome::InDoubt { why },
-            ..
-        } => (&[][..], why.as_str()),
-        Event::RowStopped { host, why, .. } => (from_ref(host), why.as_str()),
+            attempt, outcome, ..
+        } => match outcome {
+            Outcome::Refused { why, cause, .. } | Outcome::Failed { why, cause } => {
+                (host_of(records, *attempt), cause.as_ref(), why.as_str())
+            }
+            Outcome::InDoubt { why } => (host_of(records, *attempt), None, why.as_str()),
+            Outcome::Done(_) | Outcome::Cancelled { .. } => return false,
+        },
+        Event::RowStopped { host, why, .. } => (from_ref(host), None, why.as_str()),
         Event::HostExcluded { host, .. } | Event::ExcludedHostObserved { host, .. } => {
-            (from_ref(host), "")
+            (from_ref(host), None, "")
         }
-        Event::StepReopened { hosts, why, .. } => (hosts.as_slice(), why.as_str()),
+        Event::StepReopened { hosts, why, .. } => (hosts.as_slice(), None, why.as_str()),
         _ => return false,
     };
-    match &happened.host {
-        Some(affected) => {
-            let words = text.split(|char: char| !char.is_alphanumeric() && char != '-');
-            hosts
-                .iter()
-                .map(HostName::as_str)
-                .chain(words)
-                .any(|word| word == affected)
+    let is_affected = |host: &HostName| happened.host.as_deref() == Some(host.as_str());
+    match cause {
+        Some(Cause::ServiceRuns { host, .. } | Cause::HostUnreachable { host }) => {
+            is_affected(host)
         }
-        None => happened.file.iter().any(|file| text.contains(file)),
+        Some(Cause::UnusableFile) => happened.file.is_some(),
+        _ => {
+            let is_old = records
+                .first()
+                .is_some_and(|first| old_journals::begins_with(&first.event));
+            let mut names = happened.host.iter().chain(&happened.file);
+            hosts.iter().any(is_affected)
+                || is_old && names.any(|name| old_journals::names(text, name))
+        }
     }
+}
+
+/// Returns the host of an attempt; none if its start is not recorded.
+fn host_of(records: &[JournalRecord], id: AttemptId) -> &[HostName] {
+    let host = records.iter().find_map(|record| match &record.event {
+        Event::AttemptStarted { attempt, host, .. } if *attempt == id => Some(from_ref(host)),
+        _ => None,
+    });
+    host.unwrap_or_default()
 }
 
 /// Describes the event if it excludes, includes or repairs this host.
@@ -226,6 +235,7 @@ mod tests {
             let surprise = serde_json::json!({ "number": 0, "at_ms": 0, "what": "colleague-starts-scheduler", "host": host });
             assert_eq!(
                 reveals(
+                    &[],
                     &serde_json::from_str(refused).unwrap(),
                     &serde_json::from_value(surprise).unwrap()
                 ),

@@ -59,7 +59,7 @@ impl Drill {
             mode: Mode::Recovery,
             operator: "root".to_owned(),
             machine: "vm".to_owned(),
-            version: "0.1.0".to_owned(),
+            version: "0".to_owned(),
             runbook_name: "small".to_owned(),
             runbook: include_str!("small.yaml").to_owned(),
             runbook_sha256: "0".repeat(64),
@@ -169,6 +169,7 @@ impl Drill {
             typed,
             shown: shown.to_owned(),
             seen_seq: self.state.seq,
+            unattended: false,
         });
     }
 
@@ -200,7 +201,7 @@ impl Drill {
         let event = Event::Resumed {
             operator: operator.to_owned(),
             machine: "vm".to_owned(),
-            version: "0.1.0".to_owned(),
+            version: "0".to_owned(),
             pid: 2,
         };
         self.state.apply(self.now, &event).unwrap();
@@ -417,7 +418,8 @@ fn a_takeover_splits_the_decision_time_between_people() {
     });
     drill.wait(100);
     drill.append(Event::Noted {
-        text: format!("{}root on vm", engine::journal::TAKEN_OVER),
+        text: "from root on vm".to_owned(),
+        takes_over: true,
     });
     drill.leave_and_resume("bob", 0);
     drill.wait(3);

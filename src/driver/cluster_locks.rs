@@ -302,7 +302,7 @@ fn give_up_own_lock(
         "its lock was removed from the cluster's hosts for session {}; {work}",
         new_lock.session
     );
-    journal.append(now, &[Event::Noted { text: text.clone() }])?;
+    journal.append(now, &[Event::note(text.clone())])?;
     // If it is resumed later, it must not expect its lock.
     dir.remove_claim()?;
     tell!("firstlight: session {id}, which is not in use: {text}");

@@ -3,7 +3,7 @@
 //! Values that depend on later steps are shown as in the runbook.
 
 use runbook::{
-    kind::{Kind, MISSING_PROGRAMS},
+    kind::Kind,
     model::{Condition, HostName, LOCAL, Step, Target},
     plan::describe,
     template::render_known_kind,
@@ -94,12 +94,8 @@ pub async fn for_step(
         if !programs.is_empty() {
             let needed = Kind::programs_exist(programs);
             let prediction = predict(&host, &needed, earlier).await;
-            if let Some((_, missing)) = prediction.summary.split_once(MISSING_PROGRAMS) {
-                let missing = missing
-                    .trim_start_matches(": ")
-                    .split(". Run this step")
-                    .next()
-                    .unwrap_or_default();
+            if prediction.possible == Finding::Fails {
+                let missing = prediction.details.join("; ");
                 predicted.lines.push(format!(
                     "{host}: could not: a program is missing: {missing}"
                 ));
@@ -126,10 +122,11 @@ fn add_prediction(
     // A scheduler answers differently after the earlier steps.
     let is_certain = !is_early && kind.system().is_none();
     let would = &prediction.summary;
-    let why = would.strip_prefix("would ").unwrap_or(would);
     predicted.lines.push(match prediction.possible {
-        Finding::Fails if !is_early => format!("{host}: could not: {why} ({})", describe(kind)),
-        Finding::Unknown if !is_early => format!("{host}: cannot tell: {why} ({})", describe(kind)),
+        Finding::Fails if !is_early => format!("{host}: could not: {would} ({})", describe(kind)),
+        Finding::Unknown if !is_early => {
+            format!("{host}: cannot tell: {would} ({})", describe(kind))
+        }
         _ => format!("{host}: {would}"),
     });
     if is_certain {

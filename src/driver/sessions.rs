@@ -12,7 +12,7 @@ use super::{
 use engine::journal::{
     JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
 };
-use session::{ApplyError, REPAIR_MARKER, State};
+use session::{ApplyError, State};
 use text::clean;
 
 /// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
@@ -63,7 +63,9 @@ fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
     let mut notes = TextPage::default();
     for listing in listings {
         let status = match &listing.status {
-            StoredStatus::Ended { outcome } => text::truncate(&clean::line(outcome), 36, '~'),
+            StoredStatus::Ended { outcome } => {
+                text::truncate(&clean::line(outcome.describe()), 36, '~')
+            }
             StoredStatus::Damaged { .. } => "DAMAGED".to_owned(),
             StoredStatus::Unfinished if listing.held_by.is_some() => "in use".to_owned(),
             StoredStatus::Unfinished if listing.continued_elsewhere.is_some() => {
@@ -93,7 +95,7 @@ fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
 pub fn may_leave_work(listing: &SessionListing) -> bool {
     match &listing.status {
         StoredStatus::Unfinished => true,
-        StoredStatus::Ended { outcome } => outcome.contains(REPAIR_MARKER),
+        StoredStatus::Ended { outcome } => !outcome.to_repair.is_empty(),
         StoredStatus::Damaged { .. } => false,
     }
 }
@@ -181,12 +183,9 @@ pub fn listing_line(listing: &SessionListing, needs_repair: bool) -> String {
     }
     let status = match &listing.status {
         StoredStatus::Ended { outcome } if !needs_repair => {
-            format!(
-                "ended: {}",
-                clean::line(outcome.replace(REPAIR_MARKER, "has been repaired"))
-            )
+            format!("ended: {}", clean::line(outcome.describe_repaired()))
         }
-        StoredStatus::Ended { outcome } => format!("ended: {}", clean::line(outcome)),
+        StoredStatus::Ended { outcome } => format!("ended: {}", clean::line(outcome.describe())),
         StoredStatus::Unfinished => match &listing.continued_elsewhere {
             Some(why) => format!("not finished on this machine: {}", clean::line(why)),
             None => "unfinished".to_owned(),
@@ -210,7 +209,7 @@ pub fn listing_line(listing: &SessionListing, needs_repair: bool) -> String {
 
 fn listing_json(listing: &SessionListing, leaves: Option<String>) -> Value {
     let (status, detail) = match &listing.status {
-        StoredStatus::Ended { outcome } => ("ended", Some(outcome)),
+        StoredStatus::Ended { outcome } => ("ended", Some(&outcome.describe())),
         StoredStatus::Unfinished => ("unfinished", None),
         StoredStatus::Damaged { why } => ("damaged", Some(why)),
     };

@@ -17,7 +17,7 @@ use crate::{
 };
 use actions::{FoundLock, LockLocations, LockOwner, fetch_predictions};
 use engine::{
-    journal::{JournalHolder, RemoteSession, SessionStore, TAKEN_OVER, utc_text},
+    journal::{JournalHolder, RemoteSession, SessionStore, utc_text},
     system_clock,
 };
 use hosts::{DiscardOutput, Host, Hosts, Run, StopSignal};
@@ -289,7 +289,7 @@ fn take_over_locks(
     let newest = with_newest_copy(&locks).context("no host has a copy of the session's record")?;
     let from = format!("the copy on {}", newest.host);
     let why = format!(
-        "{TAKEN_OVER}{} on {} by {} on {}, from {from}: {}",
+        "taken over from {} on {} by {} on {}, from {from}: {}",
         holder.owner.operator,
         holder.owner.machine,
         lock.operator,

@@ -40,8 +40,15 @@ pub struct LeaderDisplay {
     pub last_leader: Option<String>,
     /// How often the leader has changed since the start.
     pub elections: u32,
-    /// The number of running members, as text.
-    pub running_members: Option<String>,
+    /// The number of running members.
+    pub running_members: Option<RunningMembers>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RunningMembers {
+    pub description: String,
+    /// True if some are down, although most are up.
+    pub has_failed: bool,
 }
 
 /// What a host answered when it was last asked.
@@ -60,7 +67,7 @@ pub type HostSights = BTreeMap<HostName, HostSight>;
 /// Shares the leader between threads. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct SharedLeader {
-    latest: Arc<Mutex<(Option<LeaderDisplay>, Option<String>)>>,
+    latest: Arc<Mutex<(Option<LeaderDisplay>, Option<RunningMembers>)>>,
     hosts: Arc<Mutex<HostSights>>,
 }
 
@@ -85,8 +92,8 @@ impl SharedLeader {
     }
 
     /// Replaces the number of running members.
-    pub fn set_running_members(&self, description: String) {
-        self.lock().1 = Some(description);
+    pub fn set_running_members(&self, members: RunningMembers) {
+        self.lock().1 = Some(members);
     }
 
     /// Returns the known facts; `None` if the leader is not watched.
@@ -98,7 +105,7 @@ impl SharedLeader {
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, (Option<LeaderDisplay>, Option<String>)> {
+    fn lock(&self) -> MutexGuard<'_, (Option<LeaderDisplay>, Option<RunningMembers>)> {
         // The value is complete even if a writer has panicked.
         self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }

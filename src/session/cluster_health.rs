@@ -60,20 +60,6 @@ impl ClusterHealth {
         }
     }
 
-    /// The headline that the first releases wrote into journals.
-    fn legacy_headline(&self) -> String {
-        let cluster = &self.cluster;
-        match self.availability {
-            Availability::Up => format!("{cluster} SERVES"),
-            Availability::Degraded => format!("{cluster} serves, but NOT ALL OF IT RUNS"),
-            Availability::Down => format!("{cluster} DOES NOT SERVE"),
-            Availability::Unknown if self.has_passed_cluster_checks() => {
-                format!("{cluster} serves, and whether ALL OF IT RUNS is not known")
-            }
-            Availability::Unknown => format!("whether {cluster} serves is NOT KNOWN"),
-        }
-    }
-
     /// True if all checks of the whole cluster passed, even if single hosts are unknown.
     pub fn has_passed_cluster_checks(&self) -> bool {
         let mut cluster_checks = self
@@ -133,23 +119,6 @@ impl ClusterHealth {
             .collect::<Vec<_>>()
             .join("; ")
             + &more
-    }
-
-    /// The outcome of a session without the headline and its reasons.
-    pub fn strip_summary<'a>(&self, outcome: &'a str) -> Option<&'a str> {
-        let headlines = [self.headline(), self.legacy_headline()];
-        let rest = headlines
-            .iter()
-            .find_map(|headline| outcome.strip_prefix(headline))?;
-        let Some(reasons) = rest.strip_prefix(" (") else {
-            return rest.strip_prefix("; ");
-        };
-        let mut depth = 1;
-        let end = reasons.char_indices().find(|(_, char)| {
-            depth += i32::from(*char == '(') - i32::from(*char == ')');
-            depth == 0
-        });
-        reasons.get(end?.0 + 1..)?.strip_prefix("; ")
     }
 
     /// The state of the cluster with the reasons, in one line.

@@ -35,6 +35,8 @@ pub enum Command {
         shown: String,
         /// Sequence number of the state that the screen showed.
         seen_seq: u64,
+        /// True if it comes from an answers file.
+        unattended: bool,
     },
     /// Run a failed action again on one host.
     Retry { step: StepId, host: HostName },

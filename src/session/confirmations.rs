@@ -78,6 +78,7 @@ impl Confirmations {
             typed: None,
             shown,
             seen_seq: state.seq,
+            unattended: false,
         })
     }
 }

@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{AttemptId, Cause, Finding, Outcome, UndoId};
+use super::{AttemptId, Cause, Finding, Outcome, OutcomeParts, UndoId};
 use runbook::{
     Mode,
     inventory::Inventory,
@@ -104,6 +104,9 @@ pub enum Event {
         typed: Option<String>,
         shown: String,
         seen_seq: u64,
+        /// True if an answers file confirmed it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        unattended: bool,
     },
     /// A step was started on these hosts.
     StepStarted { step: StepId, hosts: Vec<HostName> },
@@ -259,7 +262,12 @@ pub enum Event {
         seen: String,
     },
     /// A note.
-    Noted { text: String },
+    Noted {
+        text: String,
+        /// True if it says that somebody takes the session over. That person resumes it next.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        takes_over: bool,
+    },
     /// No host has a lock that keeps other sessions out.
     LockMissing { why: String },
     /// A later step has made a change permanent.
@@ -271,7 +279,11 @@ pub enum Event {
     /// A step ended the procedure early.
     EndedEarly { step: StepId, outcome: String },
     /// The session is over.
-    Ended { outcome: String },
+    Ended {
+        outcome: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        parts: Option<OutcomeParts>,
+    },
     /// A host was excluded.
     #[serde(rename = "host_left_out")]
     HostExcluded { host: HostName, reason: String },
@@ -329,6 +341,13 @@ pub enum Event {
 }
 
 impl Event {
+    pub fn note(text: String) -> Self {
+        Self::Noted {
+            text,
+            takes_over: false,
+        }
+    }
+
     /// True for events that may follow the end of the session.
     pub fn is_allowed_after_end(&self) -> bool {
         matches!(

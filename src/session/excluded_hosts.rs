@@ -11,12 +11,6 @@ use runbook::{
     plan::describe_on,
 };
 
-/// Marks, in the outcome of a session, that an excluded host still needs a repair. Journals contain it, and other
-/// commands search for it there. People read [`REPAIR_NOTICE`] instead.
-pub const REPAIR_MARKER: &str = "has to be seen to on its return";
-/// The text for people in place of [`REPAIR_MARKER`].
-pub(super) const REPAIR_NOTICE: &str = "must be repaired when back";
-
 /// An excluded host.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Exclusion {

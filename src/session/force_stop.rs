@@ -36,9 +36,7 @@ impl DecisionDraft<'_> {
         let Some(action) = model.actions.get(next) else {
             return Ok(());
         };
-        self.emit(Event::Noted {
-            text: format!("SIGKILL on {host}: {reason}"),
-        })?;
+        self.emit(Event::note(format!("SIGKILL on {host}: {reason}")))?;
         if action.kind.is_undo() {
             let entry = self.state.open_changes().next().cloned();
             return entry.map_or(Ok(()), |entry| {

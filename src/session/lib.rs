@@ -26,6 +26,7 @@ mod context;
 mod decide;
 mod dependencies;
 mod effect;
+mod ending;
 mod event;
 mod excluded_hosts;
 mod failed_answers;
@@ -69,9 +70,9 @@ pub use effect::{
     ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,
     OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
 };
+pub use ending::OutcomeParts;
 pub use event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
-pub use excluded_hosts::{Exclusion, FollowUp, REPAIR_MARKER};
-pub use old_journals::is_said_by_person;
+pub use excluded_hosts::{Exclusion, FollowUp};
 pub use problem::{Problem, ProblemKind};
 pub use remedies::{ONLY_COPY_OUTPUT, Remedy, RemedyAction};
 pub use side_action::{OpenOffer, SideAction};

@@ -1,7 +1,17 @@
 //! Reads facts from the sentences of journals whose events have no members for them. Never change these sentences.
 
-use super::Cause;
+use super::{Cause, Event, OutcomeParts, State};
 use runbook::model::HostName;
+
+/// True for the releases that wrote such journals. They all had this version.
+pub fn is_old(version: &str) -> bool {
+    version == "0.1.0"
+}
+
+/// True for the first event of such a journal.
+pub fn begins_with(event: &Event) -> bool {
+    matches!(event, Event::Opened(opened) if is_old(&opened.version))
+}
 
 /// The cause of a failure or an unknown result on this host.
 pub fn cause_in(message: &str, host: &HostName) -> Option<Cause> {
@@ -37,4 +47,108 @@ pub fn is_said_by_person(how: &str) -> bool {
 pub(crate) fn replaced_path_in(message: &str) -> Option<&str> {
     let (_, path) = message.split_once("what stood there is at ")?;
     path.split(';').next()
+}
+
+/// Takes apart "west is UP (reasons); completed; s3 has to be seen to on its return".
+pub(crate) fn parts_of(outcome: &str) -> OutcomeParts {
+    let repairs = outcome.strip_suffix(" has to be seen to on its return");
+    let (rest, hosts) = repairs
+        .and_then(|rest| rest.rsplit_once("; "))
+        .unwrap_or((outcome, ""));
+    let mut depth = 0;
+    let end = rest.find(|char| {
+        depth += i32::from(char == '(') - i32::from(char == ')');
+        depth == 0 && char == ';'
+    });
+    let (health, result) = end
+        .map(|end| rest.split_at(end))
+        .filter(|(first, _)| is_health(first))
+        .unzip();
+    OutcomeParts {
+        health: health.map(str::to_owned),
+        result: result
+            .map_or(rest, |result| result.trim_start_matches("; "))
+            .to_owned(),
+        to_repair: hosts
+            .split_terminator(" and ")
+            .map(HostName::from)
+            .collect(),
+    }
+}
+
+fn is_health(text: &str) -> bool {
+    let words = text.split_once(' ').map_or("", |(_cluster, words)| words);
+    [
+        "is UP",
+        "is up, but",
+        "is DOWN",
+        "SERVES",
+        "serves, ",
+        "DOES NOT SERVE",
+    ]
+    .iter()
+    .any(|state| words.starts_with(state))
+        || ["whether ", "UNKNOWN whether "]
+            .iter()
+            .any(|unknown| text.starts_with(unknown))
+}
+
+/// True if another person takes the session over. `is_old` is about the process that drove it until then.
+pub fn is_takeover(event: &Event, is_old: bool) -> bool {
+    matches!(event, Event::Noted { text, takes_over } if *takes_over || is_old && text.starts_with("taken over from "))
+}
+
+/// True if a message names this host or this file.
+pub fn names(message: &str, name: &str) -> bool {
+    let is_in_word = |char: char| char.is_alphanumeric() || char == '-';
+    message.match_indices(name).any(|(at, _)| {
+        !message.split_at(at).0.ends_with(is_in_word)
+            && !message.split_at(at + name.len()).1.starts_with(is_in_word)
+    })
+}
+
+impl State {
+    /// True if this next event is a confirmation by an answers file.
+    pub fn is_unattended(&self, event: &Event) -> bool {
+        let Event::Confirmed {
+            step,
+            shown,
+            unattended,
+            ..
+        } = event
+        else {
+            return false;
+        };
+        *unattended
+            || self.has_old_writer && shown.starts_with(&format!("{}: ", self.step_title(step)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_outcome_is_taken_apart() {
+        let parts = parts_of(
+            "west DOES NOT SERVE (s1: no; s2: no); aborted: a; b; s2 and s3 has to be seen to on its return",
+        );
+        assert_eq!(
+            parts.health.as_deref(),
+            Some("west DOES NOT SERVE (s1: no; s2: no)")
+        );
+        assert_eq!(
+            (parts.result.as_str(), parts.to_repair.len()),
+            ("aborted: a; b", 2)
+        );
+        let plain = "completed; 1 change is still on the cluster";
+        assert_eq!(
+            parts_of(plain),
+            OutcomeParts {
+                health: None,
+                result: plain.to_owned(),
+                to_repair: Vec::new()
+            }
+        );
+    }
 }

@@ -78,6 +78,10 @@ pub struct State {
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// Why the session has run without a lock against other sessions, if it has.
     pub missing_lock: Option<String>,
+    /// Known once the session has ended.
+    pub outcome_parts: Option<super::OutcomeParts>,
+    /// True while the events come from a release that left some facts to its sentences.
+    pub has_old_writer: bool,
     pub is_paused: bool,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,
@@ -128,17 +132,13 @@ impl EndReason {
             Self::Early { outcome } => outcome.clone(),
         }
     }
-
-    /// True if a step did not run for this reason. The first releases wrote “abandoned” into journals.
-    pub fn matches_reason(&self, why: &str) -> bool {
-        why == self.describe()
-            || matches!(self, Self::Abandoned { reason } if why.strip_prefix("abandoned: ") == Some(reason))
-    }
 }
 
 /// The state of a step.
 #[derive(Debug, Clone)]
 pub struct StepState {
+    /// True if it was closed because the session ends before it.
+    pub is_cut_off: bool,
     pub id: StepId,
     pub status: StepStatus,
     /// The step on each host; empty before the start of the step.
@@ -669,6 +669,7 @@ impl StepState {
             ready_at: None,
             started_at: None,
             closed_at: None,
+            is_cut_off: false,
             reopen_reason: None,
             confirmed: false,
             phrase_predates_resume: false,

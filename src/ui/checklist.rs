@@ -137,10 +137,13 @@ fn item<'a>(
     let open = all.clone().find(|step| !step.is_closed());
     let current =
         open.filter(|step| step.status != StepStatus::Locked && state.is_current(&step.id));
-    let was_aborted = |why: &str| matches!(state.end_reason(), Some(reason @ session::EndReason::Abandoned { .. }) if reason.matches_reason(why));
+    let is_aborted = matches!(
+        state.end_reason(),
+        Some(session::EndReason::Abandoned { .. })
+    );
     let is_incomplete = all.clone().any(|step| match &step.status {
         StepStatus::Closed(CloseReason::Skipped { .. }) => true,
-        StepStatus::Closed(CloseReason::NotNeeded { why }) => was_aborted(why),
+        StepStatus::Closed(CloseReason::NotNeeded { .. }) => is_aborted && step.is_cut_off,
         _ => false,
     });
     let health = parts

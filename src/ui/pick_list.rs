@@ -275,38 +275,6 @@ fn label(name: &str) -> String {
     entry.map_or_else(|| name.replace('_', " "), |(_, label)| (*label).to_owned())
 }
 
-/// Replaces the signs in a list such as `+4 -1 tasks, ~1 hosts` by words.
-fn describe_changes(text: &str) -> String {
-    text.split(", ").map(describe_change).joined(", ")
-}
-
-fn describe_change(part: &str) -> String {
-    let mut counts = Vec::new();
-    let mut rest = part;
-    while let Some((word, after)) = rest.split_once(' ') {
-        let change = match word.chars().next() {
-            Some('+') => "more",
-            Some('-') => "fewer",
-            Some('~') => "changed",
-            _ => break,
-        };
-        let number = word.get(1..).unwrap_or_default();
-        if !number.starts_with(|first: char| first.is_ascii_digit()) {
-            break;
-        }
-        counts.push(format!("{number} {change}"));
-        rest = after;
-    }
-    if counts.is_empty() {
-        return part.to_owned();
-    }
-    let counts = counts.join(" and ");
-    let (what, since) = rest.split_at(rest.find(" since ").unwrap_or(rest.len()));
-    let is_one = counts.starts_with("1 ") && !counts.contains(" and ");
-    let what = what.strip_suffix('s').filter(|_| is_one).unwrap_or(what);
-    format!("{counts} {what}{since}")
-}
-
 fn cell(entry: &Value, name: &str) -> String {
     full_cell(entry, name)
         .chars()
@@ -321,7 +289,6 @@ fn full_cell(entry: &Value, name: &str) -> String {
         None => String::new(),
     };
     let kind = match name {
-        "changes" => return describe_changes(&text),
         "bytes" | "size" => ColumnKind::Bytes,
         name if name.ends_with("_ms") => ColumnKind::Time,
         _ => ColumnKind::Text,
@@ -415,27 +382,6 @@ mod tests {
             assert!(layout.lines[1].0.starts_with("x ") && !layout.lines[1].1 && layout.lines[0].1);
         }
         assert_eq!(lay_out(theme, &entries, &show, 200).shortened, [""; 0]);
-    }
-
-    #[test]
-    fn changes_are_described_in_words() {
-        for (given, expected) in [
-            (
-                "+4 tasks, +2 -1 updates, ~1 hosts since the previous one",
-                "4 more tasks, 2 more and 1 fewer updates, 1 changed host since the previous one",
-            ),
-            (
-                "nothing changed since the previous one",
-                "nothing changed since the previous one",
-            ),
-            (
-                "-1,200 tasks since the previous one",
-                "1,200 fewer tasks since the previous one",
-            ),
-            ("", ""),
-        ] {
-            assert_eq!(describe_changes(given), expected);
-        }
     }
 
     #[test]

@@ -80,6 +80,7 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
             typed: None,
             shown,
             seen_seq,
+            unattended: false,
         });
     }
     // The pause must end first: in the dialog, "p" would be a letter.

@@ -659,7 +659,7 @@ fn diff_describes_changes_in_words() {
         (change.before.as_deref(), change.after.as_deref()),
         (Some("in service"), Some("DRAINED"))
     );
-    assert_eq!(found.headline(), "~1 hosts");
+    assert_eq!(found.headline(), "1 changed host");
     assert_eq!(compared(&before, &before).headline(), "nothing changed");
 }
 

@@ -63,9 +63,7 @@ pub fn opened(id: &str) -> SessionStart {
 }
 
 fn note(text: &str) -> Event {
-    Event::Noted {
-        text: text.to_owned(),
-    }
+    Event::note(text.to_owned())
 }
 
 /// A sequence of decisions. The events of each decision are written together.
@@ -103,6 +101,7 @@ fn decisions() -> Vec<Vec<Event>> {
         ],
         vec![Event::Ended {
             outcome: "recovered".to_owned(),
+            parts: None,
         }],
     ]
 }
@@ -819,6 +818,7 @@ fn unfinished_sessions_are_found_newest_first() {
             .unwrap();
         let end = Event::Ended {
             outcome: "done".to_owned(),
+            parts: None,
         };
         let more = if n % 2 == 0 {
             vec![note("it goes on")]
@@ -836,7 +836,7 @@ fn unfinished_sessions_are_found_newest_first() {
             3,
             Some(at(6)),
             StoredStatus::Ended {
-                outcome: "done".to_owned()
+                outcome: session::OutcomeParts::recorded("done", None)
             }
         )
     );

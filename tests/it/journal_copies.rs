@@ -92,12 +92,7 @@ impl CopiesFixture {
     /// Writes one more record, and waits for it to be on the hosts.
     async fn append_and_mirror(&mut self, copies: &JournalCopies) -> Result<(), String> {
         self.journal
-            .append(
-                at(1),
-                &[Event::Noted {
-                    text: "more".to_owned(),
-                }],
-            )
+            .append(at(1), &[Event::note("more".to_owned())])
             .unwrap();
         timeout(WITHIN, copies.wait_until_copied(self.journal.head()))
             .await

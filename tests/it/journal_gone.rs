@@ -23,9 +23,7 @@ use session::{ActionRequest, AttemptId, EarlierOutputs, Event, Outcome};
 const ID: &str = "20260301-040506-west-7k2m";
 
 fn note(text: &str) -> Event {
-    Event::Noted {
-        text: text.to_owned(),
-    }
+    Event::note(text.to_owned())
 }
 
 fn start_session(root: &Path) -> (SessionStore, Journal) {

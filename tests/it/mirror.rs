@@ -173,6 +173,7 @@ impl MirrorFixture {
             typed: None,
             shown: String::new(),
             seen_seq,
+            unattended: false,
         };
         self.handle.send(run).await.unwrap();
     }

@@ -14,8 +14,8 @@ use crate::{
 };
 use driver::sessions;
 use engine::journal::{
-    Journal, JournalHead, JournalRecord, LineHash, MemoryDisk, SessionStore, TAKEN_OVER, encode,
-    read, session_id,
+    Journal, JournalHead, JournalRecord, LineHash, MemoryDisk, SessionStore, encode, read,
+    session_id,
 };
 use firstlight::cli::{
     self,
@@ -408,7 +408,8 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
         .unwrap();
     let mut note = records[at].clone();
     note.event = Event::Noted {
-        text: format!("{TAKEN_OVER}ada on bastion by grace on laptop: lost"),
+        text: "taken over from ada on bastion by grace on laptop: lost".to_owned(),
+        takes_over: true,
     };
     let before = build_report(&records, &state);
     records.insert(at, note);

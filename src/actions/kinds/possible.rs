@@ -18,9 +18,7 @@ use crate::{
     prelude::*,
     run::predict_until_deadline,
 };
-use runbook::kind::{
-    LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, PlannedAction, Possible,
-};
+use runbook::kind::{LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible};
 
 /// Longest time to check the programs of one host.
 const PROGRAMS_MAX: Duration = Duration::from_secs(5);
@@ -42,15 +40,14 @@ impl Probe for Possible {
             join_all(self.checks.iter().map(|check| check_early(context, check)))
         );
         if self.steps.is_empty() {
-            let missing = missing.join("; ");
             return Ok(if missing.is_empty() {
                 // A host that does not answer must not block the others. Its own steps report it.
                 Report::passes("no program for the later steps is known to be missing")
             } else {
                 Report::fails(format!(
-                    "{MISSING_PROGRAMS}: {missing}. To continue without them, run this step again"
+                    "programs that later steps need are missing: {}. To continue without them, run this step again", missing.join("; ")
                 ))
-                .with_cause(Cause::MissingPrograms)
+                .with_cause(Cause::MissingPrograms).with_details(missing)
             });
         }
         let check_problems: Vec<(String, Finding, String)> = contradictions

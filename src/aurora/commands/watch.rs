@@ -26,8 +26,11 @@ pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
         let counting = async {
             if let Some(watch) = ClusterWatch::from_environment(&env) {
                 watch
-                    .run(&changed, |description| {
-                        board.set_running_members(description);
+                    .run(&changed, |description, has_failed| {
+                        board.set_running_members(engine::RunningMembers {
+                            description,
+                            has_failed,
+                        });
                     })
                     .await;
             }

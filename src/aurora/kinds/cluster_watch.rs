@@ -51,15 +51,17 @@ impl ClusterWatch {
         })
     }
 
-    /// Counts until it is dropped, and passes each result as text. `refresh` requests a count immediately.
-    pub async fn run(&self, refresh: &Notify, mut on_count: impl FnMut(String)) {
+    /// Counts until it is dropped, and passes each result as text, and whether a scheduler has failed.
+    /// `refresh` requests a count immediately.
+    pub async fn run(&self, refresh: &Notify, mut on_count: impl FnMut(String, bool)) {
         loop {
-            on_count(self.status_text().await);
+            let (text, has_failed) = self.status().await;
+            on_count(text, has_failed);
             drop(timeout(COUNT_INTERVAL, refresh.notified()).await);
         }
     }
 
-    async fn status_text(&self) -> String {
+    async fn status(&self) -> (String, bool) {
         let checks = self
             .ports
             .iter()
@@ -68,12 +70,10 @@ impl ClusterWatch {
         let down: Vec<&str> = down.into_iter().flatten().collect();
         let (total, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, they were stopped on purpose, and their names are not useful.
-        let down_names = text_if(
-            up > down.len() && !down.is_empty(),
-            format!(", {} DOWN", down.join(", ")),
-        );
+        let has_failed = up > down.len() && !down.is_empty();
+        let down_names = text_if(has_failed, format!(", {} DOWN", down.join(", ")));
         let schedulers = (total > 0).then(|| format!("{up} of {total} up{down_names}"));
-        schedulers.into_iter().chain(tasks).joined(", ")
+        (schedulers.into_iter().chain(tasks).joined(", "), has_failed)
     }
 
     async fn task_count_text(&self) -> Option<String> {

@@ -461,6 +461,7 @@ impl CurrentStep<'_> {
             typed,
             shown: format!("{title}: {}", context.display(why)),
             seen_seq: self.state.seq,
+            unattended: true,
         })
     }
 

@@ -184,6 +184,7 @@ fn run_step(state: &State, step: StepId, typed: Option<String>) -> ParsedInput {
         typed,
         shown,
         seen_seq: state.seq,
+        unattended: false,
     })
 }
 

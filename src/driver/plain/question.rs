@@ -378,21 +378,21 @@ fn wrapped(lead: &str, text: &str) -> String {
 
 /// The last text of a session.
 pub fn closing_text(state: &State, now: Stamp) -> String {
-    let summary = match state.open_change_count() {
-        0 if state.follow_ups().is_empty() => "Nothing is left to undo.".to_owned(),
-        0 => "Nothing is left to undo, except on the excluded hosts: see below.".to_owned(),
-        count => format!(
-            "{count} changes of this session are still on the cluster: firstlight report lists them."
-        ),
-    };
     let warnings: String = describe_not_undone(state)
         .iter()
         .map(|line| wrapped("! ", line))
         .collect();
-    let summary = if warnings.is_empty() {
-        summary
+    let nothing = if warnings.is_empty() {
+        "Nothing"
     } else {
-        summary.replace("Nothing is", "Nothing else is")
+        "Nothing else"
+    };
+    let summary = match state.open_change_count() {
+        0 if state.follow_ups().is_empty() => format!("{nothing} is left to undo."),
+        0 => format!("{nothing} is left to undo, except on the excluded hosts: see below."),
+        count => format!(
+            "{count} changes of this session are still on the cluster: firstlight report lists them."
+        ),
     };
     format!(
         "The session is over.\n{warnings}{summary}\n{}",

@@ -15,9 +15,6 @@ use super::{
 use session::Event;
 use text::units::Stamp;
 
-/// Start of the note about a take-over. The report skips it when it counts how long nobody drove the session.
-pub const TAKEN_OVER: &str = "taken over from ";
-
 /// A session from another machine.
 #[derive(Debug, Clone)]
 pub struct RemoteSession<'a> {
@@ -128,6 +125,7 @@ impl SessionStore {
             at,
             &[Event::Noted {
                 text: remote.why.to_owned(),
+                takes_over: true,
             }],
         )?;
         if is_new {

@@ -56,7 +56,7 @@ mod store;
 mod unfinished;
 mod write;
 
-pub use adopt::{RemoteSession, TAKEN_OVER};
+pub use adopt::RemoteSession;
 pub use disk::{FileDisk, JournalDisk};
 pub use error::{JournalError, LineDamage};
 pub use format::{FORMAT, JournalRecord, LINE_BYTES_MAX, LineHash, decode, encode, utc_text};

@@ -97,7 +97,7 @@ pub(super) fn first_record(path: &Path) -> Option<JournalRecord> {
 
 /// The end of a finished session.
 pub(super) struct RecordedEnd {
-    pub outcome: String,
+    pub outcome: session::OutcomeParts,
     /// The last record. Notes may follow the end.
     pub last: JournalRecord,
 }
@@ -121,9 +121,9 @@ pub(super) fn read_session_end(path: &Path) -> Option<RecordedEnd> {
         for line in lines.into_iter().rev() {
             let record = decode_unchained(line).ok()?;
             match &record.event {
-                Event::Ended { outcome } => {
+                Event::Ended { outcome, parts } => {
                     return Some(RecordedEnd {
-                        outcome: outcome.clone(),
+                        outcome: session::OutcomeParts::recorded(outcome, parts.as_ref()),
                         last: last.unwrap_or(record),
                     });
                 }

@@ -104,7 +104,7 @@ pub struct SessionHeader {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StoredStatus {
     /// It is over.
-    Ended { outcome: String },
+    Ended { outcome: session::OutcomeParts },
     /// It can be resumed.
     Unfinished,
     /// Its journal is damaged.
@@ -427,9 +427,9 @@ impl SessionListing {
                     started: record.at,
                 });
             }
-            Event::Ended { outcome } => {
+            Event::Ended { outcome, parts } => {
                 self.status = StoredStatus::Ended {
-                    outcome: outcome.clone(),
+                    outcome: session::OutcomeParts::recorded(outcome, parts.as_ref()),
                 }
             }
             _ => {}

@@ -71,9 +71,6 @@ impl LaterCheck {
     }
 }
 
-/// The beginning of the reason if programs are missing.
-pub const MISSING_PROGRAMS: &str = "programs that later steps need are missing";
-
 /// A program that a later step needs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -91,6 +91,7 @@ impl State {
             return self.attempt_doubted(id, why, false, false);
         }
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
+        let is_old = self.has_old_writer;
         match outcome {
             Outcome::Done(report) => self.attempt_done(attempt, report, at)?,
             Outcome::Refused {
@@ -102,7 +103,9 @@ impl State {
                 self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
                 row.stopped_by = unknown_guard.clone().map(UnknownCheck::Guard);
-                row.cause = cause.clone().or_else(|| cause_in(why, &attempt.host));
+                row.cause = cause
+                    .clone()
+                    .or_else(|| cause_in(why, &attempt.host).filter(|_| is_old));
             }
             Outcome::Failed { why, cause } => {
                 self.mark_acted(&attempt, &Value::Null)?;
@@ -111,7 +114,9 @@ impl State {
                 self.begin_recheck();
                 self.stop_row(&attempt, why.clone(), false)?;
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
-                row.cause = cause.clone().or_else(|| cause_in(why, &attempt.host));
+                row.cause = cause
+                    .clone()
+                    .or_else(|| cause_in(why, &attempt.host).filter(|_| is_old));
                 if attempt.kind.is_read_only()
                     && attempt.undoes.is_none()
                     && row.cause.as_ref().is_some_and(Cause::leaves_unknown)

@@ -55,6 +55,7 @@ impl State {
         else {
             return Ok(());
         };
+        let is_old = self.has_old_writer;
         if let Some(register) = self.gate_register(step, *gate).cloned()
             && *finding == Finding::Holds
         {
@@ -70,7 +71,8 @@ impl State {
             message: seen.clone(),
             details: details.clone(),
             cause: cause.clone().or_else(|| {
-                crate::old_journals::cause_in(seen, host).filter(|_| *finding == Finding::Unknown)
+                crate::old_journals::cause_in(seen, host)
+                    .filter(|_| is_old && *finding == Finding::Unknown)
             }),
             since,
             checked_at: at,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use super::{ApplyError, ApplyResult};
 use crate::{
     Exclusion, Finding, Stamp,
-    excluded_hosts::REPAIR_NOTICE,
     state::{RowStatus, SessionLifecycle, State, StepRow, UndoStatus},
 };
 use runbook::model::{HostName, StepId, Target};
@@ -144,9 +143,10 @@ impl State {
         let all_repaired = self.follow_ups().is_empty();
         if let SessionLifecycle::Ended { outcome, .. } = &mut self.lifecycle
             && all_repaired
-            && outcome.ends_with(REPAIR_NOTICE)
+            && let Some(parts) = &mut self.outcome_parts
         {
-            outcome.truncate(outcome.rfind("; ").unwrap_or(outcome.len()));
+            parts.to_repair.clear();
+            *outcome = parts.describe();
         }
         Ok(())
     }

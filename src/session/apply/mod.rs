@@ -14,8 +14,7 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use super::{
-    AttemptId, Event, REPAIR_MARKER, RecordedAnswer, Stamp, UndoId,
-    excluded_hosts::REPAIR_NOTICE,
+    AttemptId, Event, OutcomeParts, RecordedAnswer, Stamp, UndoId,
     state::{CloseReason, EndReason, OperatorNote, RowStatus, SessionLifecycle, State, UndoStatus},
 };
 use runbook::model::{HostName, InputId, StepId};
@@ -119,6 +118,11 @@ impl State {
             }
             Event::StepReady { step } => self.step_ready(step, at)?,
             Event::StepNotNeeded { step, why } => {
+                let is_cut_off = self.end_reason().is_some()
+                    && self
+                        .phase_and_step(step)
+                        .is_some_and(|(phase, _)| !phase.always);
+                self.step_mut(step)?.is_cut_off = is_cut_off;
                 self.close_step(step, at, CloseReason::NotNeeded { why: why.clone() })?;
             }
             Event::Confirmed { step, .. } => {
@@ -152,7 +156,10 @@ impl State {
                 self.doubt_settled(
                     *attempt,
                     *happened,
-                    (how, *by_person || crate::is_said_by_person(how)),
+                    (
+                        how,
+                        *by_person || crate::old_journals::is_said_by_person(how),
+                    ),
                     outputs,
                     at,
                 )?;
@@ -250,7 +257,7 @@ impl State {
                 self.gate_rechecked(step, host, *gate, *finding, seen)?;
             }
             Event::LockMissing { why } => self.missing_lock = Some(why.clone()),
-            Event::Noted { text } => {
+            Event::Noted { text, .. } => {
                 let step = self.current_step().map(|step| step.id.clone());
                 self.notes.push(OperatorNote {
                     at,
@@ -280,8 +287,11 @@ impl State {
                     },
                 };
             }
-            Event::Ended { outcome } => {
-                let outcome = outcome.replace(REPAIR_MARKER, REPAIR_NOTICE);
+            Event::Ended { outcome, parts } => {
+                let outcome = self
+                    .outcome_parts
+                    .insert(OutcomeParts::recorded(outcome, parts.as_ref()))
+                    .describe();
                 self.lifecycle = SessionLifecycle::Ended {
                     outcome,
                     why: self.end_reason().cloned(),
@@ -310,8 +320,12 @@ impl State {
             Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}
             Event::Resumed {
-                operator, machine, ..
+                operator,
+                machine,
+                version,
+                ..
             } => {
+                self.has_old_writer = crate::old_journals::is_old(version);
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;
                 self.resumed_at = Some(at);

@@ -46,6 +46,7 @@ impl State {
             .map(|step| Arc::new(StepState::new(step.id.clone())))
             .collect();
         Self {
+            has_old_writer: crate::old_journals::is_old(&session.opened.version),
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,
             session,
@@ -66,6 +67,8 @@ impl State {
             recovered_results: Vec::new(),
             answered_failures: Arc::default(),
             missing_lock: None,
+            outcome_parts: None,
+
             is_paused: false,
             side_actions: Vec::new(),
             resumed_at: None,

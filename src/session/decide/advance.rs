@@ -2,7 +2,7 @@
 
 use super::{DecideResult, DecisionDraft, Refusal, changes_are};
 use crate::{
-    Event, REPAIR_MARKER, RenderContext,
+    Event, OutcomeParts, RenderContext,
     outdated::OutdatedCause,
     state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
     step_status::not_ready_reasons,
@@ -140,12 +140,6 @@ impl DecisionDraft<'_> {
             .collect();
         not_undone.sort_unstable();
         not_undone.dedup();
-        let to_repair: Vec<String> = self
-            .state
-            .follow_ups()
-            .iter()
-            .map(|follow_up| follow_up.host.to_string())
-            .collect();
         let remarks = [
             (change_count > 0)
                 .then(|| format!("{} still on the cluster", changes_are(change_count))),
@@ -155,14 +149,13 @@ impl DecisionDraft<'_> {
                     not_undone.join(", ")
                 )
             }),
-            (!to_repair.is_empty()).then(|| format!("{} {REPAIR_MARKER}", to_repair.join(" and "))),
         ];
         let suffix: String = remarks
             .into_iter()
             .flatten()
             .map(|remark| format!("; {remark}"))
             .collect();
-        let outcome = match &self.state.lifecycle {
+        let result = match &self.state.lifecycle {
             SessionLifecycle::Ending { why } => format!("{}{suffix}", why.describe()),
             SessionLifecycle::Opening
             | SessionLifecycle::Running
@@ -170,13 +163,18 @@ impl DecisionDraft<'_> {
                 format!("completed{}{suffix}", self.state.describe_achievements())
             }
         };
-        let headline = self
-            .state
-            .cluster_health()
-            .map(|health| format!("{}; ", health.summary()))
-            .unwrap_or_default();
+        let follow_ups = self.state.follow_ups();
+        let parts = OutcomeParts {
+            health: self.state.cluster_health().map(|health| health.summary()),
+            result,
+            to_repair: follow_ups
+                .iter()
+                .map(|follow_up| follow_up.host.clone())
+                .collect(),
+        };
         self.emit(Event::Ended {
-            outcome: format!("{headline}{outcome}"),
+            outcome: parts.describe(),
+            parts: Some(parts),
         })
     }
 

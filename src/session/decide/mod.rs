@@ -198,7 +198,8 @@ impl<'a> DecisionDraft<'a> {
                 typed,
                 shown,
                 seen_seq,
-            } => self.run(step, typed.as_deref(), shown, *seen_seq),
+                unattended,
+            } => self.run(step, typed.as_deref(), shown, *seen_seq, *unattended),
             Command::Retry { step, host } => self.retry(step, host),
             Command::Kill { step, host, reason } => self.kill(step, host, reason),
             Command::StopService { host, service } => self.stop_service(host, service),
@@ -233,7 +234,7 @@ impl<'a> DecisionDraft<'a> {
             ),
             Command::Note { text } => {
                 require_reason(text)?;
-                self.emit(Event::Noted { text: text.clone() })
+                self.emit(Event::note(text.clone()))
             }
             Command::ResolveDoubt {
                 attempt,

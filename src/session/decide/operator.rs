@@ -232,6 +232,7 @@ impl DecisionDraft<'_> {
         typed: Option<&str>,
         shown: &str,
         seen_seq: u64,
+        unattended: bool,
     ) -> DecideResult {
         let model = self.runbook_step(id)?;
         let step = self.step(id)?;
@@ -284,6 +285,7 @@ impl DecisionDraft<'_> {
                 typed,
                 shown: shown.to_owned(),
                 seen_seq,
+                unattended,
             })?;
         }
         if is_unconfirmed {

@@ -72,7 +72,7 @@ impl DecisionDraft<'_> {
                 "Firstlight stops the {} on {host}: {}",
                 watch.stops, report.seen
             );
-            self.emit(Event::Noted { text })?;
+            self.emit(Event::note(text))?;
             let stop = (catalog().built_in.stop_service)(watch.stops.as_str().into());
             self.start_side_action(host, stop)?;
         }

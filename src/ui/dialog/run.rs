@@ -79,6 +79,7 @@ impl DialogContent for Run {
             typed: self.phrase.as_ref().map(|(_, editor)| editor.text()),
             shown: self.shown.clone(),
             seen_seq: self.seen_seq,
+            unattended: false,
         });
     }
 }

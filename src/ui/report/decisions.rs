@@ -8,7 +8,7 @@ use crate::{
     compose::{JoinDisplay, non_empty},
     model::{self, on_host},
 };
-use engine::journal::{JournalRecord, TAKEN_OVER};
+use engine::journal::JournalRecord;
 use runbook::{
     model::{Danger, Input, InputKind, LOCAL, Step, StepId},
     plan::describe_on,
@@ -42,10 +42,11 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
             decisions.push(DecisionEntry {
                 at: (*at).into(),
                 by: driver.clone(),
+                is_interlude: decision.is_interlude || matches!(event, Event::Resumed { .. }),
                 ..decision
             });
         }
-        if !is_takeover(event) {
+        if !session::old_journals::is_takeover(event, state.has_old_writer) {
             last_driven = *at;
         }
         if let Event::StepDone { step } = event
@@ -62,20 +63,11 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     decisions
 }
 
-/// True for the note that another person took the session over. It comes before that person drives the session.
-pub(super) fn is_takeover(event: &Event) -> bool {
-    matches!(event, Event::Noted { text } if text.starts_with(TAKEN_OVER))
-}
-
-/// The beginnings of entries that describe what happened between two decisions.
-const RESUMED: &str = "Resumed the session";
-const FOUND_OUT: &str = "Found out that";
-
 /// Adds a completed step to the last decision. If a step's own phrase was typed before a resume, it belongs to that.
 fn add_done(decisions: &mut [DecisionEntry], title: &String, at: Stamp) {
-    let before = decisions.iter_mut().rfind(|decision| {
-        !decision.what.starts_with(RESUMED) && !decision.what.starts_with(FOUND_OUT)
-    });
+    let before = decisions
+        .iter_mut()
+        .rfind(|decision| !decision.is_interlude);
     let cause = match before {
         Some(decision)
             if decision.typed.is_some()
@@ -107,7 +99,7 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
         }
         // Someone who only reads a finished session does not drive it.
         Event::Resumed { machine, .. } if !state.is_over() => (
-            format!("{RESUMED} on {machine}"),
+            format!("Resumed the session on {machine}"),
             &format!("nobody had driven it for {}", duration(away_ms)),
         ),
         Event::Answered {
@@ -164,11 +156,12 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             by_person: false,
             how,
             ..
-        } if !session::is_said_by_person(how) => {
+        } if !session::old_journals::is_said_by_person(how) => {
+            decision.is_interlude = true;
             let attempt = state.attempts.get(attempt)?;
             (
                 format!(
-                    "{FOUND_OUT} \u{201c}{}\u{201d} had happened{}",
+                    "Found out that \u{201c}{}\u{201d} had happened{}",
                     title(state, &attempt.step),
                     on_host(&attempt.host)
                 ),
@@ -209,7 +202,7 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
                 "",
             )
         }
-        Event::Noted { text } => ("Noted".to_owned(), text),
+        Event::Noted { text, .. } => ("Noted".to_owned(), text),
         _ => return None,
     };
     Some(DecisionEntry {

@@ -135,6 +135,9 @@ impl SessionReport {
 /// A decision, with what was known at that moment.
 #[derive(Default, Serialize)]
 pub struct DecisionEntry {
+    /// True if it only says what happened between two decisions, such as a resume.
+    #[serde(skip)]
+    pub is_interlude: bool,
     /// When it was made.
     pub at: Moment,
     /// The person who made it.

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::{
-    decisions::{self, is_takeover},
+    decisions,
     entries::{
         AnswerEntry, AnswerValue, CheckEntry, CommandEntry, ConfirmationEntry, DoubtEntry,
         DoubtResolution, DriftEntry, DriverEntry, LossEntry, Moment, NotDoneEntry, OverrideEntry,
@@ -28,7 +28,7 @@ use runbook::{
 };
 use session::{
     AttemptId, CloseReason, Event, Finding, Outcome, RenderContext, State, StepStatus,
-    display_status,
+    display_status, old_journals,
 };
 use text::{units::Stamp, words::duration};
 
@@ -147,7 +147,12 @@ impl<'a> Gatherer<'a> {
             text,
             words,
         });
-        if !is_takeover(event) {
+        let is_old = self
+            .report
+            .presences
+            .last()
+            .is_some_and(|last| old_journals::is_old(&last.version));
+        if !old_journals::is_takeover(event, is_old) {
             self.last_driven = *at;
             if let Some(presence) = self.report.presences.last_mut() {
                 presence.to = self.at.clone();
@@ -242,7 +247,7 @@ impl<'a> Gatherer<'a> {
                 let why = format!("{} went back to it: {reason}", self.driver);
                 self.report.reopened.push(self.remark(Some(step), &why));
             }
-            Event::Noted { text } => self.report.notes.push(self.remark(None, text)),
+            Event::Noted { text, .. } => self.report.notes.push(self.remark(None, text)),
             Event::InventoryReplaced {
                 operator,
                 name,

@@ -222,13 +222,13 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         }
         Event::Began => format!("{by} started the procedure"),
         Event::LockMissing { why } => format!("no lock keeps other sessions out: {why}"),
-        Event::Noted { text } => format!("{by} noted: {text}"),
+        Event::Noted { text, .. } => format!("{by} noted: {text}"),
         Event::UndoByHand { entry, reason } => format!(
             "{by} undid by hand, or left as it is: {}: {reason}",
             describe_undo(names.state(), *entry)
         ),
         Event::Abandoned { reason } => format!("{by} aborted the session: {reason}"),
-        Event::Ended { outcome } => format!("the session ended: {outcome}"),
+        Event::Ended { outcome, .. } => format!("the session ended: {outcome}"),
         Event::HostExcluded { host, reason } => format!("{by} excluded {host}: {reason}"),
         Event::HostIncluded { host, reason } => format!("{by} included {host} again: {reason}"),
         Event::ExcludedHostObserved {

@@ -119,10 +119,11 @@ impl SessionSummary {
             },
             headline: checks.headline(),
             seen: findings(state, &checks, &diagnosis),
-            besides: checks
-                .strip_summary(&outcome)
-                .filter(|_| over)
-                .map(str::to_owned),
+            besides: state
+                .outcome_parts
+                .as_ref()
+                .filter(|parts| parts.health.is_some())
+                .map(session::OutcomeParts::without_health),
             checks,
         });
         let besides = service

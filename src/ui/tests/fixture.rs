@@ -223,6 +223,7 @@ impl Fixture {
             typed,
             shown: "shown".to_owned(),
             seen_seq,
+            unattended: false,
         })
         .unwrap();
     }

@@ -57,7 +57,10 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         host: None,
         last_leader: None,
         elections: 0,
-        running_members: beside,
+        running_members: beside.map(|description| engine::RunningMembers {
+            has_failed: description.contains("DOWN"),
+            description,
+        }),
     });
     fixture
 }

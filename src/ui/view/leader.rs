@@ -27,12 +27,12 @@ pub fn draw(scene: Scene<'_>, leader: &LeaderDisplay, area: Rect, canvas: &mut C
     let cluster = leader
         .running_members
         .as_ref()
-        .map(|status| theme.clean(status));
+        .map(|status| theme.clean(&status.description));
     // A warning if some hosts answer and others do not.
     let down_role = leader
         .running_members
         .as_ref()
-        .is_some_and(|status| status.contains("DOWN"))
+        .is_some_and(|status| status.has_failed)
         .then_some(TextRole::Bad);
     let age = now.since(leader.last_checked);
     let (role, sign) = match leader.phase {

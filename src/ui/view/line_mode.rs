@@ -86,7 +86,10 @@ pub fn tables_text(state: &State) -> String {
 
 /// Describes the leader, and how much of the cluster is up.
 pub fn cluster_text(leader: &LeaderDisplay) -> String {
-    let cluster = leader.running_members.as_deref();
+    let cluster = leader
+        .running_members
+        .as_ref()
+        .map(|members| members.description.as_str());
     let sign = only_if(leader.phase == LeaderPhase::Unknown, "? ");
     Theme::PLAIN_TEXT.clean(&match leader.phase {
         LeaderPhase::Unwatched => format!("cluster: {}", cluster.unwrap_or("not counted yet")),

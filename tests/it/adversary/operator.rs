@@ -87,6 +87,7 @@ impl Simulation<'_> {
             typed,
             shown: String::new(),
             seen_seq,
+            unattended: false,
         })
     }
 

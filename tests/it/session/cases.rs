@@ -106,6 +106,7 @@ fn a_wrong_phrase_starts_nothing() {
         typed: Some(typed.to_owned()),
         shown: String::new(),
         seen_seq,
+        unattended: false,
     };
     assert!(
         matches!(sim.send(&run("stop east")), Err(Refusal::WrongPhrase { phrase }) if phrase == "stop west")
@@ -127,6 +128,7 @@ fn an_answer_to_a_screen_that_has_changed_is_refused() {
         typed: Some("go".to_owned()),
         shown: String::new(),
         seen_seq,
+        unattended: false,
     };
     assert_eq!(sim.send(&run), Err(Refusal::StaleScreen));
 }
@@ -612,6 +614,7 @@ fn an_expired_phrase_starts_nothing_after_a_resume() {
                 typed: Some(typed.to_owned()),
                 shown: String::new(),
                 seen_seq,
+                unattended: false,
             };
             assert!(matches!(
                 sim.send(&run("yes", sim.state.seq)),
@@ -951,6 +954,7 @@ fn a_step_wrongly_marked_as_done_by_hand_needs_its_phrase() {
         typed: None,
         shown: String::new(),
         seen_seq: sim.state.seq,
+        unattended: false,
     };
     assert!(matches!(
         sim.send(&wordless),

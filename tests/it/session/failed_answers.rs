@@ -51,6 +51,7 @@ impl Sim<Fails> {
             typed: None,
             shown: String::new(),
             seen_seq: sim.state.seq,
+            unattended: false,
         };
         sim.send(&run).unwrap();
         sim

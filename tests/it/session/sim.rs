@@ -299,6 +299,7 @@ impl<W: World> Sim<W> {
             typed,
             shown: "shown".to_owned(),
             seen_seq,
+            unattended: false,
         })
     }
 

@@ -176,7 +176,7 @@ fn the_old_process_changes_nothing_after_a_takeover() {
         (setting.waiting.runs(), setting.second_change_count()),
         (1, 1)
     );
-    let told = |event: &Event| matches!(event, Event::Noted { text } if text.contains("taken over from tester") && text.ends_with("tea"));
+    let told = |event: &Event| matches!(event, Event::Noted {text, .. } if text.contains("taken over from tester") && text.ends_with("tea"));
     assert!(ben.events().iter().any(told));
     ben.verify();
     assert!(!setting.lock_dir("a").exists() && !setting.lock_dir("b").exists());

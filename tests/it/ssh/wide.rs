@@ -154,7 +154,7 @@ fn the_wizard_stays_responsive_while_200_hosts_run() {
                         .clone(),
                 );
             }
-            Event::Noted { text } => {
+            Event::Noted { text, .. } => {
                 assert_eq!(done, [""; 0], "it was taken while all ran");
                 notes.push(text);
             }

@@ -1,6 +1,6 @@
 //! Collects the result of `log inspect`: for the JSON output, for the terminal, and for the exit code.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
@@ -205,32 +205,17 @@ fn judge_without_copies(evidence: &mut VerdictInput, copies: &[(&str, &str)]) ->
         return verdict;
     }
     // With several originals, the first one is named.
-    let originals: BTreeMap<&str, &str> = copies
+    evidence.originals = copies
         .iter()
         .rev()
-        .map(|(original, copy)| (*copy, *original))
+        .map(|(original, copy)| ((*copy).to_owned(), (*original).to_owned()))
         .collect();
     for replica in &mut evidence.replicas {
-        if originals.contains_key(replica.host.as_str()) {
+        if evidence.originals.contains_key(replica.host.as_str()) {
             (replica.summary, replica.digests) = (None, None);
         }
     }
-    let mut verdict = judge(evidence);
-    for missing in &mut verdict.missing {
-        let host = missing.split(": ").next().unwrap_or_default();
-        if let Some(original) = originals.get(host) {
-            *missing = format!(
-                "{host}: its own log, because this is a copy of {original}. If both hosts have this log, add --alike"
-            );
-        }
-    }
-    for reason in &mut verdict.reasons {
-        let host = reason.text.split(": ").next().unwrap_or_default();
-        if let Some(original) = originals.get(host) {
-            reason.text = format!("{host}: a copy of {original}, which does not count twice");
-        }
-    }
-    verdict
+    judge(evidence)
 }
 
 /// Returns whether these directories look like copies of running replicas, made one after the other.

@@ -203,22 +203,22 @@ impl BackupDiff {
         }
         let tasks = &self.tasks;
         let kinds = [
-            (ItemKind::CronJob, "cron jobs"),
-            (ItemKind::Quota, "quotas"),
-            (ItemKind::JobUpdate, "updates"),
-            (ItemKind::Host, "hosts"),
-            (ItemKind::MaintenanceRequest, "maintenance"),
+            (ItemKind::CronJob, "cron job"),
+            (ItemKind::Quota, "quota"),
+            (ItemKind::JobUpdate, "update"),
+            (ItemKind::Host, "host"),
+            (ItemKind::MaintenanceRequest, "maintenance request"),
         ];
         let items = kinds.map(|(kind, label)| {
             let items = self.items(kind);
             format_changes([items.added, items.removed, items.changed], label)
         });
         let changed = [tasks.added.count, tasks.removed.count, tasks.status_changed];
-        let mut parts: Vec<String> = format_changes(changed, "tasks")
+        let mut parts: Vec<String> = format_changes(changed, "task")
             .into_iter()
             .chain(format_changes(
                 [self.jobs.added, self.jobs.removed, 0],
-                "jobs",
+                "job",
             ))
             .chain(items.into_iter().flatten())
             .collect();
@@ -233,15 +233,20 @@ impl BackupDiff {
     }
 }
 
-/// Formats the numbers of added, removed and changed things, for example `+3 -1 tasks`. `None` if all are 0.
-fn format_changes(counts: [u64; 3], label: &str) -> Option<String> {
-    let parts: Vec<String> = ['+', '-', '~']
+/// Formats the numbers of added, removed and changed things, for example `3 more and 1 fewer tasks`. `None` if all are 0.
+fn format_changes(counts: [u64; 3], noun: &str) -> Option<String> {
+    let parts: Vec<String> = ["more", "fewer", "changed"]
         .iter()
         .zip(counts)
         .filter(|(_, count)| *count > 0)
-        .map(|(sign, count)| format!("{sign}{}", grouped(count)))
+        .map(|(change, count)| format!("{} {change}", grouped(count)))
         .collect();
-    (!parts.is_empty()).then(|| format!("{} {label}", parts.join(" ")))
+    let plural = if counts.iter().sum::<u64>() == 1 {
+        ""
+    } else {
+        "s"
+    };
+    (!parts.is_empty()).then(|| format!("{} {noun}{plural}", parts.join(" and ")))
 }
 
 /// The first backup of a comparison, in memory.

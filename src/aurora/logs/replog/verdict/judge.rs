@@ -202,6 +202,9 @@ impl<'e> VerdictBuilder<'e> {
             }
             let what = match replica.summary.as_ref().and_then(not_aurora_log_reason) {
                 Some(expected) => format!("give the path of {expected}"),
+                None if let Some(original) = self.evidence.originals.get(&replica.host) => format!(
+                    "its own log, because this is a copy of {original}. If both hosts have this log, add --alike"
+                ),
                 None => "read its log directory as root or as the scheduler's user".to_owned(),
             };
             self.missing.push(format!("{}: {what}", replica.host));
@@ -240,7 +243,12 @@ impl<'e> VerdictBuilder<'e> {
             let host = replica.host.as_str();
             let Some(summary) = &replica.summary else {
                 self.add_reason(
-                    format!("{host}: could not be read"),
+                    match self.evidence.originals.get(host) {
+                        Some(original) => {
+                            format!("{host}: a copy of {original}, which does not count twice")
+                        }
+                        None => format!("{host}: could not be read"),
+                    },
                     vec![EvidencePointer::on_host(host, "not-looked-at", &[])],
                 );
                 continue;

@@ -366,6 +366,8 @@ pub struct VerdictInput {
     /// The replicas' [`Reading`](crate::replog::Reading), the current history first. If it is empty, the losses of a
     /// recovered log are unknown.
     pub histories: Vec<HistorySummary>,
+    /// Replicas that count as unread because they are only copies, each with its original.
+    pub originals: std::collections::BTreeMap<String, String>,
 }
 
 impl VerdictInput {
