@@ -74,6 +74,7 @@ pub use ending::OutcomeParts;
 pub use event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
 pub use excluded_hosts::{Exclusion, FollowUp};
 pub use problem::{Problem, ProblemKind};
+pub use questions::{OpenInput, Question, StepQuestion};
 pub use remedies::{ONLY_COPY_OUTPUT, Remedy, RemedyAction};
 pub use side_action::{OpenOffer, SideAction};
 

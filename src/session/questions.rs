@@ -1,7 +1,8 @@
-//! The questions of a step, and which answers can still change.
+//! What a person has to answer next, the questions of a step, and which answers can still change.
 
 use super::{
-    RenderContext, State, StepStatus, context::secret_placeholder, state::SessionLifecycle,
+    RenderContext, State, StepState, StepStatus, context::secret_placeholder,
+    state::SessionLifecycle,
 };
 use runbook::{
     kind::Kind,
@@ -9,7 +10,79 @@ use runbook::{
     template,
 };
 
+/// What the session waits for. The wizard, line mode and answers files only differ in how they ask it.
+#[derive(Debug)]
+pub enum Question<'a> {
+    /// Accept the consequences, answer the runbook's own questions, and begin.
+    Begin {
+        /// Those that are not accepted yet.
+        consequences: Vec<&'a ChecklistItem>,
+        inputs: Vec<OpenInput<'a>>,
+    },
+    Step(StepQuestion<'a>),
+    /// Enter these again for a step that has begun.
+    Secrets(&'a Step, Vec<&'a Input>),
+}
+
+/// Tick the items of a step, answer its questions, and confirm it.
+#[derive(Debug)]
+pub struct StepQuestion<'a> {
+    pub step: &'a StepState,
+    pub model: &'a Step,
+    pub unticked: Vec<&'a ChecklistItem>,
+    pub inputs: Vec<OpenInput<'a>>,
+}
+
+/// A question that nobody has answered.
+#[derive(Debug, Clone, Copy)]
+pub struct OpenInput<'a> {
+    pub input: &'a Input,
+    /// False if it is optional, or if its default counts.
+    pub is_required: bool,
+}
+
 impl State {
+    /// Returns what a person has to answer next; `None` while steps run. [`Self::problem`] says what blocks a step.
+    pub fn question(&self) -> Option<Question<'_>> {
+        if self.lifecycle == SessionLifecycle::Opening {
+            let (consequences, inputs) = (
+                self.runbook().consequences.iter(),
+                self.runbook().inputs.iter(),
+            );
+            return Some(Question::Begin {
+                consequences: consequences
+                    .filter(|item| !self.acknowledged.contains(&item.id))
+                    .collect(),
+                inputs: self.open_inputs(inputs.filter(|input| self.is_asked(input))),
+            });
+        }
+        let step = self.current_step()?;
+        let model = self.runbook_step(&step.id)?;
+        if step.status != StepStatus::Ready {
+            let lost: Vec<_> = self.lost_secrets(model).collect();
+            return (!lost.is_empty()).then_some(Question::Secrets(model, lost));
+        }
+        Some(Question::Step(StepQuestion {
+            step,
+            model,
+            unticked: self
+                .checklist(model)
+                .filter(|item| !step.ticked.contains(&item.id))
+                .collect(),
+            inputs: self.open_inputs(self.questions_of(model)),
+        }))
+    }
+
+    fn open_inputs<'a>(&self, asked: impl Iterator<Item = &'a Input>) -> Vec<OpenInput<'a>> {
+        asked
+            .filter(|input| !self.answers.contains_key(&input.id))
+            .map(|input| OpenInput {
+                input,
+                is_required: !input.optional && RenderContext::local(self).answer(input).is_none(),
+            })
+            .collect()
+    }
+
     /// Returns the checklist items of a step that apply. If that is unknown, an item applies.
     pub fn checklist<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a ChecklistItem> {
         model.checklist.iter().filter(move |item| {

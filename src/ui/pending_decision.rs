@@ -14,8 +14,8 @@ use runbook::model::{
     ConfirmedWith, Danger, DecisionScreen, Input, InputId, InputKind, Step, StepId,
 };
 use session::{
-    Command, GivenAnswer, RecordedAnswer, RenderContext, State, StepDisplayStatus, StepState,
-    StepStatus, block_reasons, display_status,
+    Command, GivenAnswer, Question, RecordedAnswer, RenderContext, State, StepDisplayStatus,
+    StepQuestion, StepState, StepStatus, block_reasons, display_status,
 };
 
 /// Everything that the engineer has confirmed in this wizard.
@@ -107,18 +107,25 @@ fn followed_step<'a>(state: &'a State, ui: &UiState) -> Option<(&'a StepState, &
 /// The decision on the screen. A step that is already confirmed asks only if it runs again.
 pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<PendingDecision<'a>> {
     let state = situation.state;
-    let (step, model) = followed_step(state, ui)?;
+    followed_step(state, ui)?;
+    let Question::Step(StepQuestion {
+        step,
+        model,
+        inputs,
+        ..
+    }) = state.question()?
+    else {
+        return None;
+    };
     let decision = model.decision.as_ref()?;
-    if step.status != StepStatus::Ready
-        || step.reopen_reason.is_none() && ui.confirmations.confirmed.covers(state, model)
-    {
+    if step.reopen_reason.is_none() && ui.confirmations.confirmed.covers(state, model) {
         return None;
     }
     // A decision has one answer. If more are needed, the page of the step asks for all of them.
     let first = decision_question(state, model).map(|input| &input.id);
-    let needs_more = state.questions_of(model).any(|input| {
-        !input.optional && first != Some(&input.id) && current_answer(state, input).is_none()
-    });
+    let needs_more = inputs
+        .iter()
+        .any(|open| open.is_required && first != Some(&open.input.id));
     (!needs_more).then_some(PendingDecision {
         step,
         model,

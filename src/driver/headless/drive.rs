@@ -13,10 +13,13 @@ use super::{
 };
 use crate::exit::Exit;
 use engine::{EngineHandle, WriteAccess, system_clock};
-use runbook::model::{Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target};
+use runbook::model::{
+    ChecklistItem, Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target,
+};
 use session::{
-    AttemptId, Availability, Command, EndReason, Event, GateState, GivenAnswer, RenderContext,
-    RowStatus, SessionLifecycle, State, StepRow, StepState, StepStatus, block_reasons, row_gates,
+    AttemptId, Availability, Command, EndReason, Event, GateState, GivenAnswer, OpenInput,
+    Question, RenderContext, RowStatus, SessionLifecycle, State, StepQuestion, StepRow, StepState,
+    StepStatus, block_reasons, row_gates,
 };
 use text::units::Stamp;
 
@@ -112,8 +115,12 @@ impl<'a> AnswersDriver<'a> {
             DriverMove::End(final_exit(state), outcome.clone())
         } else if let Some(next) = exclude_dead(state, answers) {
             next
-        } else if state.lifecycle == SessionLifecycle::Opening {
-            next_before_begin(state, answers)
+        } else if let Some(Question::Begin {
+            consequences,
+            inputs,
+        }) = state.question()
+        {
+            next_before_begin(state, &consequences, &inputs, answers)
         } else {
             self.returned_host(state, now)
                 .or_else(|| next_in_step(state, &self.answers, now, &mut self.tried))
@@ -243,13 +250,13 @@ fn exclude_dead(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
     }))
 }
 
-fn next_before_begin(state: &State, answers: &AnswersFile) -> DriverMove {
-    let runbook = state.runbook();
-    if let Some(item) = runbook
-        .consequences
-        .iter()
-        .find(|item| !state.acknowledged.contains(&item.id))
-    {
+fn next_before_begin(
+    state: &State,
+    consequences: &[&ChecklistItem],
+    inputs: &[OpenInput<'_>],
+    answers: &AnswersFile,
+) -> DriverMove {
+    if let Some(item) = consequences.first() {
         let (item, shown) = (
             item.id.clone(),
             RenderContext::local(state).display(&item.text),
@@ -259,30 +266,32 @@ fn next_before_begin(state: &State, answers: &AnswersFile) -> DriverMove {
         }
         return DriverMove::Send(Command::Acknowledge { item, shown });
     }
-    let inputs = runbook.inputs.iter();
+    // The file's secrets count even if their conditions are not true yet.
+    let mut all = state.runbook().inputs.iter();
+    let secret = all.find(|input| {
+        answers.secrets.contains_key(&input.id) && !state.answers.contains_key(&input.id)
+    });
     inputs
-        .filter(|input| state.is_asked(input) || answers.secrets.contains_key(&input.id))
-        .find_map(|input| answer_input(state, input, "", answers))
+        .iter()
+        .find_map(|open| answer_input(state, *open, "", answers))
+        .or_else(|| Some(send_answer(secret?, GivenAnswer::Secret)))
         .unwrap_or(DriverMove::Send(Command::Begin))
 }
 
 /// Answers a question that is still open. `of_step` names its step in messages.
 fn answer_input(
     state: &State,
-    input: &Input,
+    OpenInput { input, is_required }: OpenInput<'_>,
     of_step: &str,
     answers: &AnswersFile,
 ) -> Option<DriverMove> {
     let Input { id, title, .. } = input;
-    if state.answers.contains_key(id) {
-        None
-    } else if answers.secrets.contains_key(id) {
+    if answers.secrets.contains_key(id) {
         Some(send_answer(input, GivenAnswer::Secret))
     } else if let Some(text) = answers.inputs.get(id) {
         Some(send_answer(input, GivenAnswer::Text(text.clone())))
     } else {
-        let is_missing = !input.optional && RenderContext::local(state).answer(input).is_none();
-        is_missing.then(|| match default_of_pick(state, input) {
+        is_required.then(|| match default_of_pick(state, input) {
             // The session accepts a last resort as an answer, but not as a default. Otherwise it says why not.
             Some(default) => send_answer(input, GivenAnswer::Text(default)),
             None => missing_answer(format!("input `{id}`{of_step} is not answered: {title}")),
@@ -338,10 +347,11 @@ fn next_in_step(
         answers,
         now,
     };
-    match step.status {
-        StepStatus::Ready => Some(current.when_ready()),
-        StepStatus::Active => current.when_active(tried),
-        StepStatus::Locked | StepStatus::Closed(_) => None,
+    match state.question() {
+        Some(Question::Step(question)) => Some(current.when_ready(&question)),
+        _ if step.status != StepStatus::Active => None,
+        Some(Question::Secrets(_, lost)) => current.when_active(&lost, tried),
+        _ => current.when_active(&[], tried),
     }
 }
 
@@ -389,7 +399,7 @@ impl CurrentStep<'_> {
         })
     }
 
-    fn when_ready(&self) -> DriverMove {
+    fn when_ready(&self, question: &StepQuestion<'_>) -> DriverMove {
         let Self {
             state,
             model,
@@ -407,15 +417,15 @@ impl CurrentStep<'_> {
                 is_first_change.then(|| refuse_later_pick(state, answers))?
             })
             .or_else(|| {
-                state
-                    .questions_of(model)
-                    .find_map(|input| answer_input(state, input, &of_step, answers))
+                question
+                    .inputs
+                    .iter()
+                    .find_map(|open| answer_input(state, *open, &of_step, answers))
             })
         {
             return next;
         }
-        let mut items = state.checklist(model).map(|item| item.id.clone());
-        match items.find(|item| !self.step.ticked.contains(item)) {
+        match question.unticked.first().map(|item| item.id.clone()) {
             Some(item) if answers.tick.contains(&item.0) => DriverMove::Send(Command::Tick {
                 step,
                 item,
@@ -465,7 +475,7 @@ impl CurrentStep<'_> {
         })
     }
 
-    fn when_active(&self, tried: &mut RetryState) -> Option<DriverMove> {
+    fn when_active(&self, lost_secrets: &[&Input], tried: &mut RetryState) -> Option<DriverMove> {
         let Self {
             state, step, model, ..
         } = self;
@@ -485,8 +495,8 @@ impl CurrentStep<'_> {
         if let Some(next) = self.correct_answer() {
             return Some(next);
         }
-        if let Some(secret) = state
-            .lost_secrets(model)
+        if let Some(secret) = lost_secrets
+            .iter()
             .find(|input| self.answers.secrets.contains_key(&input.id))
         {
             return Some(send_answer(secret, GivenAnswer::Secret));

@@ -1,7 +1,7 @@
 //! Finds the current question, and formats it with its possible answers.
 
 use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, Step, StepId};
-use session::{RenderContext, SessionLifecycle, State, StepStatus, UndoStatus};
+use session::{Question, RenderContext, SessionLifecycle, State, StepQuestion, UndoStatus};
 use text::{units::Stamp, wrap_hanging};
 use ui::{
     correctable_questions, correctable_step, decision_question, mode_sentence, offers, offers_text,
@@ -63,35 +63,34 @@ impl LineQuestion {
 
 /// The current question; `None` while steps are running.
 pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
-    if state.lifecycle == SessionLifecycle::Opening {
-        let mut inputs = state.runbook().inputs.iter();
-        let open = inputs.find(|input| is_open_secret(state, input) && state.is_asked(input));
-        return Some(match open {
-            Some(input) => secret_question(state, None, input),
-            None => begin_question(state),
-        });
-    }
-    let step = state.current_step()?;
-    let model = state.runbook_step(&step.id)?;
-    let id = &step.id;
-    if let Some(problem) = state.problem(now) {
+    if let Some((step, problem)) = state.current_step().zip(state.problem(now)) {
         let text = ui::problem_text(&problem, WIDTH);
         let text =
             format!("{text}\n:e shows the evidence, and :help all commands. Choose a number");
-        return step_question(id, ExpectedAnswer::Remedy, text);
+        return step_question(&step.id, ExpectedAnswer::Remedy, text);
     }
-    if step.status != StepStatus::Ready {
-        let lost = state
-            .lost_secrets(model)
-            .next()
-            .filter(|_| !state.is_busy());
-        return lost.map(|input| secret_question(state, Some(id), input));
+    match state.question()? {
+        Question::Begin { inputs, .. } => {
+            let secret = inputs
+                .iter()
+                .find(|open| open.is_required && open.input.kind == InputKind::Secret);
+            Some(secret.map_or_else(
+                || begin_question(state),
+                |open| secret_question(state, None, open.input),
+            ))
+        }
+        Question::Step(question) => next_of_step(state, &question),
+        Question::Secrets(model, lost) => {
+            let first = lost.first().filter(|_| !state.is_busy());
+            first.map(|input| secret_question(state, Some(&model.id), input))
+        }
     }
-    let context = RenderContext::local(state);
-    if let Some(item) = state
-        .checklist(model)
-        .find(|item| !step.ticked.contains(&item.id))
-    {
+}
+
+fn next_of_step(state: &State, question: &StepQuestion<'_>) -> Option<LineQuestion> {
+    let (model, context) = (question.model, RenderContext::local(state));
+    let id = &model.id;
+    if let Some(item) = question.unticked.first() {
         // The decision already has the text. If there are several items, each one is named.
         let is_in_decision = model.decision.is_some() && state.checklist(model).count() == 1;
         let text = if is_in_decision {
@@ -105,12 +104,11 @@ pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
             format!("{text}Type: yes"),
         );
     }
-    let open = state.questions_of(model).find(|input| match input.kind {
-        InputKind::Secret => is_open_secret(state, input),
-        _ => !state.answers.contains_key(&input.id),
-    });
-    if let Some(input) = open {
-        return input_question(state, model, input);
+    // Optional secrets are entered with `:answer`.
+    let mut inputs = question.inputs.iter();
+    if let Some(open) = inputs.find(|open| open.is_required || open.input.kind != InputKind::Secret)
+    {
+        return input_question(state, model, open.input);
     }
     match &model.confirm {
         Confirm::None | Confirm::Key => step_question(
@@ -140,11 +138,6 @@ fn step_question(step: &StepId, takes: ExpectedAnswer, text: String) -> Option<L
         expects: takes,
         text,
     })
-}
-
-/// True for a secret that must be entered now. Optional ones are entered with `:answer`.
-fn is_open_secret(state: &State, input: &Input) -> bool {
-    input.kind == InputKind::Secret && !input.optional && !state.answers.contains_key(&input.id)
 }
 
 /// Asks for a secret. It is not shown while it is typed.

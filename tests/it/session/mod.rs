@@ -10,6 +10,7 @@ mod left_out;
 mod mended;
 mod overrides;
 mod picks;
+mod question;
 mod resume;
 mod serves;
 pub mod sim;
