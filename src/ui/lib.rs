@@ -40,7 +40,6 @@ mod step_keys;
 mod story;
 mod svg;
 mod table_viewer;
-mod task_fates;
 mod terminal;
 mod theme;
 mod ui_state;

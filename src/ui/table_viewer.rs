@@ -10,7 +10,7 @@ use super::{
     handlers::{KeyPress, Situation, UiRequest},
     key::KeyCombo,
     keymap::{Intent, KeyContext},
-    messages, model, task_fates,
+    messages, model,
     ui_state::UiState,
 };
 use runbook::model::InputId;
@@ -38,7 +38,7 @@ pub struct LoadedTable {
 impl LoadedTable {
     /// Builds the index and the widths. This takes a while for many rows.
     pub fn new(table: Table) -> Self {
-        let table = task_fates::with_labels(table);
+        let table = runbook::kind::TableLabels::apply_all(table);
         let index = TableIndex::new(&table);
         let step = (table.len() / WIDTH_SAMPLE_ROWS).max(1);
         let mut widths = Vec::new();

@@ -157,6 +157,10 @@ impl Spec for Impact {
         }
     }
 
+    fn loss(&self, outputs: &Value, _: Option<&Value>) -> Option<runbook::kind::loss::Loss> {
+        Some(super::losses::predicted(outputs))
+    }
+
     fn report_role(&self) -> Option<ReportRole> {
         Some(ReportRole::LossPredicted)
     }

@@ -84,6 +84,14 @@ impl Spec for Outcome {
         checker.check_http_url(&self.master, &path.key("master"));
     }
 
+    fn loss(
+        &self,
+        outputs: &Value,
+        predicted: Option<&Value>,
+    ) -> Option<runbook::kind::loss::Loss> {
+        Some(super::losses::counted(outputs, predicted))
+    }
+
     fn report_role(&self) -> Option<ReportRole> {
         Some(ReportRole::LossCounted)
     }

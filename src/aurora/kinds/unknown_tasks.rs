@@ -61,6 +61,10 @@ impl Spec for UnknownTasks {
         Some(names.map(str::to_owned).collect())
     }
 
+    fn loss(&self, outputs: &Value, _: Option<&Value>) -> Option<runbook::kind::loss::Loss> {
+        super::losses::at_start(outputs)
+    }
+
     fn report_role(&self) -> Option<ReportRole> {
         Some(ReportRole::LossAtStart)
     }

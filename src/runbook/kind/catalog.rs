@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::{Kind, Spec};
 use crate::text::Text;
+use text::table::Table;
 
 /// All kinds: first the general ones, then those of each system.
 pub struct Catalog {
@@ -33,6 +34,18 @@ pub struct BuiltInChecks {
     pub stop_service: fn(Text) -> Kind,
 }
 
+/// Prepares a system's saved tables for the screen, and returns other tables as they are.
+pub struct TableLabels(pub fn(Table) -> Table);
+
+impl TableLabels {
+    pub fn apply_all(table: Table) -> Table {
+        inventory_registry::iter::<Self>
+            .into_iter()
+            .fold(table, |table, labels| labels.0(table))
+    }
+}
+
+inventory_registry::collect!(TableLabels);
 inventory_registry::collect!(KindTypes);
 inventory_registry::collect!(BuiltInChecks);
 

@@ -9,12 +9,13 @@ mod catalog;
 mod command;
 mod expected_output;
 mod field;
+pub mod loss;
 mod possible;
 mod programs;
 mod spec;
 mod undo;
 
-pub use catalog::{BuiltInChecks, Catalog, KindType, KindTypes, catalog};
+pub use catalog::{BuiltInChecks, Catalog, KindType, KindTypes, TableLabels, catalog};
 pub use command::{CaptureMode, Command};
 pub use expected_output::ExpectedOutput;
 pub use field::{Fields, KindField};

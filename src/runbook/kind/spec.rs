@@ -106,6 +106,16 @@ pub trait Spec: Fields + ErasedSpec {
         KindFacts::default()
     }
 
+    /// Describes the loss in its outputs; `None` if there is nothing to report. A count also gets the outputs of the last
+    /// prediction.
+    fn loss(
+        &self,
+        _outputs: &serde_json::Value,
+        _predicted: Option<&serde_json::Value>,
+    ) -> Option<super::loss::Loss> {
+        None
+    }
+
     /// Returns the role of its outputs in the report.
     fn report_role(&self) -> Option<ReportRole> {
         None

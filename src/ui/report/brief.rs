@@ -309,7 +309,7 @@ fn describe_losses(
     now: Stamp,
 ) -> String {
     if let Some(happened) = losses.happened() {
-        return impact::describe_losses(&happened.found);
+        return happened.loss.headline.clone();
     }
     if !summary.over {
         return String::new();
@@ -324,7 +324,7 @@ fn describe_losses(
             ))
         });
         let past = losses.at_start.as_ref();
-        let past = past.map(|impact| impact::describe_unchecked(&impact.found));
+        let past = past.map(|impact| impact::describe_unchecked(&impact.loss));
         return ahead.or(past).unwrap_or_default();
     }
     let clocks = countdowns_after_end(state, state.session.opened_at);
@@ -334,7 +334,7 @@ fn describe_losses(
     };
     let tasks = losses
         .predicted()
-        .map(|prediction| impact::describe_pending_kills(&prediction.found))
+        .map(|prediction| prediction.loss.amount.as_str())
         .unwrap_or_default();
     let (title, at) = (&clock.title, utc_time(clock.at_ms));
     match ahead {
@@ -473,14 +473,11 @@ fn describe_risks(
             if losses.happened().is_none() && !losses.to_tell.is_empty() {
                 risks.push(format!(
                     "{}, since \u{201c}{title}\u{201d} was done",
-                    impact::describe_pending_kills(&predicted.found)
+                    predicted.loss.amount
                 ));
             }
         } else if state.end_reason().is_none()
-            && let Some(headline) = predicted
-                .found
-                .get("headline")
-                .and_then(|text| text.as_str())
+            && let Some(headline) = crate::compose::non_empty(&predicted.loss.headline)
         {
             let headline = headline.trim_end_matches('.');
             risks.push(match state.pending_point_of_no_return() {

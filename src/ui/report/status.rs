@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::{
     Moment,
     amendment::Amendment,
-    impact::{self, HAPPENED, OwnerNotice, PREDICTED, TaskImpact},
+    impact::{self, HAPPENED, PREDICTED, TaskImpact},
     recommendation::{Recommendation, recommend},
     sentence::title,
 };
@@ -19,7 +19,7 @@ use crate::{
     model::{self, is_done},
 };
 use runbook::{
-    kind::ReportRole,
+    kind::{ReportRole, loss::JobLoss},
     model::{Danger, DecisionScreen, HostName, Step},
     plan::describe_on,
 };
@@ -416,10 +416,10 @@ pub struct Losses {
     /// The jobs whose tasks were killed, most tasks first. Before anybody has checked, the prediction counts, if the
     /// commit has begun.
     #[serde(skip)]
-    pub to_tell: Vec<OwnerNotice>,
+    pub to_tell: Vec<JobLoss>,
     /// The jobs whose owners were warned before the session was aborted: none of their tasks is killed after all.
     #[serde(skip)]
-    pub spared: Vec<OwnerNotice>,
+    pub spared: Vec<JobLoss>,
     /// Jobs that were not in the restored backup: someone has to create them again.
     #[serde(skip)]
     pub to_create: String,
@@ -443,11 +443,11 @@ pub enum StepLoss {
 impl Losses {
     pub fn new(state: &State) -> Self {
         let radius = impact::gather(state);
-        let predicted = impact::last(&radius, PREDICTED).map(|impact| &impact.found);
+        let predicted = impact::last(&radius, PREDICTED).map(|impact| &impact.loss);
         let is_committed = state.passed_point_of_no_return().is_some();
         let committed = predicted.filter(|_| is_committed);
         let at_start = impact::gather_at_start(state).filter(|_| !is_committed);
-        let expected = committed.or(at_start.as_ref().map(|impact| &impact.found));
+        let expected = committed.or(at_start.as_ref().map(|impact| &impact.loss));
         let spared = predicted
             .filter(|_| !is_committed && state.is_over() && impact::owners_were_warned(state));
         let by_step = state.runbook().all_steps().flat_map(|step| {
@@ -457,13 +457,13 @@ impl Losses {
         });
         Self {
             to_tell: match impact::last(&radius, HAPPENED) {
-                Some(happened) => impact::killed_jobs(&happened.found, predicted),
-                None => expected.map(impact::predicted_kills).unwrap_or_default(),
+                Some(happened) => happened.loss.jobs.clone(),
+                None => expected.map(|loss| loss.jobs.clone()).unwrap_or_default(),
             },
-            spared: spared.map(impact::predicted_kills).unwrap_or_default(),
+            spared: spared.map(|loss| loss.jobs.clone()).unwrap_or_default(),
             to_create: committed
                 .iter()
-                .flat_map(|found| impact::texts(found, "gone"))
+                .flat_map(|loss| &loss.to_create)
                 .joined(", "),
             by_step: by_step.collect(),
             amended: Amendment::find(state),
@@ -501,31 +501,33 @@ fn step_losses(state: &State, step: &Step) -> Vec<StepLoss> {
     let mut losses: Vec<_> = described
         .map(|text| StepLoss::Described(text.to_owned()))
         .collect();
-    let is_comparison = step
+    let mut counts = step
         .gates
         .iter()
-        .any(|gate| gate.kind.report_role() == Some(ReportRole::LossCounted));
-    let incomplete = outputs.iter().find(|output| impact::is_incomplete(output));
-    if let Some(output) = incomplete.filter(|_| is_comparison && is_done(state, &step.id)) {
-        losses.push(StepLoss::Described(impact::describe_losses(output)));
-    } else if lost.clone().any(serde_json::Value::is_array) {
-        // Two checks of one step may report the same.
-        let ids: BTreeSet<_> = outputs
-            .iter()
-            .flat_map(|output| impact::texts(output, "lost"))
-            .collect();
-        losses.push(
-            match outputs
-                .iter()
-                .find(|output| output.get("lost_text").is_some())
-            {
-                _ if !is_done(state, &step.id) => StepLoss::Unknown,
-                Some(output) if !ids.is_empty() => {
-                    StepLoss::Described(impact::describe_losses(output))
-                }
-                _ => StepLoss::Counted(ids.len()),
-            },
-        );
-    }
+        .filter(|gate| gate.kind.report_role() == Some(ReportRole::LossCounted));
+    let counted = counts.find_map(|gate| {
+        gate.kind.loss(
+            state
+                .outputs
+                .get(gate.register.as_ref()?)?
+                .values()
+                .next()?,
+            None,
+        )
+    });
+    let mut lists = lost.filter_map(serde_json::Value::as_array).peekable();
+    let has_list = lists.peek().is_some();
+    // Two checks of one step may report the same.
+    let ids: BTreeSet<_> = lists
+        .flatten()
+        .filter_map(serde_json::Value::as_str)
+        .collect();
+    losses.extend(match counted {
+        _ if !is_done(state, &step.id) => has_list.then_some(StepLoss::Unknown),
+        Some(loss) if loss.unknown.is_some() || !ids.is_empty() => {
+            Some(StepLoss::Described(loss.headline))
+        }
+        _ => has_list.then_some(StepLoss::Counted(ids.len())),
+    });
     losses
 }

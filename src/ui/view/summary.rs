@@ -283,7 +283,7 @@ fn write_losses(
             doc.labelled(LOST, TextRole::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
         } else if let Some(at_start) = &losses.at_start {
             let jobs = prefixed(": ", non_empty(&describe_by_job(&losses.to_tell)));
-            let text = describe_unchecked(&at_start.found) + &jobs;
+            let text = describe_unchecked(&at_start.loss) + &jobs;
             doc.labelled(LOST, TextRole::Warn, &text);
         } else if summary.outage.is_some() {
             doc.fact(LOST, "no check found a loss");

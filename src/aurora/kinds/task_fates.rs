@@ -28,8 +28,10 @@ const FATES: [(&str, &str); 19] = [
     ("history", "already ended"),
 ];
 
+runbook::kind::register! { runbook::kind::TableLabels(with_labels) }
+
 /// Replaces the names, so that a filter finds the labels on the screen. Other tables stay as they are.
-pub(super) fn with_labels(table: Table) -> Table {
+fn with_labels(table: Table) -> Table {
     let Some(column) = table.column_index(COLUMN) else {
         return table;
     };

@@ -1,0 +1,61 @@
+//! What a kind tells the report about a predicted or a counted loss. The report does not read such outputs itself.
+
+/// The outputs of a kind with a [`ReportRole`](super::ReportRole), for people.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Loss {
+    /// How much is lost, or will be.
+    pub amount: String,
+    /// The whole finding in a few sentences.
+    pub headline: String,
+    /// Why more may be lost.
+    pub unknown: Option<String>,
+    /// How much of it is back.
+    pub restarts: Option<String>,
+    /// A warning about work that goes on, and can lose more.
+    pub goes_on: Option<String>,
+    /// Whether a count equals its prediction; `None` if they were not compared.
+    pub is_as_predicted: Option<bool>,
+    pub jobs: Vec<JobLoss>,
+    /// Jobs that somebody has to create again.
+    pub to_create: Vec<String>,
+    /// Other changes that act without a person.
+    pub changes: Vec<LossLine>,
+    /// All findings, for the appendix.
+    pub details: Vec<LossLine>,
+    /// The saved files with the complete lists.
+    pub files: Vec<String>,
+}
+
+/// Tasks of a job that are or will be killed, with the people to tell.
+#[derive(Debug, Clone, PartialEq)]
+pub struct JobLoss {
+    /// The job, or the id of a task whose job is unknown.
+    pub job: String,
+    pub tasks: u64,
+    pub owners: Vec<String>,
+    /// What became of them, if somebody has checked.
+    pub restarts: Option<RestartCounts>,
+}
+
+/// The fates of the killed tasks' instances: the number of each kind.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct RestartCounts {
+    /// Running again, with a new id.
+    pub restarted: u64,
+    /// When the last of these started, in milliseconds since 1970.
+    pub restarted_ms: Option<i64>,
+    /// The cluster will restart them, but they are not running yet.
+    pub awaited: u64,
+    /// Only their owners can start them again.
+    pub gone_for_good: u64,
+    pub unknown: u64,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum LossLine {
+    Plain(String),
+    /// A name between two texts.
+    Named(String, String, String),
+    /// A warning, and the rest of its line.
+    Warning(String, String),
+}
