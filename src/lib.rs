@@ -161,4 +161,6 @@ pub mod discover;
 pub mod doctor;
 pub mod drills;
 pub mod etcd;
+mod practice_clusters;
 mod system;
+mod systems;

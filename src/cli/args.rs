@@ -6,13 +6,13 @@ use anyhow::Result;
 use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
-    brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, practice, report,
-    resume, run, runbooks, schema, sessions, settle, start, static_binary, systems::SYSTEMS,
-    unused_options,
+    brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, report, resume,
+    run, runbooks, schema, sessions, settle, start, static_binary, unused_options,
 };
 use crate::{
-    aurora_commands::{backup, cluster, log},
+    aurora_commands::{backup, cluster, log, practice},
     discover, doctor, drills,
+    systems::SYSTEMS,
 };
 use actions::{ensemble::EnsembleError, wait_message::enable_wait_messages};
 use aurora_kinds::client::ClientError;

@@ -2,8 +2,8 @@
 
 use std::{fmt::Write as _, path::Path};
 
-use super::practice_system::{PracticeSystem, system_dir};
 use crate::drills;
+use crate::practice_clusters::scripted::{PracticeSystem, system_dir};
 use driver::{exit::Exit, locate, output::print};
 use runbook::lint::lint_source;
 

@@ -10,21 +10,18 @@ mod man;
 mod manual;
 mod new;
 mod plan;
-mod practice;
 pub mod report;
 mod resume;
 mod run;
 mod runbooks;
 mod schema;
 mod sessions;
-mod settle;
+pub(crate) mod settle;
 mod start;
 
 // Larger parts of single commands.
 mod cluster_sessions;
 mod dry_run;
-pub(crate) mod practice_session;
-pub(crate) mod practice_system;
 
 // For all commands.
 pub(crate) mod args;
@@ -33,7 +30,6 @@ mod help;
 mod pasted_args;
 mod remote_helper;
 mod static_binary;
-pub(crate) mod systems;
 mod unused_options;
 
 pub use args::main;

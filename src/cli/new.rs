@@ -8,8 +8,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::practice_system;
 use crate::drills;
+use crate::practice_clusters::scripted;
 use driver::{
     exit::bad_input,
     input_file,
@@ -37,7 +37,7 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
     if args.drill {
         drills::new_surprises(&args.name)
     } else if args.practice {
-        practice_system::create_from_template(&args.name)
+        scripted::create_from_template(&args.name)
     } else {
         new_runbook(&args.name, args.from.as_deref())
     }

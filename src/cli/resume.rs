@@ -4,11 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 
-use super::{
-    practice_session::with_practice_cluster,
-    start::{choose_unfinished, list_unfinished, require_terminal, resume_in_wizard},
-};
-use crate::cli::systems::HOOKS;
+use super::start::{choose_unfinished, list_unfinished, require_terminal, resume_in_wizard};
+use crate::{practice_clusters::life_cycle::with_practice_cluster, systems::HOOKS};
 use driver::{
     corrected_inventory::replace_inventory,
     exit::Exit,

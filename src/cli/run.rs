@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::dry_run::dry_run;
-use crate::cli::systems::HOOKS;
+use crate::systems::HOOKS;
 use driver::{
     cluster_identity::may_be_same,
     cluster_locks::UnfinishedPolicy,

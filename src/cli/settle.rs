@@ -1,6 +1,6 @@
 //! `settle` (`repaired`): confirms that an excluded host has been repaired, after checking it.
 
-use crate::{cli::systems::HOOKS, doctor::check_returned_host};
+use crate::{doctor::check_returned_host, systems::HOOKS};
 use driver::{
     exit::bad_input,
     locate,
@@ -74,8 +74,8 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
 }
 
 /// Refuses a host that has not been repaired. Returns why its log is not known to be good yet.
-pub(super) fn check_repaired(state: &State, host: &HostName) -> Result<Vec<String>, String> {
-    let check = check_returned_host(state, host, super::systems::SYSTEMS)
+pub fn check_repaired(state: &State, host: &HostName) -> Result<Vec<String>, String> {
+    let check = check_returned_host(state, host, crate::systems::SYSTEMS)
         .map_err(|error| format!("cannot check {host}: {error:#}"))?;
     if check.leftovers.is_empty() {
         return Ok(check.log);

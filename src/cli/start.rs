@@ -4,11 +4,8 @@ use std::io::{Write as _, stderr, stdout};
 
 use anyhow::{Context as _, Result};
 
-use super::{
-    args::{DEFAULT_RUNBOOK, parse_mode},
-    practice_session::with_practice_cluster,
-};
-use crate::cli::systems::HOOKS;
+use super::args::{DEFAULT_RUNBOOK, parse_mode};
+use crate::{practice_clusters::life_cycle::with_practice_cluster, systems::HOOKS};
 use driver::{
     cluster_identity,
     cluster_locks::UnfinishedPolicy,

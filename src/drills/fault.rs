@@ -5,12 +5,10 @@ use std::path::PathBuf;
 use anyhow::{Context as _, anyhow};
 use serde::{Deserialize, Serialize};
 
-use crate::cli::{
-    args::DEFAULT_RUNBOOK,
-    practice_system::{self, HEALTHY, SystemDamage},
-};
+use crate::practice_clusters::scripted::{self, HEALTHY, SystemDamage};
 use driver::locate::{self, RunbookSource};
 use practice::Scenario;
+use runbook::shipped::DEFAULT_RUNBOOK;
 
 /// The kind of cluster that a drill breaks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +75,7 @@ impl DrillSystem {
             Self::Own(dir) if !dir.is_dir() => Err(anyhow!(
                 "use aurora, etcd, or the directory of your own practice system"
             )),
-            Self::Own(dir) => practice_system::system_dir(&dir).map(Self::Own),
+            Self::Own(dir) => scripted::system_dir(&dir).map(Self::Own),
             builtin => Ok(builtin),
         }
     }
@@ -92,16 +90,16 @@ impl DrillSystem {
     }
 
     /// The scripts that start and damage it. Aurora's practice cluster has none.
-    pub fn scripts(&self) -> Option<practice_system::PracticeSystem> {
+    pub fn scripts(&self) -> Option<scripted::PracticeSystem> {
         match self {
             Self::Aurora => None,
-            Self::Etcd => Some(practice_system::PracticeSystem::Etcd),
-            Self::Own(dir) => Some(practice_system::PracticeSystem::Own(dir.clone())),
+            Self::Etcd => Some(scripted::PracticeSystem::Etcd),
+            Self::Own(dir) => Some(scripted::PracticeSystem::Own(dir.clone())),
         }
     }
 
     /// Like [`Self::scripts`], for a system that is known to have them.
-    pub fn require_scripts(&self) -> anyhow::Result<practice_system::PracticeSystem> {
+    pub fn require_scripts(&self) -> anyhow::Result<scripted::PracticeSystem> {
         self.scripts().context("it has no scripts")
     }
 

@@ -27,14 +27,14 @@ use std::{
 
 use anyhow::Context as _;
 
-use crate::cli::{
-    practice_session::{
+use crate::practice_clusters::{
+    life_cycle::{
         close_replaced, confirm_resume, open_session, print_resume_hint, resumable_session,
         run_then_stop, scenario_answers, with_practice_cluster,
     },
-    practice_system::RunningSystem,
-    systems::HOOKS,
+    scripted::RunningSystem,
 };
+use crate::systems::HOOKS;
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, EventFormat, run as headless},

@@ -23,7 +23,7 @@ use super::{
     record::DrillRecord,
     surprise::{Surprise, SurpriseKind, SurpriseTrigger, TriggeredSurprise},
 };
-use crate::cli::practice_system::RunningSystem;
+use crate::practice_clusters::scripted::RunningSystem;
 use engine::{
     journal::{SessionDir, SessionStore},
     system_clock,

@@ -21,6 +21,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "main.rs",
             "discover/mod.rs",
             "drills/",
+            "practice_clusters/",
             "aurora/commands/",
             "aurora/practice/control.rs",
         ],

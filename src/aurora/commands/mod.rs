@@ -7,6 +7,7 @@ mod doctor;
 mod known_cluster;
 pub mod log;
 mod log_directories;
+pub(crate) mod practice;
 mod suggested_command;
 pub mod survey;
 mod watch;

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 
-use super::{args::DEFAULT_RUNBOOK, practice::PracticeArgs, practice_system::RunningSystem};
-use crate::{cli::systems::HOOKS, drills};
+use super::scripted::RunningSystem;
+use crate::aurora_commands::practice::PracticeArgs;
+use crate::{drills, systems::HOOKS};
 use driver::{
     cluster_locks::UnfinishedPolicy,
     exit::Exit,
@@ -21,7 +22,7 @@ use driver::{
 };
 use engine::journal::{SessionListing, SessionStore, StoredStatus};
 use practice::{Cluster, Options, Scenario, default_dir};
-use runbook::{Mode, inventory::load_inventory};
+use runbook::{Mode, inventory::load_inventory, shipped::DEFAULT_RUNBOOK};
 
 /// Runs `practice` without a subcommand. Without a person, the answers come from the file of the scenario.
 pub fn run(args: &PracticeArgs) -> Result<Exit> {

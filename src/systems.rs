@@ -13,7 +13,7 @@ pub static HOOKS: Hooks = Hooks {
             .iter()
             .find_map(|system| system.outage_note(state.inventory()))
     },
-    remaining_repairs: |state, host| super::settle::check_repaired(state, host).err(),
+    remaining_repairs: |state, host| crate::cli::settle::check_repaired(state, host).err(),
     observer: drills::recorder,
     debrief: drills::debrief_of,
     build_report: drills::build_report,

@@ -13,14 +13,11 @@ use std::{
 use anyhow::{Context as _, Result};
 use clap::Parser as _;
 
-use super::{
-    args::print_usage,
-    practice_session::{
-        close_replaced, confirm_resume, event_format, newest_unfinished_session, open_session,
-        print_resume_hint, run_then_stop, with_practice_cluster,
-    },
+use super::life_cycle::{
+    close_replaced, confirm_resume, event_format, newest_unfinished_session, open_session,
+    print_resume_hint, run_then_stop, with_practice_cluster,
 };
-use crate::cli::systems::HOOKS;
+use crate::{cli::args::print_usage, systems::HOOKS};
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, run as headless},

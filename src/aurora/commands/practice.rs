@@ -11,9 +11,9 @@ use std::{
 use anyhow::{Context as _, Result};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::{
-    practice_session::{self, close_replaced},
-    practice_system::{self, PracticeSystem, SystemArgs},
+use crate::practice_clusters::{
+    life_cycle::{self, close_replaced},
+    scripted::{self, PracticeSystem, SystemArgs},
 };
 use driver::{exit::Exit, locate, page::shell_quote};
 use practice::{
@@ -335,16 +335,14 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
         if args.list {
             return write_stdout(&list_scenarios()).map(|()| 0);
         }
-        return Ok(practice_session::run(&args)? as i32);
+        return Ok(life_cycle::run(&args)? as i32);
     };
     command.check_options(&args)?;
     match command {
-        PracticeCommand::Etcd(args) => {
-            Ok(practice_system::run(&PracticeSystem::Etcd, &args)? as i32)
-        }
+        PracticeCommand::Etcd(args) => Ok(scripted::run(&PracticeSystem::Etcd, &args)? as i32),
         PracticeCommand::Own(mut words) => {
             words.extend(args.given_options().map(OsString::from));
-            Ok(practice_system::run_own(&words)? as i32)
+            Ok(scripted::run_own(&words)? as i32)
         }
         PracticeCommand::Up(own) => up(&own.merge(args.cluster)?),
         PracticeCommand::Status(place) => status(&place.dir(args.cluster)?),
