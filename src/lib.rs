@@ -156,6 +156,7 @@ extern crate driver;
 
 #[path = "aurora/commands/mod.rs"]
 pub mod aurora_commands;
+mod backup_args;
 pub mod cli;
 pub mod discover;
 pub mod doctor;

@@ -1,20 +1,76 @@
 //! What a system adds to the general commands. Each method returns `None` for a cluster of another system.
 
-use std::sync::Arc;
+use std::{fs::File, path::Path, pin::Pin, sync::Arc};
 
 use tokio::{runtime::Runtime, task::JoinHandle};
 
 use crate::{
+    backup_args::BackupCommand,
     discover::DiscoverArgs,
     doctor::{
         Doctor, ReturnedHostProblems,
         check_up::{CheckRow, CheckUp},
     },
+    drills::rules::DrillRules,
+    practice_clusters::PracticeCluster,
 };
 use driver::{exit::Exit, run::RunningSession};
 use runbook::{inventory::Inventory, model::HostName};
 
+/// A text in the binary that a command prints by its name: a page of the manual, or a schema.
+pub struct Document {
+    pub name: &'static str,
+    /// One line for the help.
+    pub about: &'static str,
+    pub text: &'static str,
+}
+
+/// Lists files of `assets` as [`Document`]s. The first two texts go before and after each name.
+macro_rules! documents {
+    ($folder:literal, $ending:literal; $($name:literal: $about:literal,)*) => {
+        &[$($crate::system::Document {
+            name: $name,
+            about: $about,
+            text: include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/", $folder, $name, $ending)),
+        }),*]
+    };
+}
+pub(crate) use documents;
+
+pub type HelperAnswer<'a> = Pin<Box<dyn Future<Output = Option<Vec<u8>>> + 'a>>;
+
+/// Its package of kinds registers its runbooks (`runbook::ship!`), and describes its losses for the report.
 pub trait System: Sync {
+    /// Its word on the command line, and in the records of drills.
+    fn name(&self) -> &'static str;
+
+    /// Runs a command of `backup`, if it is about this system's files.
+    fn backup(&self, _: &BackupCommand) -> Option<anyhow::Result<Exit>> {
+        None
+    }
+
+    /// Opens the practice cluster in a directory, if it is none that `RunningSystem::open` knows.
+    fn practice_cluster(&self, _: &Path) -> Option<Box<dyn PracticeCluster>> {
+        None
+    }
+
+    fn drills(&self) -> Option<&'static dyn DrillRules> {
+        None
+    }
+
+    fn manual_pages(&self) -> &'static [Document] {
+        &[]
+    }
+
+    fn schemas(&self) -> &'static [Document] {
+        &[]
+    }
+
+    /// Answers a question as the helper on a host. Its progress goes to the file.
+    fn answer_on_host<'a>(&self, _: &'a [u8], _: &'a File) -> HelperAnswer<'a> {
+        Box::pin(async { None })
+    }
+
     /// Finds the cluster's hosts, and writes its inventory.
     fn discover(&self, _: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
         None

@@ -1,10 +1,36 @@
 //! The list of systems, and what the program adds to a session.
 
-use crate::{drills, system::System};
+use crate::{
+    drills,
+    practice_clusters::scripted::{PracticeSystem, SystemArgs},
+    system::System,
+};
 use driver::Hooks;
 
 /// The first one that knows a cluster is asked.
 pub static SYSTEMS: &[&dyn System] = &[&crate::etcd::Etcd, &crate::aurora_commands::Aurora];
+
+/// The options that the systems add to `discover`.
+pub type DiscoverOptions = crate::etcd::DiscoverOptions;
+
+/// The systems whose practice clusters are scripts, as subcommands of `practice`.
+#[derive(clap::Subcommand)]
+pub enum ScriptedPractice {
+    /// Practise on an etcd cluster with three members.
+    Etcd(SystemArgs),
+}
+
+impl ScriptedPractice {
+    pub fn parts(&self) -> (PracticeSystem, &SystemArgs) {
+        match self {
+            Self::Etcd(args) => (crate::etcd::PRACTICE, args),
+        }
+    }
+}
+
+pub fn named(name: &str) -> Option<&'static dyn System> {
+    SYSTEMS.iter().copied().find(|system| system.name() == name)
+}
 
 pub static HOOKS: Hooks = Hooks {
     watch_cluster: |running| SYSTEMS.iter().find_map(|system| system.watch(running)),

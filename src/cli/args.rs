@@ -6,12 +6,12 @@ use anyhow::Result;
 use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
-    brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, report, resume,
-    run, runbooks, schema, sessions, settle, start, static_binary, unused_options,
+    brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, practice, report,
+    resume, run, runbooks, schema, sessions, settle, start, static_binary, unused_options,
 };
 use crate::{
-    aurora_commands::{backup, cluster, log, practice},
-    discover, doctor, drills,
+    aurora_commands::{cluster, log},
+    backup_args, discover, doctor, drills,
     systems::SYSTEMS,
 };
 use actions::{ensemble::EnsembleError, wait_message::enable_wait_messages};
@@ -93,11 +93,11 @@ enum Command {
         name: String,
     },
     /// Check backups: is one safe, and which tasks would it kill?
-    #[command(after_help = backup::after_help())]
+    #[command(after_help = backup_args::after_help())]
     Backup {
         /// The command for backups.
         #[command(subcommand)]
-        command: backup::BackupCommand,
+        command: backup_args::BackupCommand,
     },
     /// Check the replicated log, and read the schedulers' log files.
     #[command(after_help = log::after_help())]
@@ -139,8 +139,8 @@ enum Command {
     /// Print the JSON Schema of a file or of JSON output.
     Schema {
         /// The kind of file that the schema describes.
-        #[arg(default_value = "runbook")]
-        of: schema::SchemaName,
+        #[arg(default_value = "runbook", value_parser = schema::names())]
+        of: String,
     },
     /// Print the manual, or search it for a word.
     Manual {
@@ -236,7 +236,8 @@ fn dispatch(cli: Cli) -> Result<u8> {
         } => exit = doctor::doctor(&cluster, json, metrics.as_deref(), SYSTEMS)?,
         Command::Cluster { name } => cluster::run(&name)?,
         Command::Backup { command } => {
-            exit = crate::etcd::backup::run(&command).unwrap_or_else(|| backup::run(command))?;
+            let ran = SYSTEMS.iter().find_map(|system| system.backup(&command));
+            exit = ran.unwrap_or(Ok(Exit::Unreadable))?;
         }
         Command::Log { command } => exit = log::run(command)?,
         Command::Sessions(args) => sessions::run(&args)?,
@@ -246,7 +247,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::Runbooks { name } => runbooks::run(name.as_deref())?,
         Command::New(args) => new::run(&args)?,
         Command::Lint { files } => exit = lint::run(&files)?,
-        Command::Schema { of } => schema::run(of)?,
+        Command::Schema { of } => schema::run(&of)?,
         Command::Manual { topic } => manual::run(topic.as_deref())?,
         Command::Completions { shell } => completions::run(shell)?,
         Command::Man { dir } => man::run(&dir)?,

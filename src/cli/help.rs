@@ -24,8 +24,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
 ];
 
 /// The commands that can ask line by line.
-const INTERACTIVE_COMMANDS: [&str; 6] =
-    ["firstlight", "start", "resume", "practice", "etcd", "drill"];
+const INTERACTIVE_COMMANDS: [&str; 5] = ["firstlight", "start", "resume", "practice", "drill"];
 
 /// For a reader whose cluster is down.
 const WARNING: &str = "\
@@ -60,7 +59,9 @@ pub fn for_man() -> Command {
 /// Hides `--plain` where nothing is asked. Released versions accept it everywhere, so that it stays an option of all
 /// commands.
 fn adjust_args(command: Command, plain: Option<&Arg>) -> Command {
-    let is_interactive = INTERACTIVE_COMMANDS.contains(&command.get_name());
+    let name = command.get_name();
+    let is_interactive =
+        INTERACTIVE_COMMANDS.contains(&name) || crate::systems::named(name).is_some();
     let command = command.args(
         plain
             .filter(|_| !is_interactive)

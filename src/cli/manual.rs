@@ -4,90 +4,54 @@
 use std::ffi::OsStr;
 
 use clap::{
-    Arg, ValueEnum,
+    Arg,
     builder::{PossibleValue, TypedValueParser},
 };
 
+use crate::{
+    system::{Document, documents},
+    systems::SYSTEMS,
+};
 use driver::{exit::Exit, output::print, page::TextPage};
 
-/// A page of the manual.
-#[derive(Clone, Copy, ValueEnum)]
-enum ManualPage {
-    /// Recover a real cluster, from ssh to the last page.
-    Quickstart,
-    /// Find a cluster, check it, describe it.
-    Clusters,
-    /// ssh, services, flags, firewall.
-    Hosts,
-    /// Are backups safe, and which tasks would they kill?
-    Backups,
-    /// The replicated log, and the schedulers' log files.
-    Logs,
-    /// Recover, interrupt, resume, abort.
-    Sessions,
-    /// Recover without a terminal.
-    Unattended,
-    /// An exercise on your real cluster.
-    Training,
-    /// What losing the log now would cost, and alerts.
-    Readiness,
-    /// Recover an etcd cluster.
-    Etcd,
-    /// Practise with a hidden fault, and compare drills.
-    Drills,
-    /// Write your own runbook.
-    Runbooks,
-    /// Every key and kind of a runbook.
-    Kinds,
-    /// Files that Firstlight writes on hosts, and how to remove them.
-    Changes,
-    /// Root access, trust, and stored data.
-    Security,
-    /// Frequent problems and their solutions.
-    Troubleshooting,
-    /// How fast Firstlight is, and how to measure it.
-    Measurements,
-    /// Words that Firstlight uses.
-    Glossary,
+/// The pages before those of the systems.
+const GUIDES: &[Document] = documents! {
+    "manual/", ".md";
+    "quickstart": "Recover a real cluster, from ssh to the last page",
+    "clusters": "Find a cluster, check it, describe it",
+    "hosts": "ssh, services, flags, firewall",
+    "sessions": "Recover, interrupt, resume, abort",
+    "unattended": "Recover without a terminal",
+    "training": "An exercise on your real cluster",
+    "readiness": "What losing the log now would cost, and alerts",
+};
+
+const REFERENCES: &[Document] = documents! {
+    "manual/", ".md";
+    "drills": "Practise with a hidden fault, and compare drills",
+    "runbooks": "Write your own runbook",
+    "kinds": "Every key and kind of a runbook",
+    "changes": "Files that Firstlight writes on hosts, and how to remove them",
+    "security": "Root access, trust, and stored data",
+    "troubleshooting": "Frequent problems and their solutions",
+    "measurements": "How fast Firstlight is, and how to measure it",
+    "glossary": "Words that Firstlight uses",
+};
+
+fn pages() -> impl Iterator<Item = &'static Document> {
+    let of_systems = SYSTEMS
+        .iter()
+        .rev()
+        .flat_map(|system| system.manual_pages());
+    GUIDES.iter().chain(of_systems).chain(REFERENCES)
 }
 
-impl ManualPage {
-    fn markdown(self) -> &'static str {
-        match self {
-            Self::Quickstart => include_str!("../../assets/manual/quickstart.md"),
-            Self::Clusters => include_str!("../../assets/manual/clusters.md"),
-            Self::Hosts => include_str!("../../assets/manual/hosts.md"),
-            Self::Backups => include_str!("../../assets/manual/backups.md"),
-            Self::Logs => include_str!("../../assets/manual/logs.md"),
-            Self::Sessions => include_str!("../../assets/manual/sessions.md"),
-            Self::Unattended => include_str!("../../assets/manual/unattended.md"),
-            Self::Training => include_str!("../../assets/manual/training.md"),
-            Self::Readiness => include_str!("../../assets/manual/readiness.md"),
-            Self::Etcd => include_str!("../../assets/manual/etcd.md"),
-            Self::Drills => include_str!("../../assets/manual/drills.md"),
-            Self::Runbooks => include_str!("../../assets/manual/runbooks.md"),
-            Self::Kinds => include_str!("../../assets/manual/kinds.md"),
-            Self::Changes => include_str!("../../assets/manual/changes.md"),
-            Self::Security => include_str!("../../assets/manual/security.md"),
-            Self::Troubleshooting => include_str!("../../assets/manual/troubleshooting.md"),
-            Self::Measurements => include_str!("../../assets/manual/measurements.md"),
-            Self::Glossary => include_str!("../../assets/manual/glossary.md"),
-        }
-    }
-
-    fn title(self) -> &'static str {
-        self.markdown()
-            .lines()
-            .next()
-            .unwrap_or_default()
-            .trim_start_matches("# ")
-    }
-
-    fn name(self) -> String {
-        self.to_possible_value()
-            .map(|value| value.get_name().to_owned())
-            .unwrap_or_default()
-    }
+fn title(page: &Document) -> &'static str {
+    page.text
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .trim_start_matches("# ")
 }
 
 /// Accepts any word, and offers the names of the pages in help and completions.
@@ -108,9 +72,7 @@ impl TypedValueParser for TopicParser {
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         Some(Box::new(
-            ManualPage::value_variants()
-                .iter()
-                .filter_map(ManualPage::to_possible_value),
+            pages().map(|page| PossibleValue::new(page.name).help(page.about)),
         ))
     }
 }
@@ -125,24 +87,26 @@ fn render(topic: Option<&str>) -> Option<String> {
     let mut text = TextPage::default();
     match topic {
         None => {
-            for page in ManualPage::value_variants() {
+            for page in pages() {
                 text.line(&format!(
                     "firstlight manual {:<17}{}",
-                    page.name(),
-                    page.title()
+                    page.name,
+                    title(page)
                 ));
             }
             text.blank();
             text.line("firstlight manual WORD searches all pages.");
         }
-        Some(name) if let Ok(page) = ManualPage::from_str(name, true) => {
-            for block in parse_blocks(page.markdown()) {
+        Some(name)
+            if let Some(page) = pages().find(|page| page.name.eq_ignore_ascii_case(name)) =>
+        {
+            for block in parse_blocks(page.text) {
                 block.print(&mut text);
             }
         }
         Some(word) => {
-            for page in ManualPage::value_variants() {
-                print_passages(*page, word, &mut text);
+            for page in pages() {
+                print_passages(page, word, &mut text);
             }
         }
     }
@@ -151,10 +115,10 @@ fn render(topic: Option<&str>) -> Option<String> {
 
 /// Prints the passages of a page that contain `word`, below the name of the page and the nearest heading. If that
 /// heading contains the word, prints its whole section.
-fn print_passages(page: ManualPage, word: &str, text: &mut TextPage) {
+fn print_passages(page: &Document, word: &str, text: &mut TextPage) {
     let needle = word.to_lowercase();
     let (mut heading, mut printed) = ("", "");
-    for block in parse_blocks(page.markdown()) {
+    for block in parse_blocks(page.text) {
         if let Block::Heading(title) = block {
             heading = title.trim_start_matches(['#', ' ']);
         }
@@ -163,7 +127,7 @@ fn print_passages(page: ManualPage, word: &str, text: &mut TextPage) {
         }
         if printed != heading {
             text.blank();
-            text.paragraph(&format!("== {}: {heading}", page.name()));
+            text.paragraph(&format!("== {}: {heading}", page.name));
             printed = heading;
         }
         if !matches!(block, Block::Heading(_)) {
@@ -270,12 +234,12 @@ mod tests {
     #[test]
     fn every_page_is_printed_completely() {
         let pages = render(None).unwrap();
-        for page in ManualPage::value_variants() {
+        for page in super::pages() {
             assert!(
-                pages.contains(&format!("firstlight manual {}", page.name())),
+                pages.contains(&format!("firstlight manual {}", page.name)),
                 "{pages}"
             );
-            let printed = render(Some(&page.name())).unwrap();
+            let printed = render(Some(page.name)).unwrap();
             let words = |text: &str| -> Vec<String> {
                 text.split(|c: char| !c.is_alphanumeric())
                     .filter(|word| !word.is_empty())
@@ -283,13 +247,12 @@ mod tests {
                     .collect()
             };
             let mut printed = words(&printed).into_iter();
-            let fences =
-                |line: &&str| !line.starts_with("```") && !is_header(page.markdown(), line);
-            for word in page.markdown().lines().filter(fences).flat_map(words) {
+            let fences = |line: &&str| !line.starts_with("```") && !is_header(page.text, line);
+            for word in page.text.lines().filter(fences).flat_map(words) {
                 assert!(
                     printed.any(|candidate| candidate == word),
                     "{word} is missing on the page {}",
-                    page.name()
+                    page.name
                 );
             }
         }
@@ -308,10 +271,7 @@ mod tests {
                 .unwrap()
         };
         let page = render(Some(&parse("hosts"))).unwrap();
-        assert!(
-            page.starts_with(&format!("# {}", ManualPage::Hosts.title())),
-            "{page}"
-        );
+        assert!(page.starts_with("# Hosts"), "{page}");
         let passages = render(Some(&parse("Known_Hosts"))).unwrap();
         assert!(
             passages.starts_with("== quickstart: 1. Test ssh"),

@@ -10,6 +10,7 @@ mod man;
 mod manual;
 mod new;
 mod plan;
+mod practice;
 pub mod report;
 mod resume;
 mod run;
@@ -24,7 +25,7 @@ mod cluster_sessions;
 mod dry_run;
 
 // For all commands.
-pub(crate) mod args;
+mod args;
 mod cluster_arg;
 mod help;
 mod pasted_args;

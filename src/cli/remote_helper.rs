@@ -61,9 +61,10 @@ fn answer_one() -> anyhow::Result<()> {
 }
 
 async fn ask_systems(question: Vec<u8>, notes: std::fs::File) -> Vec<u8> {
-    let copy = question.clone();
-    match tokio::task::spawn_blocking(move || etcd_kinds::serve_helper_request(&copy)).await {
-        Ok(Some(answer)) => answer,
-        _ => aurora_kinds::serve_helper_request(&question, Some(notes)).await,
+    for system in crate::systems::SYSTEMS {
+        if let Some(answer) = system.answer_on_host(&question, &notes).await {
+            return answer;
+        }
     }
+    Vec::new()
 }

@@ -4,10 +4,9 @@
 use clap::{ArgMatches, parser::ValueSource};
 
 /// Command, option, and the option `with` or `without` which the first one has no effect.
-const NO_EFFECT: [(&str, &str, &str, &str); 9] = [
+const NO_EFFECT: [(&str, &str, &str, &str); 8] = [
     ("resume", "json", "without", "answers"),
     ("practice", "json", "without", "headless"),
-    ("practice etcd", "json", "without", "headless"),
     ("log scan", "for", "without", "follow"),
     ("log scan", "lines", "without", "follow"),
     ("run", "json", "with", "dry-run"),

@@ -40,15 +40,10 @@ pub struct DiscoverArgs {
     /// A scheduler's `host`, or `host:port` if several share a machine. Repeat the option for each scheduler.
     #[arg(long)]
     pub scheduler: Vec<String>,
-    /// The `host` of an etcd member, or `host:port` (the client port) if several share a machine. Repeat the option for
-    /// each member.
-    #[arg(long, value_name = "HOST", conflicts_with_all = ["zookeeper", "serverset", "scheduler"])]
-    pub etcd: Vec<String>,
-    /// With --etcd: the directory with snapshots on the members' hosts.
-    #[arg(long, value_name = "DIR", requires = "etcd")]
-    pub snapshots: Option<String>,
+    #[command(flatten)]
+    pub systems: crate::systems::DiscoverOptions,
     /// Take the hosts from the JSON of `ansible-inventory --list`, or from standard input with `-`. No host is contacted.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["zookeeper", "serverset", "scheduler", "etcd"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["zookeeper", "serverset", "scheduler"])]
     pub ansible: Option<PathBuf>,
     /// With --ansible: take only this group. Repeat the option for each group.
     #[arg(long, value_name = "NAME", requires = "ansible")]

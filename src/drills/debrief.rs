@@ -6,10 +6,11 @@ use serde_json::Value;
 
 use super::{
     activity::{self, ActivityEntry},
-    fault::{DrillFault, DrillSystem},
+    fault::{DrillFault, DrillSystem, LeastLoss},
     participants::{Participants, WaitTimes},
     reactions::{Incident, list_incidents},
     record::{DrillRecord, DrillResult},
+    rules::{register_outputs, str_member},
     surprise::TriggeredSurprise,
 };
 use engine::journal::JournalRecord;
@@ -117,7 +118,7 @@ impl Debrief {
             Outage::Ongoing | Outage::Unknown => None,
         };
         DrillResult {
-            scenario: fault.name(),
+            scenario: fault.name.clone(),
             took_ms: self.took_ms,
             diagnosis_ms: self.diagnosis_ms,
             outage_ms,
@@ -173,8 +174,20 @@ pub fn compute_debrief(
             .since(began),
         diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
         outage: compute_outage(state, system, fault),
-        lost: compute_loss(state, system),
-        best_loss: smallest_loss(state, system, fault, happened),
+        lost: match system.loss_unit() {
+            None => DrillLoss::Unknown,
+            Some(_) if !state.has_changed_anything() && state.outage().is_none() => {
+                DrillLoss::Counted(0)
+            }
+            Some(_) => system.rules().loss(state),
+        },
+        best_loss: if fault.least_loss == LeastLoss::Nothing {
+            Some(0)
+        } else {
+            system
+                .rules()
+                .smallest_loss(state, &|entry| is_usable(entry, happened))
+        },
         incidents: list_incidents(records, state, happened),
         speed: state.inventory().vars.get("speed").and_then(Value::as_f64),
         decisions: reader.decisions,
@@ -419,48 +432,6 @@ fn is_damaged(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
     names.any(|name| happened.iter().any(|surprise| surprise.has_damaged(name)))
 }
 
-/// The outputs of a register on every host.
-fn register_outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
-    let by_host = state.outputs.get(&register.into());
-    by_host.into_iter().flat_map(|hosts| hosts.values())
-}
-
-fn str_member<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
-    value.get(member)?.as_str()
-}
-
-fn u64_member(value: &Value, member: &str) -> Option<u64> {
-    value
-        .get(member)?
-        .as_u64()
-        .or_else(|| str_member(value, member)?.parse().ok())
-}
-
-fn array_member<'a>(value: &'a Value, member: &str) -> &'a [Value] {
-    value
-        .get(member)
-        .and_then(Value::as_array)
-        .map_or(&[], Vec::as_slice)
-}
-
-/// Whether the cluster was up when the drill began.
-fn was_up(state: &State, system: &DrillSystem) -> Option<bool> {
-    match system {
-        DrillSystem::Aurora => {
-            Some(str_member(register_outputs(state, "before").next()?, "registered")? == "yes")
-        }
-        DrillSystem::Etcd => {
-            let members = register_outputs(state, "seen").next()?;
-            let majority = u64_member(members, "majority")?;
-            // Members without data can elect a leader, and then serve an empty cluster.
-            let has_data = u64_member(members, "with_their_data")
-                .is_none_or(|count_with_data| count_with_data >= majority);
-            Some(has_data && u64_member(members, "with_a_leader")? >= majority)
-        }
-        DrillSystem::Own(_) => None,
-    }
-}
-
 fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Outage {
     let serves = state.cluster_health().map(|service| service.availability);
     if let DrillSystem::Own(_) = system {
@@ -476,7 +447,7 @@ fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Ou
     }
     let was_stopped = state.outage().is_some();
     let is_up = matches!(serves, Some(Availability::Up | Availability::Degraded));
-    match (was_up(state, system), serves) {
+    match (system.rules().was_up(state), serves) {
         (_, Some(Availability::Down)) => Outage::Ongoing,
         _ if !state.is_over() && state.downtime().is_some_and(|(_, still)| still) => {
             Outage::Ongoing
@@ -505,81 +476,6 @@ fn last_started_at(state: &State) -> Option<Stamp> {
             .filter(|at| at.utc_ms > last.finished_at.utc_ms)
             .unwrap_or(last.finished_at),
     )
-}
-
-fn compute_loss(state: &State, system: &DrillSystem) -> DrillLoss {
-    let is_untouched = !state.has_changed_anything() && state.outage().is_none();
-    match system {
-        DrillSystem::Own(_) => DrillLoss::Unknown,
-        _ if is_untouched => DrillLoss::Counted(0),
-        DrillSystem::Aurora => lost_tasks(state),
-        DrillSystem::Etcd => {
-            let source = state.runbook().input(&"source".into());
-            let restored = source.and_then(|(_, input)| RenderContext::local(state).answer(input));
-            match restored {
-                Some(RecordedAnswer::Picked { entry, .. }) => {
-                    u64_member(&entry, "lacks").map_or(DrillLoss::Unknown, DrillLoss::Counted)
-                }
-                _ => DrillLoss::Unknown,
-            }
-        }
-    }
-}
-
-fn lost_tasks(state: &State) -> DrillLoss {
-    if let Some(impact) = register_outputs(state, "happened").next() {
-        if str_member(impact, "unknown").is_some() {
-            return DrillLoss::Unknown;
-        }
-        // The numbers of the confirmation, the later kills, and surprises.
-        let parts = ["killed", "killed_besides", "gone_unpredicted"]
-            .map(|part| u64_member(impact, part).unwrap_or(0));
-        return DrillLoss::Counted(parts.iter().sum());
-    }
-    let predicted = register_outputs(state, "unknown")
-        .next()
-        .and_then(predicted_kills);
-    predicted.map_or(DrillLoss::Unknown, DrillLoss::Predicted)
-}
-
-/// The tasks that a prediction kills, now or later.
-fn predicted_kills(predicted: &Value) -> Option<u64> {
-    let per_job = array_member(predicted, "killed_jobs")
-        .iter()
-        .filter_map(|job| u64_member(job, "kills"));
-    Some(u64_member(predicted, "kills")?.max(per_job.sum()))
-}
-
-/// The smallest loss among everything that the session found.
-fn smallest_loss(
-    state: &State,
-    system: &DrillSystem,
-    fault: &DrillFault,
-    happened: &[TriggeredSurprise],
-) -> Option<u64> {
-    if fault.loses_nothing() {
-        return Some(0);
-    }
-    match system {
-        DrillSystem::Aurora => {
-            let rebuilt = register_outputs(state, "rebuilt")
-                .filter(|output| str_member(output, "fit") == Some("yes"))
-                .filter_map(predicted_kills);
-            let backups = register_outputs(state, "early")
-                .chain(register_outputs(state, "found"))
-                .chain(register_outputs(state, "replayed"))
-                .flat_map(|output| array_member(output, "backups"))
-                .filter(|backup| is_usable(backup, happened))
-                .filter_map(|backup| u64_member(backup, "kills"));
-            rebuilt.chain(backups).min()
-        }
-        DrillSystem::Etcd => register_outputs(state, "found")
-            .flat_map(|output| array_member(output, "files"))
-            .filter(|file| is_usable(file, happened))
-            .filter_map(|file| u64_member(file, "lacks"))
-            .min(),
-        DrillSystem::Own(_) => None,
-    }
 }
 
 #[cfg(test)]
@@ -614,7 +510,7 @@ mod tests {
 
     fn told(packed: &[u8], scenario: Scenario, happened: &[TriggeredSurprise]) -> Debrief {
         let records = records(packed);
-        compute_debrief(&records, &drill(happened), &DrillFault::Aurora(scenario)).unwrap()
+        compute_debrief(&records, &drill(happened), &scenario.into()).unwrap()
     }
 
     #[test]
@@ -636,7 +532,7 @@ mod tests {
     #[test]
     fn the_page_fits_a_terminal() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
-        let fault = DrillFault::Aurora(Scenario::LostQuorum);
+        let fault = Scenario::LostQuorum.into();
         let page = super::super::page::render(&drill(&[]), &fault, &debrief, None, &[]);
         assert!(page.lines().count() <= 24, "{page}");
         assert!(

@@ -5,60 +5,57 @@ use std::path::PathBuf;
 use anyhow::{Context as _, anyhow};
 use serde::{Deserialize, Serialize};
 
-use crate::practice_clusters::scripted::{self, HEALTHY, SystemDamage};
-use driver::locate::{self, RunbookSource};
-use practice::Scenario;
-use runbook::shipped::DEFAULT_RUNBOOK;
+use super::rules::DrillRules;
+use crate::{
+    practice_clusters::scripted::{HEALTHY, PracticeSystem, system_dir},
+    systems::{self, SYSTEMS},
+};
+
+/// The system of a drill, or of a file with surprises, that names none.
+pub const DEFAULT_SYSTEM: &str = "aurora";
 
 /// The kind of cluster that a drill breaks.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub enum DrillSystem {
-    /// Apache Aurora schedulers.
-    #[default]
-    Aurora,
-    /// An etcd cluster.
-    Etcd,
-    /// The practice system in this directory.
-    Own(PathBuf),
+    Shipped(String, &'static dyn DrillRules),
+    Own(PracticeSystem),
 }
 
 /// The damage of a practice cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DrillFault {
-    Aurora(Scenario),
-    Etcd(SystemDamage),
-    Own(SystemDamage),
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DrillFault {
+    pub name: String,
+    pub description: String,
+    /// Empty if nobody described one.
+    pub best_recovery: String,
+    /// What the best recovery loses.
+    pub least_loss: LeastLoss,
+    /// A sentence about the work that remains after it, if any.
+    pub follow_up: &'static str,
+    /// With a seed of its own, it is never drawn by chance.
+    pub own_seed: Option<u64>,
+    pub has_dead_host: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum LeastLoss {
+    Nothing,
+    /// The session's own checks show it.
+    #[default]
+    Found,
+    /// Nothing may be left to compare a backup with. The recommended answers are the best ones then.
+    Uncountable,
 }
 
 /// Seeds have four digits, so that people can say them on the phone.
 const SEEDS: std::ops::Range<u64> = 1000..10_000;
 
-/// The order decides which fault a seed means, so new ones would change old seeds. `healthy` is a false alarm, which
-/// only `--scenario healthy` chooses. The script `damage` has the order for other systems.
-const AURORA: [Scenario; 7] = [
-    Scenario::CorruptLog,
-    Scenario::LostQuorum,
-    Scenario::Flapping,
-    Scenario::WipedLog,
-    Scenario::StaleBackup,
-    Scenario::DeadHost,
-    Scenario::Healthy,
-];
-
-/// These faults have seeds of their own, far from those that are drawn by chance. Only `--scenario` chooses them.
-const AURORA_BY_NAME: [(u64, Scenario); 2] = [
-    (4_718_305_926, Scenario::BrokenSnapshot),
-    (6_092_481_753, Scenario::PowerCut),
-];
-
 impl From<String> for DrillSystem {
     fn from(name: String) -> Self {
-        match name.as_str() {
-            "aurora" => Self::Aurora,
-            "etcd" => Self::Etcd,
-            _ => Self::Own(PathBuf::from(name)),
-        }
+        let shipped = systems::named(&name)
+            .and_then(|system| Some(Self::Shipped(name.clone(), system.drills()?)));
+        shipped.unwrap_or_else(|| Self::Own(PracticeSystem::Own(PathBuf::from(name))))
     }
 }
 
@@ -68,114 +65,84 @@ impl From<DrillSystem> for String {
     }
 }
 
+impl Default for DrillSystem {
+    fn default() -> Self {
+        DEFAULT_SYSTEM.to_owned().into()
+    }
+}
+
+impl PartialEq for DrillSystem {
+    fn eq(&self, other: &Self) -> bool {
+        self.name() == other.name()
+    }
+}
+
+impl std::fmt::Debug for DrillSystem {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.name())
+    }
+}
+
 impl DrillSystem {
     /// Parses an argument of the command line.
     pub fn parse(word: &str) -> anyhow::Result<Self> {
         match Self::from(word.to_owned()) {
-            Self::Own(dir) if !dir.is_dir() => Err(anyhow!(
-                "use aurora, etcd, or the directory of your own practice system"
-            )),
-            Self::Own(dir) => scripted::system_dir(&dir).map(Self::Own),
-            builtin => Ok(builtin),
+            Self::Own(PracticeSystem::Own(dir)) if dir.is_dir() => {
+                Ok(Self::Own(PracticeSystem::Own(system_dir(&dir)?)))
+            }
+            Self::Own(_) => {
+                let names: Vec<_> = SYSTEMS.iter().rev().map(|system| system.name()).collect();
+                Err(anyhow!(
+                    "use {}, or the directory of your own practice system",
+                    names.join(", ")
+                ))
+            }
+            shipped @ Self::Shipped(..) => Ok(shipped),
         }
     }
 
     /// The word for the command line: for the user's own system, its directory.
     pub fn name(&self) -> String {
         match self {
-            Self::Aurora => "aurora".to_owned(),
-            Self::Etcd => "etcd".to_owned(),
-            Self::Own(dir) => dir.display().to_string(),
+            Self::Shipped(name, _) => name.clone(),
+            Self::Own(system) => system.argument(),
         }
     }
 
-    /// The scripts that start and damage it. Aurora's practice cluster has none.
-    pub fn scripts(&self) -> Option<scripted::PracticeSystem> {
+    pub fn rules(&self) -> &dyn DrillRules {
         match self {
-            Self::Aurora => None,
-            Self::Etcd => Some(scripted::PracticeSystem::Etcd),
-            Self::Own(dir) => Some(scripted::PracticeSystem::Own(dir.clone())),
+            Self::Shipped(_, rules) => *rules,
+            Self::Own(system) => system,
         }
     }
 
-    /// Like [`Self::scripts`], for a system that is known to have them.
-    pub fn require_scripts(&self) -> anyhow::Result<scripted::PracticeSystem> {
-        self.scripts().context("it has no scripts")
-    }
-
-    pub fn runbook(&self) -> anyhow::Result<RunbookSource> {
-        match self.scripts() {
-            Some(system) => system.runbook(),
-            None => locate::runbook(DEFAULT_RUNBOOK),
-        }
-    }
-
-    /// The things that a bad recovery loses. `None` if Firstlight cannot count them.
     pub fn loss_unit(&self) -> Option<&'static str> {
-        match self {
-            Self::Aurora => Some("task"),
-            Self::Etcd => Some("revision"),
-            Self::Own(_) => None,
-        }
-    }
-
-    pub fn faults(&self) -> anyhow::Result<Vec<DrillFault>> {
-        let mut faults = self.drawn_faults()?;
-        faults.extend(self.fixed_seeds().map(|(_, fault)| fault));
-        Ok(faults)
-    }
-
-    fn fixed_seeds(&self) -> impl Iterator<Item = (u64, DrillFault)> {
-        AURORA_BY_NAME
-            .into_iter()
-            .filter(move |_| matches!(self, Self::Aurora))
-            .map(|(seed, scenario)| (seed, DrillFault::Aurora(scenario)))
-    }
-
-    fn drawn_faults(&self) -> anyhow::Result<Vec<DrillFault>> {
-        let fault = match self {
-            Self::Aurora => return Ok(AURORA.map(DrillFault::Aurora).to_vec()),
-            Self::Etcd => DrillFault::Etcd,
-            Self::Own(_) => DrillFault::Own,
-        };
-        Ok(self
-            .require_scripts()?
-            .damages()?
-            .into_iter()
-            // A drill says nothing about its fault, and this one shows only in a complaint.
-            .filter(|damage| *self != Self::Etcd || damage.name != "deleted-namespace")
-            .map(fault)
-            .collect())
+        self.rules().loss_unit()
     }
 }
 
 impl DrillFault {
     /// The fault that a seed means. It is the same on every machine.
     pub fn from_seed(system: &DrillSystem, seed: u64) -> anyhow::Result<Self> {
-        if let Some((_, fault)) = system.fixed_seeds().find(|(fixed, _)| *fixed == seed) {
-            return Ok(fault);
+        let mut faults = system.rules().faults()?;
+        if let Some(fault) = faults.iter().find(|fault| fault.own_seed == Some(seed)) {
+            return Ok(fault.clone());
         }
+        faults.retain(|fault| fault.own_seed.is_none());
         // The same system can be in different directories.
-        let name = match system {
-            DrillSystem::Own(dir) => dir
-                .file_name()
-                .and_then(|name| name.to_str())
-                .unwrap_or_default()
-                .to_owned(),
-            builtin => builtin.name(),
-        };
+        let path = PathBuf::from(system.name());
+        let name = path.file_name().unwrap_or_default().display();
         let hash = text::digest::sha256_hex(format!("{name} {seed}").as_bytes());
         let number = usize::from_str_radix(&format!("{hash:.8}"), 16)?;
-        let faults = system.drawn_faults()?;
         let fault = faults.get(number % faults.len().max(1)).cloned();
         fault.with_context(|| format!("{} has no damage", system.name()))
     }
 
     /// The fault with this name.
     pub fn from_name(system: &DrillSystem, name: &str) -> anyhow::Result<Self> {
-        let faults = system.faults()?;
-        let names: Vec<String> = faults.iter().map(Self::name).collect();
-        let matching = faults.into_iter().find(|fault| fault.name() == name);
+        let faults = system.rules().faults()?;
+        let names: Vec<String> = faults.iter().map(|fault| fault.name.clone()).collect();
+        let matching = faults.into_iter().find(|fault| fault.name == name);
         matching.with_context(|| {
             format!(
                 "a drill with {} has no scenario {name:?}. There are {}",
@@ -185,52 +152,15 @@ impl DrillFault {
         })
     }
 
-    pub fn name(&self) -> String {
-        match self {
-            Self::Aurora(scenario) => scenario.name().to_owned(),
-            Self::Etcd(damage) | Self::Own(damage) => damage.name.clone(),
-        }
-    }
-
     /// True if nothing is broken.
     pub fn is_false_alarm(&self) -> bool {
-        self.name() == HEALTHY
-    }
-
-    /// A sentence about the work that remains after the best recovery, if any.
-    pub fn follow_up(&self) -> &'static str {
-        match self {
-            Self::Etcd(damage) if damage.name == "lost-member" => {
-                " The lost member still has to be replaced: firstlight start etcd-replace-member."
-            }
-            _ => "",
-        }
-    }
-
-    /// True if there is a recovery that loses nothing.
-    pub fn loses_nothing(&self) -> bool {
-        match self {
-            Self::Aurora(scenario) => scenario.lesson().loses_nothing,
-            Self::Etcd(damage) => damage.name != "all-lost",
-            Self::Own(_) => false,
-        }
-    }
-
-    /// Returns a description of the damage, and the best known recovery. The latter is empty if nobody described one.
-    pub fn lesson(&self) -> (&str, &str) {
-        match self {
-            Self::Aurora(scenario) => (scenario.lesson().fault, scenario.lesson().best_recovery),
-            Self::Etcd(damage) | Self::Own(damage) => (&damage.fault, &damage.best),
-        }
+        self.name == HEALTHY
     }
 }
 
 /// Chooses a seed: any with a fault, or any with the wanted one.
 pub fn choose_seed(system: &DrillSystem, wanted: Option<&DrillFault>) -> anyhow::Result<u64> {
-    if let Some((seed, _)) = system
-        .fixed_seeds()
-        .find(|(_, fixed)| Some(fixed) == wanted)
-    {
+    if let Some(seed) = wanted.and_then(|fault| fault.own_seed) {
         return Ok(seed);
     }
     loop {
@@ -249,26 +179,23 @@ mod tests {
     #[test]
     fn a_seed_always_means_the_same_fault() {
         let names = |system: &DrillSystem| {
-            [1000, 1001, 1002, 4711].map(|seed| DrillFault::from_seed(system, seed).unwrap().name())
+            [1000, 1001, 1002, 4711].map(|seed| DrillFault::from_seed(system, seed).unwrap().name)
         };
         assert_eq!(
-            names(&DrillSystem::Aurora),
+            names(&DrillSystem::default()),
             ["stale-backup", "stale-backup", "flapping", "flapping"]
         );
         assert_eq!(
-            names(&DrillSystem::Etcd),
+            names(&DrillSystem::parse("etcd").unwrap()),
             ["all-lost", "lost-quorum", "healthy", "lost-member"]
         );
     }
 
     #[test]
     fn every_fault_has_a_seed_and_a_name() {
-        for system in [DrillSystem::Aurora, DrillSystem::Etcd] {
-            for fault in system.faults().unwrap() {
-                assert_eq!(
-                    DrillFault::from_name(&system, &fault.name()).unwrap(),
-                    fault
-                );
+        for system in [DrillSystem::default(), DrillSystem::parse("etcd").unwrap()] {
+            for fault in system.rules().faults().unwrap() {
+                assert_eq!(DrillFault::from_name(&system, &fault.name).unwrap(), fault);
                 let seed = choose_seed(&system, Some(&fault)).unwrap();
                 assert_eq!(DrillFault::from_seed(&system, seed).unwrap(), fault);
                 let seed = choose_seed(&system, None).unwrap();

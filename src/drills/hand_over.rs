@@ -10,7 +10,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{activity, ask_who_continues, record::DrillRecord, watch::DrillCluster};
+use super::{activity, ask_who_continues, record::DrillRecord};
+use crate::practice_clusters;
 use driver::{plain::terminal as plain, run::OpenSession};
 use engine::journal::SessionStore;
 
@@ -33,7 +34,7 @@ pub fn adopt_drill(sessions: &SessionStore, session: &OpenSession) {
 }
 
 fn copy_files(sessions: &SessionStore, session: &OpenSession) -> anyhow::Result<()> {
-    let Some(cluster) = DrillCluster::for_session(&session.state.session.opened) else {
+    let Some(cluster) = practice_clusters::of_session(&session.state.session.opened) else {
         return Ok(());
     };
     let pointer = fs::read_to_string(cluster.dir().join(POINTER_FILE));

@@ -160,7 +160,7 @@ fn render_table(rows: &[DrillRow]) -> String {
     page.table(&sides, &lines);
     page.blank();
     page.paragraph(
-        "LOST counts tasks, or revisions of etcd. * marks a drill with surprises. `firstlight drills last` prints the newest debrief.",
+        "LOST counts tasks or revisions. * marks a drill with surprises. `firstlight drills last` prints the newest debrief.",
     );
     page.text().to_owned()
 }

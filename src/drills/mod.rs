@@ -13,7 +13,8 @@ mod participants;
 mod reactions;
 mod record;
 mod report;
-mod surprise;
+pub(crate) mod rules;
+pub(crate) mod surprise;
 #[cfg(test)]
 mod tests;
 mod watch;
@@ -27,18 +28,20 @@ use std::{
 
 use anyhow::Context as _;
 
-use crate::practice_clusters::{
-    life_cycle::{
-        close_replaced, confirm_resume, open_session, print_resume_hint, resumable_session,
-        run_then_stop, scenario_answers, with_practice_cluster,
+use crate::{
+    practice_clusters::{
+        self,
+        life_cycle::{
+            confirm_resume, print_resume_hint, resumable_in, run_again, run_new,
+            with_practice_cluster,
+        },
     },
-    scripted::RunningSystem,
+    systems::HOOKS,
 };
-use crate::systems::HOOKS;
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, EventFormat, run as headless},
-    locate::{self, RunbookSource},
+    locate,
     output::{print, print_exact, prompt},
     page::TextPage,
     plain::terminal as plain,
@@ -49,11 +52,10 @@ use engine::{
     system_clock,
 };
 use fault::{DrillFault, DrillSystem, choose_seed};
-use practice::{Cluster, Options, Scenario, default_dir};
 use record::{DEBRIEF_FILE, DrillRecord, DrillResult, FORMAT, LateParticipant};
 use runbook::{Mode, model::HostName};
 use surprise::SurpriseKind;
-use watch::{DrillCluster, SurpriseThread, spawn_watcher};
+use watch::{SurpriseThread, spawn_watcher};
 
 pub use activity::recorder;
 pub use hand_over::adopt_drill;
@@ -71,7 +73,7 @@ const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);
 #[derive(clap::Args)]
 pub struct DrillArgs {
     /// `aurora`, `etcd`, or the directory of your own practice system.
-    #[arg(default_value = "aurora", value_parser = DrillSystem::parse)]
+    #[arg(default_value = fault::DEFAULT_SYSTEM, value_parser = DrillSystem::parse)]
     system: DrillSystem,
     /// Repeat the drill with this number. The page at the end of each drill shows it.
     #[arg(long)]
@@ -116,12 +118,12 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
         print(&format!("{}\n", record.repeat_command()))?;
         return Ok(Exit::Done);
     }
-    let dir = cluster_dir(&record.system)?;
+    let dir = record.system.rules().cluster_dir()?;
     if !has_person && let Some(why) = surprise::why_person_is_needed(&record.surprises) {
         return Err(bad_input(why));
     }
     if !args.fresh
-        && let Some(id) = find_unfinished(&sessions, &dir)?
+        && let Some(id) = resumable_in(&sessions, &dir)?
     {
         if !has_person {
             return Err(bad_input(format!(
@@ -173,24 +175,6 @@ fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
     })
 }
 
-/// The directory of the cluster. It is the same for every fault, so that it reveals nothing.
-fn cluster_dir(system: &DrillSystem) -> anyhow::Result<PathBuf> {
-    match system.scripts() {
-        Some(system) => system.run_dir("drill-"),
-        None => Ok(default_dir("drill")?),
-    }
-}
-
-/// Finds the newest unfinished session on the cluster of an earlier drill.
-fn find_unfinished(sessions: &SessionStore, dir: &Path) -> anyhow::Result<Option<String>> {
-    let (inventory, created_ms) = match (Cluster::open(dir), RunningSystem::open(dir)) {
-        (Ok(cluster), _) => (cluster.inventory_path(), cluster.plan().created_ms),
-        (_, Some(cluster)) => (cluster.inventory_path(), cluster.created_ms()),
-        _ => return Ok(None),
-    };
-    resumable_session(sessions, &inventory, created_ms)
-}
-
 /// Explains the drill, and asks who takes part.
 fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
     let mut page = TextPage::default();
@@ -198,21 +182,7 @@ fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec
         "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
          end you see what it was, and how long each decision took.",
     );
-    if args.system == DrillSystem::Aurora {
-        page.paragraph(
-            "If you want a colleague in the data centre to switch a dead host on, type this in another terminal:",
-        );
-        let dir = dir.display().to_string();
-        page.command(&[
-            "firstlight",
-            "practice",
-            "machine",
-            "on",
-            "HOST",
-            "--dir",
-            &dir,
-        ]);
-    }
+    args.system.rules().explain(dir, &mut page);
     write!(stderr(), "{}", page.text())?;
     match &args.names {
         Some(names) => Ok(split_names(names)),
@@ -248,28 +218,7 @@ fn ask_who_continues(sessions: &SessionStore, id: &str, question: &str) -> anyho
 
 /// The answers for a drill without a person.
 fn headless_answers(record: &DrillRecord) -> anyhow::Result<AnswersFile> {
-    let system = &record.system;
-    let (mut answers, course) = match record.fault()? {
-        DrillFault::Aurora(Scenario::Healthy) => (
-            scenario_answers(Scenario::CorruptLog)?,
-            Some("do not restore"),
-        ),
-        DrillFault::Aurora(scenario) => (scenario_answers(scenario)?, None),
-        // The other files are for practice with a known damage, and have another runbook or mode.
-        DrillFault::Etcd(damage) if damage.name != "all-lost" => {
-            let is_up = matches!(damage.name.as_str(), "healthy" | "lost-member");
-            (
-                system.require_scripts()?.answers("lost-quorum")?,
-                is_up.then_some("leave it"),
-            )
-        }
-        DrillFault::Etcd(damage) | DrillFault::Own(damage) => {
-            (system.require_scripts()?.answers(&damage.name)?, None)
-        }
-    };
-    if let Some(course) = course {
-        answers.inputs.insert("course".into(), course.to_owned());
-    }
+    let mut answers = record.system.rules().answers(&record.fault()?)?;
     if !record.surprises.is_empty() {
         answers.wait = Some(HEADLESS_WAIT_MAX);
     }
@@ -284,26 +233,18 @@ fn start_drill(
     answers: Option<AnswersFile>,
 ) -> anyhow::Result<Exit> {
     tell!("firstlight: starting the cluster …");
-    let runbook = record.system.runbook()?;
-    let (cluster, inventory) = create_cluster(record, dir, &runbook)?;
-    close_replaced(sessions, &inventory)?;
+    let rules = record.system.rules();
+    let runbook = rules.runbook()?;
+    let cluster = rules.start_cluster(&dir, &record.fault()?, record.seed)?;
     let mut session_id = None;
-    let exit = run_then_stop(
-        cluster.dir(),
-        || cluster.stop(),
-        || {
-            if let DrillCluster::Aurora(cluster) = &cluster {
-                cluster.start()?;
-            }
-            let session = open_session(sessions, &runbook, &inventory, Mode::Recovery)?;
-            let dir = sessions.dir(&session.id)?;
-            record.write(dir.path())?;
-            hand_over::write_pointer(cluster.dir(), dir.path())?;
-            session_id = Some(session.id.clone());
-            let _watch = start_surprises(sessions, &session);
-            drive_session(sessions, session, answers)
-        },
-    )?;
+    let exit = run_new(sessions, &*cluster, &runbook, Mode::Recovery, |session| {
+        let dir = sessions.dir(&session.id)?;
+        record.write(dir.path())?;
+        hand_over::write_pointer(cluster.dir(), dir.path())?;
+        session_id = Some(session.id.clone());
+        let _watch = start_surprises(sessions, &session);
+        drive_session(sessions, session, answers)
+    })?;
     if let Some(id) = session_id {
         finish(sessions, &id);
     }
@@ -327,17 +268,12 @@ fn take_over(sessions: &SessionStore, id: &str, has_person: bool) -> anyhow::Res
         Some(headless_answers(&record)?)
     };
     let session = reopen(sessions, id)?;
-    let cluster = DrillCluster::for_session(&session.state.session.opened)
+    let cluster = practice_clusters::of_session(&session.state.session.opened)
         .context("the cluster of this drill no longer exists")?;
-    let exit = run_then_stop(
-        cluster.dir(),
-        || cluster.stop(),
-        || {
-            cluster.start()?;
-            let _watch = start_surprises(sessions, &session);
-            drive_session(sessions, session, answers)
-        },
-    )?;
+    let exit = run_again(&*cluster, || {
+        let _watch = start_surprises(sessions, &session);
+        drive_session(sessions, session, answers)
+    })?;
     finish(sessions, id);
     Ok(exit)
 }
@@ -346,41 +282,6 @@ fn take_over(sessions: &SessionStore, id: &str, has_person: bool) -> anyhow::Res
 fn require_drill(sessions: &SessionStore, id: &str) -> anyhow::Result<DrillRecord> {
     DrillRecord::for_session(sessions, id)?
         .ok_or_else(|| bad_input(format!("the session {id} is no drill")))
-}
-
-/// Creates the damaged cluster. Returns the path of its inventory, too.
-fn create_cluster(
-    record: &DrillRecord,
-    dir: PathBuf,
-    runbook: &RunbookSource,
-) -> anyhow::Result<(DrillCluster, PathBuf)> {
-    let scenario = match record.fault()? {
-        DrillFault::Aurora(scenario) => scenario,
-        DrillFault::Etcd(damage) | DrillFault::Own(damage) => {
-            let system = record.system.require_scripts()?;
-            system.check(runbook)?;
-            let cluster = RunningSystem::create(&system, &dir, &damage.name)?;
-            let inventory = cluster.inventory_path();
-            return Ok((DrillCluster::Scripts(cluster), inventory));
-        }
-    };
-    // A drill that was killed leaves its cluster running.
-    if let Ok(old) = Cluster::open(&dir)
-        && !old.has_live_starter()
-    {
-        old.down()?;
-    }
-    let program = std::env::current_exe().context("finding this program")?;
-    let options = Options {
-        dir: Some(dir),
-        scenario,
-        seed: record.seed,
-        hide_scenario: true,
-        ..Options::new(program)
-    };
-    let cluster = Cluster::create(&options).context("making the cluster")?;
-    let inventory = cluster.inventory_path();
-    Ok((DrillCluster::Aurora(Box::new(cluster)), inventory))
 }
 
 fn drive_session(
@@ -405,7 +306,7 @@ fn drive_headless(
     mut answers: AnswersFile,
 ) -> anyhow::Result<Exit> {
     let id = session.id.clone();
-    let cluster = DrillCluster::for_session(&session.state.session.opened);
+    let cluster = practice_clusters::of_session(&session.state.session.opened);
     let mut exit = headless::run_with_answers(
         sessions,
         session,
@@ -423,10 +324,7 @@ fn drive_headless(
                     .leave_out
                     .insert(host, "it died during the drill".to_owned())
                     .is_none(),
-                (SurpriseKind::DiskFills, Some(DrillCluster::Aurora(cluster))) => {
-                    let file = cluster.layout().home(host.as_str()).full_file();
-                    fs::remove_file(file).is_ok()
-                }
+                (SurpriseKind::DiskFills, Some(cluster)) => cluster.free_disk(host.as_str()),
                 _ => false,
             };
         }
@@ -447,7 +345,7 @@ fn drive_headless(
 /// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
 pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option<SurpriseThread> {
     let header = &session.state.session;
-    let cluster = DrillCluster::for_session(&header.opened).filter(|_| session.is_driver())?;
+    let cluster = practice_clusters::of_session(&header.opened).filter(|_| session.is_driver())?;
     spawn_watcher(cluster, sessions, &session.id, header.opened_at.utc_ms).unwrap_or_else(|error| {
         tell!("firstlight: no more surprises: {error:#}");
         None

@@ -3,7 +3,7 @@
 use super::{
     activity::{self, ActivityEntry},
     debrief::{Debrief, Deviation, DrillLoss, Outage, TimedDecision},
-    fault::{DrillFault, DrillSystem},
+    fault::{DrillFault, LeastLoss},
     reactions::{Incident, Reaction},
     record::DrillRecord,
     surprise::SurpriseKind,
@@ -29,7 +29,7 @@ pub fn render(
     };
     let (names, began) = (debrief.people.join(", "), utc_time(debrief.began_ms));
     page.paragraph(&format!("DEBRIEF of the drill{with}{names}, {began}"));
-    page.field("fault", &format!("{} ({})", fault.lesson().0, fault.name()));
+    page.field("fault", &format!("{} ({})", fault.description, fault.name));
     page.field(
         "diagnosis",
         &match debrief.diagnosis_ms {
@@ -202,17 +202,16 @@ fn describe_best_recovery(record: &DrillRecord, fault: &DrillFault, debrief: &De
     let is_up = matches!(debrief.outage, Outage::Ended(..) | Outage::None);
     let is_best = match (debrief.lost.number(), debrief.best_loss) {
         (Some(lost), Some(best)) => lost <= best,
-        // etcd cannot say how much a snapshot lacks if all members have lost their data.
-        (None, None) => record.system == DrillSystem::Etcd && debrief.deviations.is_empty(),
+        (None, None) => fault.least_loss == LeastLoss::Uncountable && debrief.deviations.is_empty(),
         _ => false,
     };
     if let Some(unit) = record.system.loss_unit().filter(|_| is_up && is_best) {
         return format!(
             "yours. No known recovery loses fewer {unit}s.{}",
-            fault.follow_up()
+            fault.follow_up
         );
     }
-    let (_, best) = fault.lesson();
+    let best = &fault.best_recovery;
     let mut happened = debrief.incidents.iter();
     if happened.any(|happening| happening.kind == Some(SurpriseKind::NewestBackupDamaged)) {
         return format!("{best} The damaged backup does not count.");

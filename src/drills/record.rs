@@ -128,7 +128,7 @@ impl DrillRecord {
     pub fn repeat_command(&self) -> String {
         let (seed, system) = (self.seed.to_string(), self.system.name());
         let mut words = vec!["firstlight", "drill"];
-        words.extend((self.system != DrillSystem::Aurora).then_some(system.as_str()));
+        words.extend((self.system != DrillSystem::default()).then_some(system.as_str()));
         words.extend(["--seed", &seed]);
         if let Some(from) = &self.surprises_from {
             words.extend(["--surprises", from]);

@@ -6,9 +6,11 @@ use anyhow::Context as _;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::fault::{DrillFault, DrillSystem};
+use super::{
+    fault::{DrillFault, DrillSystem},
+    rules::SurpriseNames,
+};
 use driver::{headless::load_yaml, locate};
-use practice::Scenario;
 use runbook::{
     Problems,
     checker::Checker,
@@ -251,21 +253,19 @@ pub fn find(words: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<
     Ok(all)
 }
 
-/// An included surprise, with the steps and the hosts of etcd. `None` if it has no such step.
-fn for_etcd(mut surprise: Surprise) -> Option<Surprise> {
+/// Gives an included surprise the steps and the hosts of another system. `None` if that has no such step.
+fn renamed(mut surprise: Surprise, from: SurpriseNames, to: SurpriseNames) -> Option<Surprise> {
+    let rename = |name: &str, from: [&str; 3], to: [&str; 3]| {
+        from.into_iter()
+            .zip(to)
+            .find_map(|(old, new)| (old == name).then(|| new.to_owned()))
+    };
     if let SurpriseTrigger::After(step) | SurpriseTrigger::While(step) = &mut surprise.when {
-        let steps = [
-            ("stop-schedulers", "stop"),
-            ("choose-backup", "choose"),
-            ("set-flags", "hold"),
-        ];
-        *step = steps
-            .iter()
-            .find(|(aurora, _)| aurora == step)?
-            .1
-            .to_owned();
+        *step = rename(step, from.steps, to.steps)?;
     }
-    surprise.host = surprise.host.map(|host| host.replace('s', "m"));
+    surprise.host = surprise
+        .host
+        .and_then(|host| rename(&host, from.hosts, to.hosts));
     Some(surprise)
 }
 
@@ -286,14 +286,25 @@ fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
         })?,
     };
     let (file_system, surprises) = load_surprises(word, &bytes)?;
-    if *system == DrillSystem::Etcd && BUILTIN.iter().any(|(name, _)| *name == word) {
+    let names = file_system
+        .rules()
+        .surprise_names()
+        .zip(system.rules().surprise_names());
+    if let Some((from, to)) = names
+        && from != to
+        && BUILTIN.iter().any(|(name, _)| *name == word)
+    {
         anyhow::ensure!(
-            surprises
-                .iter()
-                .all(|surprise| surprise.what != SurpriseKind::DiskFills),
-            "the disks of etcd's practice cluster cannot fill up: choose another surprise than {word}"
+            to.can_fill_disks
+                || surprises
+                    .iter()
+                    .all(|surprise| surprise.what != SurpriseKind::DiskFills),
+            "the disks of this practice cluster cannot fill up: choose another surprise than {word}"
         );
-        return Ok(surprises.into_iter().filter_map(for_etcd).collect());
+        return Ok(surprises
+            .into_iter()
+            .filter_map(|surprise| renamed(surprise, from, to))
+            .collect());
     }
     anyhow::ensure!(
         file_system == *system,
@@ -340,12 +351,16 @@ fn random_surprises(system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surpr
     let [dies, is_early, is_second] =
         [(); 3].map(|()| digits.next().unwrap_or(0).is_multiple_of(2));
     // Not the first host, which may have the only good data.
-    let (stop, second, third) = match system {
-        DrillSystem::Etcd => ("stop", "m2", "m3"),
-        _ => ("stop-schedulers", "s2", "s3"),
-    };
+    let SurpriseNames {
+        hosts: [_, second, third],
+        steps: [stop, ..],
+        ..
+    } = system
+        .rules()
+        .surprise_names()
+        .context("this system has no random surprises")?;
     // Without a second host there would be no quorum.
-    let may_die = DrillFault::from_seed(system, seed)? != DrillFault::Aurora(Scenario::DeadHost);
+    let may_die = !DrillFault::from_seed(system, seed)?.has_dead_host;
     Ok(vec![Surprise {
         when: SurpriseTrigger::After(if is_early { stop } else { "hold" }.to_owned()),
         what: if dies && may_die {
@@ -365,12 +380,12 @@ fn own_system_surprises(
     seed: u64,
     wants_damage: bool,
 ) -> anyhow::Result<Vec<Surprise>> {
-    let runbook = locate::parse_runbook(&system.runbook()?)?;
+    let runbook = locate::parse_runbook(&system.rules().runbook()?)?;
     let (_, step) = runbook
         .steps_with_phases()
         .find(|(_, step)| step.danger != Danger::Reads)
         .with_context(|| format!("the runbook of {} changes nothing", system.name()))?;
-    let fault = DrillFault::from_seed(system, seed)?.name();
+    let fault = DrillFault::from_seed(system, seed)?.name;
     let mut others = damage_names(system)?;
     others.retain(|name| wants_damage && *name != fault);
     let damage = others
@@ -390,9 +405,9 @@ fn own_system_surprises(
 
 /// The names of all damages of a system.
 fn damage_names(system: &DrillSystem) -> anyhow::Result<Vec<String>> {
-    let faults = system.faults()?;
+    let faults = system.rules().faults()?;
     let broken = faults.iter().filter(|fault| !fault.is_false_alarm());
-    Ok(broken.map(DrillFault::name).collect())
+    Ok(broken.map(|fault| fault.name.clone()).collect())
 }
 
 /// Creates a file with surprises to fill in.
@@ -448,19 +463,18 @@ impl ValidNames {
     /// Reads the `system` of a file. A path begins at the directory of the file.
     fn for_system(file: &Path, system: Option<String>) -> anyhow::Result<Self> {
         let mut system = system.map(DrillSystem::from).unwrap_or_default();
-        if let DrillSystem::Own(dir) = &system {
-            let dir = file.parent().unwrap_or(Path::new(".")).join(dir);
+        if let DrillSystem::Own(own) = &system {
+            let dir = file.parent().unwrap_or(Path::new(".")).join(own.argument());
             system = DrillSystem::parse(&dir.display().to_string())?;
         }
-        let runbook = locate::parse_runbook(&system.runbook()?)?;
+        let runbook = locate::parse_runbook(&system.rules().runbook()?)?;
         let mut events = SurpriseKind::ALL.map(|what| (what.name(), what)).to_vec();
-        let hosts = match system {
-            DrillSystem::Aurora => vec!["s1", "s2", "s3"],
-            DrillSystem::Etcd => {
-                events.retain(|(_, what)| *what != SurpriseKind::DiskFills);
-                vec!["m1", "m2", "m3"]
+        let hosts = match system.rules().surprise_names() {
+            Some(names) => {
+                events.retain(|(_, what)| names.can_fill_disks || *what != SurpriseKind::DiskFills);
+                names.hosts.to_vec()
             }
-            DrillSystem::Own(_) => {
+            None => {
                 events = damage_names(&system)?
                     .into_iter()
                     .map(|name| (name, SurpriseKind::Damage))
@@ -604,16 +618,19 @@ mod tests {
         let names = "host-dies,damaged-backup";
         let code = disguise(names, 4711);
         assert!(!code.contains("dies") && disguise("mine.yaml", 1) == "mine.yaml");
-        let found = find(&code, &DrillSystem::Etcd, 4711).unwrap();
-        assert_eq!(found, find(names, &DrillSystem::Etcd, 4711).unwrap());
+        let found = find(&code, &DrillSystem::parse("etcd").unwrap(), 4711).unwrap();
+        assert_eq!(
+            found,
+            find(names, &DrillSystem::parse("etcd").unwrap(), 4711).unwrap()
+        );
         assert_eq!((found.len(), found[0].host.as_deref()), (2, Some("m3")));
         assert_eq!(found[1].when, SurpriseTrigger::While("choose".to_owned()));
-        assert!(find(&code, &DrillSystem::Etcd, 1000).is_err());
+        assert!(find(&code, &DrillSystem::parse("etcd").unwrap(), 1000).is_err());
     }
 
     #[test]
     fn the_return_of_a_host_that_never_died_gets_a_warning() {
-        let mut day = find("bad-day", &DrillSystem::Aurora, 1).unwrap();
+        let mut day = find("bad-day", &DrillSystem::default(), 1).unwrap();
         assert_eq!(surprise_warnings(&day), [""; 0]);
         day.remove(0);
         assert!(surprise_warnings(&day)[0].starts_with("s3 returns"));
@@ -624,12 +641,12 @@ mod tests {
         let random = |system: &DrillSystem, seed| random_surprises(system, seed).unwrap();
         for seed in 1000..1020 {
             assert_eq!(
-                random(&DrillSystem::Aurora, seed),
-                random(&DrillSystem::Aurora, seed)
+                random(&DrillSystem::default(), seed),
+                random(&DrillSystem::default(), seed)
             );
         }
         let all: std::collections::BTreeSet<String> = (1000..1020)
-            .map(|seed| format!("{:?}", random(&DrillSystem::Etcd, seed)))
+            .map(|seed| format!("{:?}", random(&DrillSystem::parse("etcd").unwrap(), seed)))
             .collect();
         assert!(all.len() > 3, "{all:?}");
     }

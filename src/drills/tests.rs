@@ -225,7 +225,7 @@ impl Drill {
     }
 
     fn fault(&self) -> DrillFault {
-        DrillFault::from_name(&DrillSystem::Etcd, "all-lost").unwrap()
+        DrillFault::from_name(&DrillSystem::parse("etcd").unwrap(), "all-lost").unwrap()
     }
 
     fn page(&self) -> String {

@@ -3,10 +3,9 @@
 //! It acts only through the cluster's own services and on files below the cluster's directory.
 
 use std::{
-    fs::{self, File},
+    fs::File,
     io::{Read as _, Seek as _, SeekFrom},
     os::unix::process::CommandExt as _,
-    path::{Path, PathBuf},
     process::Command,
     sync::{
         Arc,
@@ -16,131 +15,21 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use serde_json::Value;
 
 use super::{
     record::DrillRecord,
-    surprise::{Surprise, SurpriseKind, SurpriseTrigger, TriggeredSurprise},
+    surprise::{SurpriseKind, SurpriseTrigger, TriggeredSurprise},
 };
-use crate::practice_clusters::scripted::RunningSystem;
+use crate::practice_clusters::PracticeCluster;
 use engine::{
     journal::{SessionDir, SessionStore},
     system_clock,
 };
-use practice::{ControlReply, ControlVerb, PracticeService};
-use session::SessionStart;
 
 /// Time between two reads of the journal.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-/// The practice cluster of a drill.
-pub enum DrillCluster {
-    Aurora(Box<practice::Cluster>),
-    /// etcd, or the user's own system.
-    Scripts(RunningSystem),
-}
-
-impl DrillCluster {
-    /// Opens the practice cluster of a session. Returns `None` for any other cluster.
-    pub fn for_session(opened: &SessionStart) -> Option<Self> {
-        if let Some(system) = RunningSystem::for_session(opened) {
-            return Some(Self::Scripts(system));
-        }
-        let dir = opened.inventory.practice_directory()?;
-        let cluster = practice::Cluster::open(Path::new(dir)).ok()?;
-        Some(Self::Aurora(Box::new(cluster)))
-    }
-
-    pub fn dir(&self) -> &Path {
-        match self {
-            Self::Aurora(cluster) => cluster.dir(),
-            Self::Scripts(cluster) => cluster.dir(),
-        }
-    }
-
-    /// Starts it, unless it runs.
-    pub fn start(&self) -> anyhow::Result<()> {
-        match self {
-            Self::Aurora(cluster) => Ok(cluster.start()?),
-            Self::Scripts(cluster) => cluster.start(),
-        }
-    }
-
-    pub fn stop(&self) -> anyhow::Result<()> {
-        match self {
-            Self::Aurora(cluster) => Ok(cluster.down()?),
-            Self::Scripts(cluster) => cluster.stop(),
-        }
-    }
-
-    /// Triggers an event. Returns the name of a damaged file.
-    fn trigger(&self, surprise: &Surprise) -> anyhow::Result<Option<String>> {
-        let host = surprise.host.as_deref().unwrap_or_default();
-        match (self, surprise.what) {
-            // `Watcher` kills the session itself.
-            (_, SurpriseKind::SessionKilled) => Ok(None),
-            (Self::Scripts(system), SurpriseKind::Damage) => {
-                let damage = surprise.damage.as_deref().unwrap_or_default();
-                system.damage(&[damage]).map(|_| None)
-            }
-            (Self::Scripts(system), what) => {
-                let printed = system.damage(&[&what.name(), host])?;
-                Ok((what == SurpriseKind::NewestBackupDamaged).then_some(printed))
-            }
-            (Self::Aurora(cluster), SurpriseKind::NewestBackupDamaged) => {
-                let schedulers = cluster.plan().schedulers.iter();
-                let backups: Vec<PathBuf> = schedulers
-                    .map(|scheduler| cluster.layout().home(&scheduler.name).backup_dir())
-                    .collect();
-                truncate_newest(&backups).map(Some)
-            }
-            (Self::Aurora(cluster), SurpriseKind::DiskFills) => {
-                cluster.fill_disk(host)?;
-                Ok(None)
-            }
-            (Self::Aurora(cluster), what) => {
-                let (service, verb) = match what {
-                    SurpriseKind::HostDies => (PracticeService::Machine, ControlVerb::Stop),
-                    SurpriseKind::HostReturns => (PracticeService::Machine, ControlVerb::Start),
-                    _ => (PracticeService::Scheduler, ControlVerb::Start),
-                };
-                match cluster.service(host, service, verb)? {
-                    ControlReply::Refused { why } => bail!(why),
-                    ControlReply::Running { .. } | ControlReply::Stopped { .. } => Ok(None),
-                }
-            }
-        }
-    }
-}
-
-/// Cuts the newest file in the middle, and returns its name.
-fn truncate_newest(dirs: &[PathBuf]) -> anyhow::Result<String> {
-    let files = dirs
-        .iter()
-        .filter_map(|dir| fs::read_dir(dir).ok())
-        .flatten()
-        .flatten()
-        .filter(|entry| entry.path().is_file());
-    // Names of Aurora's backups contain their time. All files of a new cluster are equally old.
-    let newest = files
-        .max_by_key(|entry| {
-            (
-                entry.file_name(),
-                entry
-                    .metadata()
-                    .and_then(|metadata| metadata.modified())
-                    .ok(),
-            )
-        })
-        .context("there is no backup")?;
-    let path = newest.path();
-    let file = File::options().write(true).open(&path)?;
-    let length = file.metadata()?.len();
-    file.set_len(length / 2)
-        .with_context(|| format!("cutting {}", path.display()))?;
-    Ok(newest.file_name().to_string_lossy().into_owned())
-}
 
 /// The thread that triggers the surprises. Dropping this stops it.
 pub struct SurpriseThread {
@@ -159,7 +48,7 @@ impl Drop for SurpriseThread {
 
 /// Starts to watch a session, if its drill has surprises left.
 pub fn spawn_watcher(
-    cluster: DrillCluster,
+    cluster: Box<dyn PracticeCluster>,
     sessions: &SessionStore,
     id: &str,
     began_ms: i64,
@@ -213,7 +102,7 @@ fn kill_session(dir: &SessionDir) {
 }
 
 struct Watcher {
-    cluster: DrillCluster,
+    cluster: Box<dyn PracticeCluster>,
     dir: SessionDir,
     record: DrillRecord,
     began_ms: i64,
@@ -325,20 +214,5 @@ mod tests {
         }
         steps.push_line(br#"{"event":{"ended":{"outcome":"practice is UP"}}}"#);
         assert!(!steps.is_due(&SurpriseTrigger::At(0), 5_000));
-    }
-
-    #[test]
-    fn only_the_newest_backup_is_truncated() {
-        let dir = tempfile::tempdir().unwrap();
-        for (name, text) in [("backup-1", "older"), ("backup-2", "newest")] {
-            fs::write(dir.path().join(name), text).unwrap();
-        }
-        assert_eq!(
-            truncate_newest(&[dir.path().to_owned()]).unwrap(),
-            "backup-2"
-        );
-        assert_eq!(fs::read(dir.path().join("backup-1")).unwrap(), b"older");
-        assert_eq!(fs::read(dir.path().join("backup-2")).unwrap(), b"new");
-        assert!(truncate_newest(&[dir.path().join("none")]).is_err());
     }
 }

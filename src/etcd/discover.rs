@@ -18,7 +18,7 @@ type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
 /// Finds the members and writes the inventory.
 pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
     let mut ports_by_host = PortsByHost::new();
-    for place in &args.etcd {
+    for place in &args.systems.etcd {
         let (host, port) = crate::discover::connect::split_host_port(place);
         ports_by_host.entry(host).or_default().push(port);
     }
@@ -42,7 +42,12 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
     if let Some(why) = describe_duplicate_names(&members) {
         return Err(not_found_error(why));
     }
-    let mut draft = draft_etcd_inventory(&args.cluster, &members, &ssh, args.snapshots.as_deref());
+    let mut draft = draft_etcd_inventory(
+        &args.cluster,
+        &members,
+        &ssh,
+        args.systems.snapshots.as_deref(),
+    );
     draft.findings.extend(notes);
     let file = driver::locate::ConfigEnv::read().inventory_path(&args.cluster);
     write::write(args, file.as_ref(), false, &draft)

@@ -1,16 +1,79 @@
-//! etcd: its parts of `discover` and `backup`. Its procedures are in `runbooks`, and its practice cluster is in `assets/practice/etcd`.
+//! etcd: its parts of `discover` and `backup`, its practice cluster and its drills.
 
 pub mod backup;
 mod discover;
+mod practice;
 pub mod survey;
 
-use crate::{discover::DiscoverArgs, system::System};
+use std::{fs::File, path::Path};
+
+use crate::{
+    backup_args::BackupCommand,
+    discover::DiscoverArgs,
+    drills::rules::DrillRules,
+    practice_clusters::PracticeCluster,
+    system::{Document, HelperAnswer, System, documents},
+};
 use driver::exit::Exit;
 
-pub struct Etcd;
+pub(crate) use self::practice::PRACTICE;
+
+const NAME: &str = "etcd";
+
+pub(crate) struct Etcd;
+
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct DiscoverOptions {
+    /// The `host` of an etcd member, or `host:port` (the client port) if several share a machine. Repeat the option for
+    /// each member.
+    #[arg(long, value_name = "HOST", conflicts_with_all = ["zookeeper", "serverset", "scheduler", "ansible"])]
+    pub etcd: Vec<String>,
+    /// With --etcd: the directory with snapshots on the members' hosts.
+    #[arg(long, value_name = "DIR", requires = "etcd")]
+    pub snapshots: Option<String>,
+}
 
 impl System for Etcd {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
     fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
-        (!args.etcd.is_empty()).then(|| discover::discover(args))
+        (!args.systems.etcd.is_empty()).then(|| discover::discover(args))
+    }
+
+    fn backup(&self, command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
+        backup::run(command)
+    }
+
+    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
+        Some(Box::new(practice::open_old(dir)?))
+    }
+
+    fn drills(&self) -> Option<&'static dyn DrillRules> {
+        Some(&Self)
+    }
+
+    fn manual_pages(&self) -> &'static [Document] {
+        documents! {
+            "manual/", ".md";
+            "etcd": "Recover an etcd cluster",
+        }
+    }
+
+    fn schemas(&self) -> &'static [Document] {
+        documents! {
+            "", ".schema.json";
+            "backup-etcd": "The output of `backup inspect`, `list` and `diff` with `--json`, for snapshots of etcd",
+        }
+    }
+
+    fn answer_on_host<'a>(&self, question: &'a [u8], _: &'a File) -> HelperAnswer<'a> {
+        let question = question.to_vec();
+        Box::pin(async {
+            tokio::task::spawn_blocking(move || etcd_kinds::serve_helper_request(&question))
+                .await
+                .ok()?
+        })
     }
 }

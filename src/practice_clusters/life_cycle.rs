@@ -1,74 +1,25 @@
-//! `practice`: starts a damaged cluster on this machine, and a session on it.
+//! The life of a practice cluster around a session, for `practice`, `drill` and `resume`.
 //!
 //! It stops everything that it started, however it ends. If it was killed, the next run cleans up.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, Result};
 
-use super::scripted::RunningSystem;
-use crate::aurora_commands::practice::PracticeArgs;
-use crate::{drills, systems::HOOKS};
+use super::PracticeCluster;
+use crate::drills;
 use driver::{
     cluster_locks::UnfinishedPolicy,
-    exit::Exit,
-    headless::{AnswersFile, EventFormat, load_answers, run as headless},
+    exit::{Exit, bad_input},
+    headless::EventFormat,
     locate::{self, RunbookSource},
     output::prompt,
     page::TextPage,
-    plain::terminal as plain,
-    run::{Frontend, OpenSession, SessionSetup, reopen, run_and_print_paths},
+    run::{OpenSession, SessionSetup},
     sessions::{RECENT_SESSIONS_MAX, status_line},
 };
 use engine::journal::{SessionListing, SessionStore, StoredStatus};
-use practice::{Cluster, Options, Scenario, default_dir};
-use runbook::{Mode, inventory::load_inventory, shipped::DEFAULT_RUNBOOK};
-
-/// Runs `practice` without a subcommand. Without a person, the answers come from the file of the scenario.
-pub fn run(args: &PracticeArgs) -> Result<Exit> {
-    let sessions = locate::sessions()?;
-    let options = args.cluster.options()?;
-    let has_person = !args.headless && plain::has_person();
-    if !args.headless && !has_person {
-        tell!("firstlight: there is no terminal, so Firstlight answers its own questions.");
-    }
-    let (cluster, session) = if !args.fresh
-        && let Some((id, cluster)) = find_unfinished(&sessions, &options)?
-        && (!has_person || confirm_resume(&sessions, &id)?)
-    {
-        tell!("firstlight: continuing session {id}");
-        cluster
-            .start()
-            .context("starting the practice cluster again")?;
-        (cluster, reopen(&sessions, &id)?)
-    } else {
-        create_cluster_and_session(&sessions, &options)?
-    };
-    run_then_stop(
-        cluster.dir(),
-        || Ok(cluster.down()?),
-        || {
-            if has_person {
-                let id = session.id.clone();
-                return run_and_print_paths(&sessions, session, Frontend::Wizard, &HOOKS)
-                    .inspect(|exit| print_resume_hint(*exit, &id));
-            }
-            let mut answers = scenario_answers(options.scenario)?;
-            answers
-                .inputs
-                .insert("backup".into(), "recommended".to_owned());
-            // The number of tasks in the commit's phrase depends on what the replay saves.
-            answers.copies_phrases = true;
-            headless::run_with_answers(
-                &sessions,
-                session,
-                answers,
-                event_format(args.headless && args.json, args.verbose),
-                &HOOKS,
-            )
-        },
-    )
-}
+use runbook::{Mode, inventory::load_inventory};
 
 /// Returns what a practice without a person prints.
 pub fn event_format(is_json: bool, is_verbose: bool) -> EventFormat {
@@ -77,12 +28,6 @@ pub fn event_format(is_json: bool, is_verbose: bool) -> EventFormat {
     } else {
         EventFormat::Story
     }
-}
-
-/// Returns the answers that recover from a scenario without a person.
-pub fn scenario_answers(scenario: Scenario) -> Result<AnswersFile> {
-    let (name, yaml) = scenario.answers();
-    Ok(load_answers(name, yaml.as_bytes())?)
 }
 
 /// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill
@@ -108,96 +53,90 @@ fn restart_cluster_and_run(
     session: OpenSession,
     drive: impl FnOnce(OpenSession) -> Result<Exit>,
 ) -> Result<Exit> {
-    let opened = &session.state.session.opened;
-    if !opened.inventory.practice || session.state.is_over() {
+    let header = &session.state.session;
+    if !header.opened.inventory.practice || session.state.is_over() || !session.is_driver() {
         return drive(session);
     }
-    if let Some(cluster) = RunningSystem::for_session(opened) {
-        if !session.is_driver() {
-            return drive(session);
-        }
-        cluster.ensure_not_replaced(session.state.session.opened_at)?;
-        tell!("firstlight: restarting the practice system of this session …");
-        return run_then_stop(
-            cluster.dir(),
-            || cluster.stop(),
-            || {
-                cluster.start()?;
-                drive(session)
-            },
-        );
-    }
-    // An inventory without a directory is not managed from here.
-    let Some(dir) = opened.inventory.practice_directory().map(PathBuf::from) else {
-        return drive(session);
+    let Some(cluster) = super::of_session(&header.opened) else {
+        // An inventory without a directory is not managed from here.
+        return match header.opened.inventory.practice_directory() {
+            Some(dir) => Err(bad_input(format!(
+                "the practice cluster of this session no longer exists in {dir}; start a new one"
+            ))),
+            None => drive(session),
+        };
     };
-    let cluster = Cluster::open(&dir).with_context(|| {
-        format!(
-            "the practice cluster of this session no longer exists in {}; start a new one",
-            dir.display()
-        )
-    })?;
-    if cluster.has_live_starter() {
+    if cluster.is_kept_running() {
         return drive(session);
     }
-    // It may still run if the process that started it was killed.
-    if !cluster.is_supervised() {
-        tell!("firstlight: restarting the practice cluster of this session …");
+    if header.opened_at.utc_ms < cluster.created_ms() {
+        return Err(bad_input(
+            "a new practice cluster has replaced that of this session. Start over with `firstlight practice`",
+        ));
     }
-    cluster
-        .start()
-        .context("starting the practice cluster again")?;
-    run_then_stop(cluster.dir(), || Ok(cluster.down()?), || drive(session))
+    tell!("firstlight: restarting the practice cluster of this session …");
+    run_again(&*cluster, || drive(session))
+}
+
+/// Runs a new session on a cluster that was just started, and stops the cluster.
+pub fn run_new(
+    sessions: &SessionStore,
+    cluster: &dyn PracticeCluster,
+    runbook: &RunbookSource,
+    mode: Mode,
+    drive: impl FnOnce(OpenSession) -> Result<Exit>,
+) -> Result<Exit> {
+    run_then_stop(cluster, || {
+        close_replaced(sessions, &cluster.inventory_path())?;
+        drive(open_session(
+            sessions,
+            runbook,
+            &cluster.inventory_path(),
+            mode,
+        )?)
+    })
+}
+
+/// Starts a cluster again for a session that continues, and stops it.
+pub fn run_again(
+    cluster: &dyn PracticeCluster,
+    drive: impl FnOnce() -> Result<Exit>,
+) -> Result<Exit> {
+    run_then_stop(cluster, || {
+        cluster
+            .start()
+            .context("starting the practice cluster again")?;
+        drive()
+    })
 }
 
 /// Runs `drive`, and then stops the cluster, also after an error.
-pub fn run_then_stop(
-    cluster: &Path,
-    down: impl FnOnce() -> Result<()>,
+fn run_then_stop(
+    cluster: &dyn PracticeCluster,
     drive: impl FnOnce() -> Result<Exit>,
 ) -> Result<Exit> {
     let result = drive();
-    let down = down();
+    let down = cluster.stop();
     let exit = result?;
     down.context("stopping the practice cluster")?;
-    tell!("cluster: stopped; its files are in {}", cluster.display());
+    tell!(
+        "cluster: stopped; its files are in {}",
+        cluster.dir().display()
+    );
     Ok(exit)
 }
 
-fn create_cluster_and_session(
-    sessions: &SessionStore,
-    options: &Options,
-) -> Result<(Cluster, OpenSession)> {
-    tell!(
-        "firstlight: starting a practice cluster ({}) on this machine …",
-        options.scenario.name()
-    );
-    let cluster = Cluster::create(options).context("making the practice cluster")?;
-    close_replaced(sessions, &cluster.inventory_path())?;
-    // The first error is the one that matters.
-    let session =
-        start_and_open(sessions, options, &cluster).inspect_err(|_| drop(cluster.down()))?;
-    Ok((cluster, session))
-}
-
-/// Starts the cluster and opens a session on it.
-fn start_and_open(
-    sessions: &SessionStore,
-    options: &Options,
-    cluster: &Cluster,
-) -> Result<OpenSession> {
-    cluster.start().context("starting the practice cluster")?;
-    let mode = if options.scenario == Scenario::Healthy {
+/// A healthy cluster is for training.
+pub const fn mode_for(is_healthy: bool) -> Mode {
+    if is_healthy {
         Mode::Training
     } else {
         Mode::Recovery
-    };
-    let runbook = locate::runbook(DEFAULT_RUNBOOK)?;
-    open_session(sessions, &runbook, &cluster.inventory_path(), mode)
+    }
 }
 
 /// Opens a session on a running practice cluster.
-pub fn open_session(
+fn open_session(
     sessions: &SessionStore,
     runbook: &RunbookSource,
     inventory: &Path,
@@ -225,41 +164,22 @@ pub fn print_resume_hint(exit: Exit, id: &str) {
     }
 }
 
-/// Finds the newest unfinished session on this practice cluster, if the cluster's files still exist.
-fn find_unfinished(
-    sessions: &SessionStore,
-    options: &Options,
-) -> Result<Option<(String, Cluster)>> {
-    let dir = match &options.dir {
-        Some(dir) => std::path::absolute(dir)?,
-        None => default_dir(options.scenario.name())?,
-    };
-    let Ok(cluster) = Cluster::open(&dir) else {
-        return Ok(None);
-    };
-    let id = resumable_session(
-        sessions,
-        &cluster.inventory_path(),
-        cluster.plan().created_ms,
-    )?;
-    Ok(id.map(|id| (id, cluster)))
+/// Returns the newest unfinished session on the practice cluster in a directory.
+pub fn unfinished_in(sessions: &SessionStore, dir: &Path) -> Result<Option<SessionListing>> {
+    super::open(dir).map_or(Ok(None), |cluster| {
+        newest_unfinished_session(sessions, &cluster.inventory_path(), cluster.created_ms())
+    })
 }
 
-/// Returns the id of the session that is unfinished on a practice cluster, unless another process has it open.
-pub fn resumable_session(
-    sessions: &SessionStore,
-    inventory: &Path,
-    created_ms: i64,
-) -> Result<Option<String>> {
-    let newest = newest_unfinished_session(sessions, inventory, created_ms)?;
-    Ok(newest
-        .filter(|listing| listing.held_by.is_none())
-        .map(|listing| listing.id))
+/// Returns the id of that session, unless another process has it open.
+pub fn resumable_in(sessions: &SessionStore, dir: &Path) -> Result<Option<String>> {
+    let free = unfinished_in(sessions, dir)?.filter(|listing| listing.held_by.is_none());
+    Ok(free.map(|listing| listing.id))
 }
 
 /// Finds the newest unfinished session on the practice cluster with this inventory. Sessions that are older than the
 /// cluster were on another one in the same place.
-pub fn newest_unfinished_session(
+fn newest_unfinished_session(
     sessions: &SessionStore,
     inventory: &Path,
     created_ms: i64,

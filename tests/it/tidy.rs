@@ -22,10 +22,14 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "discover/mod.rs",
             "drills/",
             "practice_clusters/",
+            "backup_args.rs",
+            "systems.rs",
+            "etcd/mod.rs",
             "aurora/commands/",
             "aurora/practice/control.rs",
         ],
     ),
+    ("cli", &["cli/", "main.rs", "systems.rs"]),
     ("println!", &["driver/output.rs", "main.rs"]),
     ("print!", &["driver/output.rs", "main.rs"]),
     ("eprintln!", &["driver/output.rs", "main.rs"]),
@@ -270,6 +274,30 @@ fn generic_packages_depend_on_no_system() {
 }
 
 /// `session/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
+#[test]
+fn etcd_stays_in_its_folder() {
+    let allowed = [
+        "etcd/",
+        "runbook/released/",
+        "systems.rs",
+        "lib.rs",
+        "cli/help.rs",
+    ];
+    let mut wrong = Vec::new();
+    for source in src() {
+        if source.path.contains("tests")
+            || allowed.iter().any(|start| source.path.starts_with(start))
+        {
+            continue;
+        }
+        let lines = source.text.lines().take(source.code().lines().count());
+        let naming = lines
+            .filter(|line| !line.trim().starts_with("//") && line.to_lowercase().contains("etcd"));
+        wrong.extend(naming.map(|line| format!("src/{}: {line}", source.path)));
+    }
+    report(wrong);
+}
+
 #[test]
 fn only_one_file_reopens_steps() {
     let reopens = src()

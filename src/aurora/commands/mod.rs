@@ -4,36 +4,83 @@ pub mod backup;
 pub mod cluster;
 mod discover;
 mod doctor;
+mod drills;
 mod known_cluster;
 pub mod log;
 mod log_directories;
 pub(crate) mod practice;
+mod practice_cluster;
 mod suggested_command;
 pub mod survey;
 mod watch;
 
-use std::sync::Arc;
+use std::{fs::File, path::Path, sync::Arc};
 
 use tokio::{runtime::Runtime, task::JoinHandle};
 
 use crate::{
+    backup_args::BackupCommand,
     discover::DiscoverArgs,
     doctor::{
         Doctor, ReturnedHostProblems,
         check_up::{CheckRow, CheckUp},
     },
-    system::System,
+    drills::rules::DrillRules,
+    practice_clusters::PracticeCluster,
+    system::{Document, HelperAnswer, System, documents},
 };
 use driver::{exit::Exit, run::RunningSession};
 use runbook::{inventory::Inventory, model::HostName};
 
-pub struct Aurora;
+pub(crate) struct Aurora;
 
 fn is_aurora(inventory: &Inventory) -> bool {
     inventory.groups.contains_key(&survey::GROUP.into())
 }
 
 impl System for Aurora {
+    fn name(&self) -> &'static str {
+        "aurora"
+    }
+
+    fn backup(&self, command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
+        Some(backup::run(command))
+    }
+
+    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
+        Some(Box::new(::practice::Cluster::open(dir).ok()?))
+    }
+
+    fn drills(&self) -> Option<&'static dyn DrillRules> {
+        Some(&Self)
+    }
+
+    fn manual_pages(&self) -> &'static [Document] {
+        documents! {
+            "manual/", ".md";
+            "backups": "Are backups safe, and which tasks would they kill?",
+            "logs": "The replicated log, and the schedulers' log files",
+        }
+    }
+
+    fn schemas(&self) -> &'static [Document] {
+        documents! {
+            "", ".schema.json";
+            "impact": "The output of `backup impact --json`",
+            "backup": "The output of `backup inspect --json`",
+            "backup-list": "The output of `backup list --json`",
+            "backup-diff": "The output of `backup diff --json`",
+            "log": "The output of `log inspect --json`",
+            "log-scan": "The output of `log scan --json`",
+        }
+    }
+
+    fn answer_on_host<'a>(&self, question: &'a [u8], notes: &'a File) -> HelperAnswer<'a> {
+        Box::pin(async {
+            Some(aurora_kinds::serve_helper_request(question, notes.try_clone().ok()).await)
+        })
+    }
+
     /// It needs no option, so it stands last in the list of systems.
     fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
         Some(discover::discover(args))

@@ -1,7 +1,6 @@
-//! `firstlight practice`: a cluster of real processes to practise on.
+//! The options and subcommands of `firstlight practice` for Aurora's cluster.
 
 use std::{
-    ffi::OsString,
     fmt::Write as _,
     io::Write as _,
     path::{Path, PathBuf},
@@ -11,10 +10,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::practice_clusters::{
-    life_cycle::{self, close_replaced},
-    scripted::{self, PracticeSystem, SystemArgs},
-};
+use crate::practice_clusters::life_cycle::close_replaced;
 use driver::{exit::Exit, locate, page::shell_quote};
 use practice::{
     Cluster, ControlReply, ControlVerb, Options, PracticeService, Scenario, default_dir,
@@ -111,17 +107,8 @@ fn merge_option<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Opti
     Ok(own.or(before))
 }
 
-/// The end of the help of `practice`.
-pub const OWN_SYSTEM_HELP: &str = "\
-Your own procedure:
-  firstlight new --practice DIR    create a practice system in a directory
-  firstlight practice DIR --list   list its damages
-  firstlight practice DIR          start it, and recover it";
-
 /// Options that select a cluster.
 const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
-/// Options that `practice DIR` has, too, and that have no value.
-const OWN_SYSTEM_OPTIONS: [&str; 5] = ["--list", "--headless", "--json", "--verbose", "--fresh"];
 /// Options that create a cluster.
 const CLUSTER_OPTIONS: [&str; 6] = [
     "--scenario",
@@ -133,8 +120,18 @@ const CLUSTER_OPTIONS: [&str; 6] = [
 ];
 
 impl PracticeArgs {
+    /// Refuses other options before a subcommand.
+    pub fn allow_only(&self, accepted: &[&str], hint: &str) -> Result<()> {
+        match self.given_options().find(|name| !accepted.contains(name)) {
+            Some(other) => Err(Exit::Usage.error(format!(
+                "this subcommand of `practice` has no option {other}{hint}"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Returns the options on the command line.
-    fn given_options(&self) -> impl Iterator<Item = &'static str> {
+    pub fn given_options(&self) -> impl Iterator<Item = &'static str> {
         let cluster = &self.cluster;
         let all = [
             (self.list, "--list"),
@@ -178,9 +175,7 @@ pub enum Power {
 
 /// Subcommands of `practice`.
 #[derive(clap::Subcommand)]
-pub enum PracticeCommand {
-    /// Practise on an etcd cluster with three members.
-    Etcd(SystemArgs),
+pub enum ClusterCommand {
     /// Start a cluster, and keep it until Ctrl-C.
     Up(ClusterArgs),
     /// Show what is running in a cluster.
@@ -261,9 +256,6 @@ pub enum PracticeCommand {
         #[arg(last = true)]
         argv: Vec<String>,
     },
-    /// The directory of the user's own practice system, and its options.
-    #[command(external_subcommand)]
-    Own(Vec<OsString>),
 }
 
 /// Options that select a cluster.
@@ -302,7 +294,7 @@ impl LocationArgs {
     }
 }
 
-impl PracticeCommand {
+impl ClusterCommand {
     /// Refuses options before the subcommand that it does not have.
     fn check_options(&self, before: &PracticeArgs) -> Result<()> {
         let accepted: &[&str] = match self {
@@ -312,56 +304,40 @@ impl PracticeCommand {
             | Self::Service { .. }
             | Self::Firewall { .. }
             | Self::Machine { .. } => &LOCATION_OPTIONS,
-            Self::Own(_) => &OWN_SYSTEM_OPTIONS,
             _ => &[],
         };
-        if let Some(other) = before.given_options().find(|name| !accepted.contains(name)) {
-            let hint = match self {
-                Self::Etcd(_) => "; write the options of `etcd` after it",
-                Self::Own(_) => "; write the options of a directory after it",
-                _ => "",
-            };
-            return Err(Exit::Usage.error(format!(
-                "this subcommand of `practice` has no option {other}{hint}"
-            )));
-        }
-        Ok(())
+        before.allow_only(accepted, "")
     }
 }
 
 /// Runs `practice` or one of its subcommands, and returns the exit code.
-pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> {
+pub fn run(args: PracticeArgs, command: Option<ClusterCommand>) -> Result<i32> {
     let Some(command) = command else {
         if args.list {
             return write_stdout(&list_scenarios()).map(|()| 0);
         }
-        return Ok(life_cycle::run(&args)? as i32);
+        return Ok(super::practice_cluster::run(&args)? as i32);
     };
     command.check_options(&args)?;
     match command {
-        PracticeCommand::Etcd(args) => Ok(scripted::run(&PracticeSystem::Etcd, &args)? as i32),
-        PracticeCommand::Own(mut words) => {
-            words.extend(args.given_options().map(OsString::from));
-            Ok(scripted::run_own(&words)? as i32)
-        }
-        PracticeCommand::Up(own) => up(&own.merge(args.cluster)?),
-        PracticeCommand::Status(place) => status(&place.dir(args.cluster)?),
-        PracticeCommand::Down(place) => {
+        ClusterCommand::Up(own) => up(&own.merge(args.cluster)?),
+        ClusterCommand::Status(place) => status(&place.dir(args.cluster)?),
+        ClusterCommand::Down(place) => {
             let dir = place.dir(args.cluster)?;
             Cluster::open(&dir)?.down()?;
             write_stdout(&format!("stopped: {}\n", dir.display()))?;
             Ok(0)
         }
-        PracticeCommand::Service {
+        ClusterCommand::Service {
             verb,
             host,
             service,
             place,
         } => control(&place.dir(args.cluster)?, &host, service, verb),
-        PracticeCommand::Firewall { verb, host, place } => {
+        ClusterCommand::Firewall { verb, host, place } => {
             firewall(&place.dir(args.cluster)?, &host, verb)
         }
-        PracticeCommand::Machine { power, host, place } => {
+        ClusterCommand::Machine { power, host, place } => {
             let verb = match power {
                 Power::Off => ControlVerb::Stop,
                 Power::On => ControlVerb::Start,
@@ -374,14 +350,14 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
                 verb,
             )
         }
-        PracticeCommand::Supervise { dir } => Ok(run_supervisor(&dir).map(|()| 0)?),
-        PracticeCommand::Master { dir } => Ok(run_master(&dir).map(|()| 0)?),
-        PracticeCommand::Scheduler { home, command } => {
+        ClusterCommand::Supervise { dir } => Ok(run_supervisor(&dir).map(|()| 0)?),
+        ClusterCommand::Master { dir } => Ok(run_master(&dir).map(|()| 0)?),
+        ClusterCommand::Scheduler { home, command } => {
             // The class comes first, as on a JVM's command line.
             let flags = command.get(1..).unwrap_or_default();
             Ok(run_scheduler(&home, flags)?)
         }
-        PracticeCommand::MesosLog { args } => {
+        ClusterCommand::MesosLog { args } => {
             let outcome = run_mesos_log(&args);
             std::io::stderr()
                 .write_all(outcome.stderr.as_bytes())
@@ -389,7 +365,7 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
             write_stdout(&outcome.stdout)?;
             Ok(outcome.code)
         }
-        PracticeCommand::Exec { parent, argv } => match exec_bound(parent, &argv)? {},
+        ClusterCommand::Exec { parent, argv } => match exec_bound(parent, &argv)? {},
     }
 }
 

@@ -8,7 +8,7 @@ mod open;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::aurora_commands::backup::BackupCommand;
+use crate::backup_args::BackupCommand;
 use driver::exit::Exit;
 
 /// The output of `--json`.

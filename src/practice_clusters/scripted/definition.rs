@@ -1,6 +1,6 @@
 //! The files of a practice system: an inventory, a runbook, and the scripts `up`, `damage` and `down`.
 //!
-//! etcd's files are part of the program. All others are directories of the user.
+//! They are part of the program, or a directory of the user.
 
 use std::{
     collections::BTreeMap,
@@ -10,7 +10,6 @@ use std::{
 };
 
 use anyhow::{Context as _, Result, bail, ensure};
-use serde::{Deserialize, Serialize};
 
 use driver::{
     cluster_identity,
@@ -40,9 +39,10 @@ const ANSWERS: &str = "answers.yaml";
 /// The files of a directory below `assets/practice`, with their names.
 macro_rules! files {
     ($dir:literal, $($name:literal),*) => {
-        &[$(($name, include_str!(concat!("../../../assets/practice/", $dir, "/", $name)))),*]
+        &[$(($name, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/practice/", $dir, "/", $name)))),*]
     };
 }
+pub(crate) use files;
 
 /// The files that `firstlight new --practice` writes.
 const TEMPLATE_FILES: &[(&str, &str)] = files![
@@ -55,26 +55,18 @@ const TEMPLATE_FILES: &[(&str, &str)] = files![
     "clock",
     "answers.yaml"
 ];
-const ETCD_FILES: &[(&str, &str)] = files![
-    "etcd",
-    "practice.yaml",
-    "up",
-    "damage",
-    "down",
-    "member",
-    "objects",
-    "deleted-namespace.answers.yaml",
-    "lost-quorum.answers.yaml",
-    "lost-member.answers.yaml",
-    "all-lost.answers.yaml",
-    "healthy.answers.yaml"
-];
 
-/// A practice system.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+/// A practice system that is part of the program.
+pub struct ShippedScripts {
+    pub name: &'static str,
+    pub files: &'static [(&'static str, &'static str)],
+    /// Returns the name of the runbook for a damage, if that is known.
+    pub runbook: fn(Option<&str>) -> &'static str,
+}
+
+#[derive(Clone)]
 pub enum PracticeSystem {
-    Etcd,
+    Shipped(&'static ShippedScripts),
     /// The user's own, in this directory.
     Own(PathBuf),
 }
@@ -111,7 +103,7 @@ impl PracticeSystem {
     /// Its name for people.
     pub fn name(&self) -> String {
         match self {
-            Self::Etcd => "etcd".to_owned(),
+            Self::Shipped(shipped) => shipped.name.to_owned(),
             Self::Own(dir) => dir
                 .file_name()
                 .map(|name| text::clean::line(name.as_encoded_bytes()))
@@ -119,17 +111,25 @@ impl PracticeSystem {
         }
     }
 
+    /// Its word on the command line.
+    pub fn argument(&self) -> String {
+        match self {
+            Self::Shipped(_) => self.name(),
+            Self::Own(dir) => dir.display().to_string(),
+        }
+    }
+
     /// The directory for its running copy. `kind` separates drills from other practice.
     pub fn run_dir(&self, kind: &str) -> Result<PathBuf> {
         match self {
-            Self::Etcd if kind.is_empty() => {
+            Self::Shipped(shipped) if kind.is_empty() => {
                 let root =
                     sessions_root(std::env::var_os("XDG_STATE_HOME"), std::env::var_os("HOME"));
                 let root =
                     root.context("set HOME or XDG_STATE_HOME: the cluster is stored below it")?;
-                Ok(root.with_file_name("practice-etcd"))
+                Ok(root.with_file_name(format!("practice-{}", shipped.name)))
             }
-            Self::Etcd => Ok(default_dir(&format!("{kind}etcd"))?),
+            Self::Shipped(shipped) => Ok(default_dir(&format!("{kind}{}", shipped.name))?),
             Self::Own(dir) => {
                 let mut name = self.name();
                 name.retain(|char| char.is_ascii_alphanumeric() || "-_".contains(char));
@@ -143,8 +143,8 @@ impl PracticeSystem {
     /// The text of a file, if there is one.
     fn read_file(&self, name: &str) -> Result<Option<String>> {
         match self {
-            Self::Etcd => {
-                let file = ETCD_FILES.iter().find(|(known, _)| *known == name);
+            Self::Shipped(shipped) => {
+                let file = shipped.files.iter().find(|(known, _)| *known == name);
                 Ok(file.map(|(_, text)| (*text).to_owned()))
             }
             Self::Own(dir) => {
@@ -162,7 +162,7 @@ impl PracticeSystem {
     /// The name of a file in messages.
     fn display_path(&self, name: &str) -> String {
         match self {
-            Self::Etcd => format!("etcd/{name}"),
+            Self::Shipped(shipped) => format!("{}/{name}", shipped.name),
             Self::Own(dir) => dir.join(name).display().to_string(),
         }
     }
@@ -204,8 +204,9 @@ impl PracticeSystem {
 
     /// The runbook for a recovery in which the fault is not known.
     pub fn runbook(&self) -> Result<RunbookSource> {
-        let Self::Own(dir) = self else {
-            return locate::runbook("etcd-restore");
+        let dir = match self {
+            Self::Shipped(shipped) => return locate::runbook((shipped.runbook)(None)),
+            Self::Own(dir) => dir,
         };
         let path = dir.join(RUNBOOK);
         if path.is_file() {
@@ -232,9 +233,9 @@ impl PracticeSystem {
 
     /// The runbook for practice with a known damage.
     pub fn runbook_for(&self, damage: &str) -> Result<RunbookSource> {
-        match (self, damage) {
-            (Self::Etcd, "lost-member") => locate::runbook("etcd-replace-member"),
-            _ => self.runbook(),
+        match self {
+            Self::Shipped(shipped) => locate::runbook((shipped.runbook)(Some(damage))),
+            Self::Own(_) => self.runbook(),
         }
     }
 
@@ -273,7 +274,7 @@ impl PracticeSystem {
     pub fn copy_to(&self, to: &Path) -> Result<()> {
         fs::create_dir_all(to).with_context(|| format!("creating {}", to.display()))?;
         match self {
-            Self::Etcd => write_files(ETCD_FILES, to)?,
+            Self::Shipped(shipped) => write_files(shipped.files, to)?,
             Self::Own(dir) => {
                 ensure!(
                     !to.starts_with(dir),
@@ -302,7 +303,7 @@ impl PracticeSystem {
         }
         for damage in self.damages()? {
             match self.answers(&damage.name) {
-                Ok(answers) if answers.runbook != runbook.id && *self != Self::Etcd => {
+                Ok(answers) if answers.runbook != runbook.id && matches!(self, Self::Own(_)) => {
                     return Err(bad_input(format!(
                         "the answers for {} are for the runbook {}, and not for {}",
                         damage.name, answers.runbook, runbook.id

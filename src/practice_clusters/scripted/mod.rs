@@ -5,19 +5,18 @@ mod ports;
 mod running;
 mod scripts;
 
-use std::{
-    ffi::OsString,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use clap::Parser as _;
 
-use super::life_cycle::{
-    close_replaced, confirm_resume, event_format, newest_unfinished_session, open_session,
-    print_resume_hint, run_then_stop, with_practice_cluster,
+use super::{
+    PracticeCluster as _,
+    life_cycle::{
+        close_replaced, confirm_resume, event_format, mode_for, print_resume_hint, run_new,
+        unfinished_in, with_practice_cluster,
+    },
 };
-use crate::{cli::args::print_usage, systems::HOOKS};
+use crate::systems::HOOKS;
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, run as headless},
@@ -29,9 +28,11 @@ use driver::{
     write_report,
 };
 use engine::journal::{SessionListing, SessionStore};
-use runbook::Mode;
 
-pub use definition::{HEALTHY, PracticeSystem, SystemDamage, create_from_template, system_dir};
+pub(crate) use definition::files;
+pub use definition::{
+    HEALTHY, PracticeSystem, ShippedScripts, SystemDamage, create_from_template, system_dir,
+};
 pub use running::RunningSystem;
 
 /// Options of `practice etcd` and `practice DIR`.
@@ -76,44 +77,6 @@ enum SystemCommand {
     Down,
 }
 
-/// Practise your own procedure on your own practice system.
-#[derive(clap::Parser)]
-#[command(name = "firstlight practice", term_width = 80)]
-struct OwnSystemArgs {
-    /// The directory of the practice system. `firstlight manual runbooks` explains it.
-    #[arg(value_name = "DIR")]
-    system: PathBuf,
-    #[command(flatten)]
-    args: SystemArgs,
-    /// Ask line by line instead of on the whole screen.
-    #[arg(long)]
-    plain: bool,
-}
-
-/// Runs `practice DIR`, of which clap knows only the words.
-pub fn run_own(words: &[OsString]) -> Result<Exit> {
-    if let Some(word) = words.first()
-        && !Path::new(word).is_dir()
-        && !word.as_encoded_bytes().starts_with(b"-")
-    {
-        let word = word.to_string_lossy();
-        return Err(Exit::Usage.error(format!(
-            "`practice` has no subcommand {word}, and there is no directory with this name. `firstlight practice --help` lists the \
-             subcommands"
-        )));
-    }
-    let program = OsString::from("firstlight practice");
-    match OwnSystemArgs::try_parse_from([program].iter().chain(words)) {
-        Ok(own) => {
-            if own.plain {
-                plain::set_requested(true);
-            }
-            run(&PracticeSystem::Own(system_dir(&own.system)?), &own.args)
-        }
-        Err(error) => Ok(print_usage(&error)),
-    }
-}
-
 /// Runs `practice` with a system.
 pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
     // Scripts give the same options to `up` and `down`, and released versions accepted that.
@@ -129,6 +92,9 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
             tell!("firstlight: {option} has no effect with `{command}`");
         }
     }
+    if args.json && !args.headless {
+        tell!("firstlight: --json has no effect without --headless");
+    }
     if args.list {
         print(&list_damages(&system.damages()?))?;
         return Ok(Exit::Done);
@@ -138,7 +104,7 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         None => system.run_dir("")?,
     };
     if is_down {
-        let cluster = RunningSystem::open(&dir)
+        let cluster = super::open(&dir)
             .with_context(|| format!("there is no practice cluster in {}", dir.display()))?;
         cluster.stop()?;
         tell!("stopped: {}", dir.display());
@@ -184,13 +150,10 @@ fn start_and_run(
         damage.name
     );
     let cluster = RunningSystem::create(system, dir, &damage.name)?;
-    let inventory = cluster.inventory_path();
-    close_replaced(sessions, &inventory)?;
     if args.only == Some(SystemCommand::Up) {
-        let system_arg = match system {
-            PracticeSystem::Etcd => "etcd".to_owned(),
-            PracticeSystem::Own(dir) => dir.display().to_string(),
-        };
+        let inventory = cluster.inventory_path();
+        close_replaced(sessions, &inventory)?;
+        let system_arg = system.argument();
         let mut words = vec!["firstlight", "practice", &system_arg, "down"];
         let dir = dir.display().to_string();
         if args.dir.is_some() {
@@ -203,18 +166,12 @@ fn start_and_run(
         );
         return Ok(Exit::Done);
     }
-    run_then_stop(
-        cluster.dir(),
-        || cluster.stop(),
-        || {
-            let mode = if damage.name == HEALTHY {
-                Mode::Training
-            } else {
-                Mode::Recovery
-            };
-            let session = open_session(sessions, &runbook, &inventory, mode)?;
-            drive_session(sessions, session, answers, args)
-        },
+    run_new(
+        sessions,
+        &cluster,
+        &runbook,
+        mode_for(damage.name == HEALTHY),
+        |session| drive_session(sessions, session, answers, args),
     )
 }
 
@@ -253,11 +210,7 @@ fn drive_session(
 
 /// Finds the newest unfinished session on the cluster in this directory. Refuses if it is open in another terminal.
 fn find_unfinished(sessions: &SessionStore, dir: &Path, fresh: bool) -> Result<Option<String>> {
-    let Some(cluster) = RunningSystem::open(dir) else {
-        return Ok(None);
-    };
-    let newest =
-        newest_unfinished_session(sessions, &cluster.inventory_path(), cluster.created_ms())?;
+    let newest = unfinished_in(sessions, dir)?;
     if let Some(SessionListing {
         id,
         held_by: Some(holder),

@@ -16,15 +16,15 @@ use super::{
     definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, PracticeSystem, UP},
     scripts::{MARKER_VAR, SystemScript, stop_leftovers},
 };
+use crate::{
+    drills::surprise::{Surprise, SurpriseKind},
+    practice_clusters::{self, PracticeCluster},
+};
 use driver::exit::bad_input;
 use engine::system_clock;
-use session::SessionStart;
-use text::units::Stamp;
 
 /// The file that identifies a running copy.
 const FILE: &str = "practice-system.json";
-/// The file that identified it in version 0.1.0, which had only etcd.
-const LEGACY_ETCD_FILE: &str = "etcd-practice";
 
 /// A copy of a practice system, which may be stopped.
 pub struct RunningSystem {
@@ -32,9 +32,8 @@ pub struct RunningSystem {
     manifest: SystemManifest,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 struct SystemManifest {
-    system: PracticeSystem,
     #[serde(default)]
     created_ms: i64,
     ports: BTreeMap<String, u16>,
@@ -44,43 +43,28 @@ impl RunningSystem {
     /// Opens the copy in a directory, if there is one.
     pub fn open(dir: &Path) -> Option<Self> {
         let dir = dir.canonicalize().ok()?;
-        let manifest = match fs::read(dir.join(FILE)) {
-            Ok(bytes) => serde_json::from_slice(&bytes).ok()?,
-            Err(_) if dir.join(LEGACY_ETCD_FILE).is_file() => {
-                // Its members keep running with the new scripts.
-                let inventory = fs::read(dir.join(INVENTORY)).ok()?;
-                PracticeSystem::Etcd.copy_to(&dir).ok()?;
-                fs::write(dir.join(INVENTORY), inventory).ok()?;
-                SystemManifest {
-                    system: PracticeSystem::Etcd,
-                    created_ms: 0,
-                    ports: BTreeMap::new(),
-                }
-            }
-            Err(_) => return None,
-        };
+        let manifest = serde_json::from_slice(&fs::read(dir.join(FILE)).ok()?).ok()?;
         Some(Self { dir, manifest })
     }
 
-    /// Opens the copy on which a session works.
-    pub fn for_session(opened: &SessionStart) -> Option<Self> {
-        let inventory = Path::new(&opened.inventory_name);
-        Self::open(inventory.parent().filter(|_| opened.inventory.practice)?)
-    }
-
-    /// Refuses a session that is older than this copy: it was on another one in the same directory.
-    pub fn ensure_not_replaced(&self, session_began: Stamp) -> Result<()> {
-        if session_began.utc_ms >= self.manifest.created_ms {
-            return Ok(());
-        }
-        Err(bad_input(
-            "a new practice cluster has replaced that of this session. Start over with `firstlight practice`",
-        ))
+    /// Opens a copy that has no manifest, and replaces its scripts. Its processes keep running.
+    pub fn adopt(system: &PracticeSystem, dir: &Path) -> Option<Self> {
+        let dir = dir.canonicalize().ok()?;
+        let inventory = fs::read(dir.join(INVENTORY)).ok()?;
+        system.copy_to(&dir).ok()?;
+        fs::write(dir.join(INVENTORY), inventory).ok()?;
+        Some(Self {
+            dir,
+            manifest: SystemManifest::default(),
+        })
     }
 
     /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
     pub fn create(system: &PracticeSystem, dir: &Path, damage: &str) -> Result<Self> {
-        match Self::open(dir) {
+        // Only a cluster of scripts is replaced.
+        match practice_clusters::open(dir)
+            .filter(|_| dir.join(DOWN).is_file() || dir.join(FILE).is_file())
+        {
             Some(old) => {
                 // The script may have been corrected since it was copied.
                 if let Err(error) = old.stop() {
@@ -101,7 +85,6 @@ impl RunningSystem {
             .canonicalize()
             .with_context(|| format!("finding {}", dir.display()))?;
         let mut manifest = SystemManifest {
-            system: system.clone(),
             created_ms: system_clock().utc_ms,
             ports: BTreeMap::new(),
         };
@@ -121,33 +104,44 @@ impl RunningSystem {
         started.map(|()| copy)
     }
 
-    /// When it was created, in milliseconds UTC.
-    pub fn created_ms(&self) -> i64 {
-        self.manifest.created_ms
+    /// Damages it, and returns the last line that the script printed.
+    fn damage(&self, words: &[&str]) -> Result<String> {
+        self.run_script(DAMAGE, words)
     }
 
-    pub fn dir(&self) -> &Path {
+    fn run_script(&self, name: &str, args: &[&str]) -> Result<String> {
+        SystemScript {
+            name,
+            args,
+            dir: &self.dir,
+            ports: &self.manifest.ports,
+        }
+        .run()
+    }
+}
+
+impl PracticeCluster for RunningSystem {
+    fn dir(&self) -> &Path {
         &self.dir
     }
 
-    pub fn inventory_path(&self) -> PathBuf {
+    fn inventory_path(&self) -> PathBuf {
         self.dir.join(INVENTORY)
     }
 
+    fn created_ms(&self) -> i64 {
+        self.manifest.created_ms
+    }
+
     /// Starts it, or continues where it was stopped.
-    pub fn start(&self) -> Result<()> {
+    fn start(&self) -> Result<()> {
         // `down` also finds programs that a session of this process leaves running.
         hosts::mark_programs(MARKER_VAR, &self.dir.display().to_string());
         self.run_script(UP, &[]).map(drop)
     }
 
-    /// Damages it, and returns the last line that the script printed.
-    pub fn damage(&self, words: &[&str]) -> Result<String> {
-        self.run_script(DAMAGE, words)
-    }
-
     /// Stops it, and everything that its script leaves running.
-    pub fn stop(&self) -> Result<()> {
+    fn stop(&self) -> Result<()> {
         let result = self.run_script(DOWN, &[]);
         let leftovers = stop_leftovers(&self.dir);
         if !leftovers.is_empty() {
@@ -159,13 +153,17 @@ impl RunningSystem {
         result.map(drop)
     }
 
-    fn run_script(&self, name: &str, args: &[&str]) -> Result<String> {
-        SystemScript {
-            name,
-            args,
-            dir: &self.dir,
-            ports: &self.manifest.ports,
+    fn trigger(&self, surprise: &Surprise) -> Result<Option<String>> {
+        match surprise.what {
+            SurpriseKind::SessionKilled => Ok(None),
+            SurpriseKind::Damage => self
+                .damage(&[surprise.damage.as_deref().unwrap_or_default()])
+                .map(|_| None),
+            what => {
+                let printed =
+                    self.damage(&[&what.name(), surprise.host.as_deref().unwrap_or_default()])?;
+                Ok((what == SurpriseKind::NewestBackupDamaged).then_some(printed))
+            }
         }
-        .run()
     }
 }

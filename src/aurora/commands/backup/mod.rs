@@ -3,7 +3,6 @@
 //! These commands change no file. [`aurora::snapshot`] and [`backups`] understand the files; this module has the
 //! options and the output.
 
-mod args;
 mod diff;
 mod impact;
 mod inspect;
@@ -15,4 +14,29 @@ mod replay;
 mod verdict;
 mod verify;
 
-pub use args::{BackupCommand, after_help, run};
+use crate::backup_args::BackupCommand;
+use driver::exit::Exit;
+
+pub use impact::ImpactArgs;
+pub use replay::ReplayArgs;
+
+pub fn run(command: &BackupCommand) -> anyhow::Result<Exit> {
+    match command {
+        BackupCommand::List {
+            places,
+            cluster,
+            json,
+            interval,
+        } => list::list(places, cluster.as_deref(), *interval, *json),
+        BackupCommand::Inspect { file, json, all } => inspect::inspect(file, *json, *all),
+        BackupCommand::Diff {
+            before,
+            after,
+            json,
+            all,
+        } => diff::compare(before, after, *json, *all),
+        BackupCommand::Verify { file } => verify::verify(file),
+        BackupCommand::Impact(args) => impact::impact(args),
+        BackupCommand::Replay(args) => replay::replay(args),
+    }
+}

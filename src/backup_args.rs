@@ -1,14 +1,10 @@
-//! The subcommands of `backup`.
+//! The subcommands of `backup`. The first system that knows the files runs them.
 
 use std::time::Duration;
 
 use clap::Subcommand;
 
-use super::{
-    diff,
-    impact::{self, ImpactArgs},
-    inspect, list, replay, verify,
-};
+use crate::aurora_commands::backup::{ImpactArgs, ReplayArgs};
 use driver::exit::Exit;
 
 /// Subcommands of `backup`.
@@ -61,7 +57,7 @@ pub enum BackupCommand {
     /// Show which running tasks a restore would kill, and whose they are.
     Impact(ImpactArgs),
     /// Add the log's later changes to a backup, to kill fewer tasks.
-    Replay(replay::ReplayArgs),
+    Replay(ReplayArgs),
 }
 
 /// Returns the exit codes for the help.
@@ -84,25 +80,4 @@ pub fn after_help() -> String {
         (Exit::KillsTasks, Exit::KillsTasks.meaning()),
         (Exit::Unknown, Exit::Unknown.meaning()),
     ])
-}
-
-pub fn run(command: BackupCommand) -> anyhow::Result<Exit> {
-    match command {
-        BackupCommand::List {
-            places,
-            cluster,
-            json,
-            interval,
-        } => list::list(&places, cluster.as_deref(), interval, json),
-        BackupCommand::Inspect { file, json, all } => inspect::inspect(&file, json, all),
-        BackupCommand::Diff {
-            before,
-            after,
-            json,
-            all,
-        } => diff::compare(&before, &after, json, all),
-        BackupCommand::Verify { file } => verify::verify(&file),
-        BackupCommand::Impact(args) => impact::impact(&args),
-        BackupCommand::Replay(args) => replay::replay(&args),
-    }
 }

@@ -1,0 +1,182 @@
+//! Drills with Aurora: the faults, and how many tasks a recovery has lost.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+use serde_json::Value;
+
+use super::{
+    Aurora,
+    practice_cluster::{scenario_answers, start_new},
+};
+use crate::{
+    drills::rules::{
+        DrillFault, DrillLoss, DrillRules, LeastLoss, SurpriseNames, array_member,
+        register_outputs, str_member, u64_member,
+    },
+    practice_clusters::PracticeCluster,
+};
+use driver::{
+    headless::AnswersFile,
+    locate::{self, RunbookSource},
+    page::TextPage,
+};
+use practice::{Cluster, Options, Scenario, default_dir};
+use runbook::shipped::DEFAULT_RUNBOOK;
+use session::State;
+
+/// The order decides which fault a seed means, so new ones would change old seeds. `healthy` is a false alarm, which
+/// only `--scenario healthy` chooses.
+const DRAWN: [Scenario; 7] = [
+    Scenario::CorruptLog,
+    Scenario::LostQuorum,
+    Scenario::Flapping,
+    Scenario::WipedLog,
+    Scenario::StaleBackup,
+    Scenario::DeadHost,
+    Scenario::Healthy,
+];
+
+/// These faults have seeds of their own, far from those that are drawn by chance. Only `--scenario` chooses them.
+const BY_NAME: [(u64, Scenario); 2] = [
+    (4_718_305_926, Scenario::BrokenSnapshot),
+    (6_092_481_753, Scenario::PowerCut),
+];
+
+impl From<Scenario> for DrillFault {
+    fn from(scenario: Scenario) -> Self {
+        let lesson = scenario.lesson();
+        Self {
+            name: scenario.name().to_owned(),
+            description: lesson.fault.to_owned(),
+            best_recovery: lesson.best_recovery.to_owned(),
+            least_loss: if lesson.loses_nothing {
+                LeastLoss::Nothing
+            } else {
+                LeastLoss::Found
+            },
+            follow_up: "",
+            own_seed: BY_NAME
+                .iter()
+                .find_map(|(seed, named)| (*named == scenario).then_some(*seed)),
+            has_dead_host: scenario == Scenario::DeadHost,
+        }
+    }
+}
+
+impl DrillRules for Aurora {
+    fn faults(&self) -> Result<Vec<DrillFault>> {
+        let all = DRAWN
+            .into_iter()
+            .chain(BY_NAME.map(|(_, scenario)| scenario));
+        Ok(all.map(DrillFault::from).collect())
+    }
+
+    fn runbook(&self) -> Result<RunbookSource> {
+        locate::runbook(DEFAULT_RUNBOOK)
+    }
+
+    fn cluster_dir(&self) -> Result<PathBuf> {
+        Ok(default_dir("drill")?)
+    }
+
+    fn start_cluster(
+        &self,
+        dir: &Path,
+        fault: &DrillFault,
+        seed: u64,
+    ) -> Result<Box<dyn PracticeCluster>> {
+        // A drill that was killed leaves its cluster running.
+        if let Ok(old) = Cluster::open(dir)
+            && !old.has_live_starter()
+        {
+            old.down()?;
+        }
+        let options = Options {
+            dir: Some(dir.to_owned()),
+            scenario: Scenario::parse(&fault.name)?,
+            seed,
+            hide_scenario: true,
+            ..Options::new(std::env::current_exe().context("finding this program")?)
+        };
+        Ok(Box::new(start_new(&options)?))
+    }
+
+    fn answers(&self, fault: &DrillFault) -> Result<AnswersFile> {
+        if !fault.is_false_alarm() {
+            return scenario_answers(Scenario::parse(&fault.name)?);
+        }
+        let mut answers = scenario_answers(Scenario::CorruptLog)?;
+        answers
+            .inputs
+            .insert("course".into(), "do not restore".to_owned());
+        Ok(answers)
+    }
+
+    fn explain(&self, cluster_dir: &Path, page: &mut TextPage) {
+        page.paragraph("If you want a colleague in the data centre to switch a dead host on, type this in another terminal:");
+        let dir = cluster_dir.display().to_string();
+        page.command(&[
+            "firstlight",
+            "practice",
+            "machine",
+            "on",
+            "HOST",
+            "--dir",
+            &dir,
+        ]);
+    }
+
+    fn surprise_names(&self) -> Option<SurpriseNames> {
+        Some(SurpriseNames {
+            hosts: ["s1", "s2", "s3"],
+            steps: ["stop-schedulers", "set-flags", "choose-backup"],
+            can_fill_disks: true,
+        })
+    }
+
+    fn loss_unit(&self) -> Option<&'static str> {
+        Some("task")
+    }
+
+    fn was_up(&self, state: &State) -> Option<bool> {
+        Some(str_member(register_outputs(state, "before").next()?, "registered")? == "yes")
+    }
+
+    fn loss(&self, state: &State) -> DrillLoss {
+        if let Some(impact) = register_outputs(state, "happened").next() {
+            if str_member(impact, "unknown").is_some() {
+                return DrillLoss::Unknown;
+            }
+            // The numbers of the confirmation, the later kills, and surprises.
+            let parts = ["killed", "killed_besides", "gone_unpredicted"]
+                .map(|part| u64_member(impact, part).unwrap_or(0));
+            return DrillLoss::Counted(parts.iter().sum());
+        }
+        let predicted = register_outputs(state, "unknown")
+            .next()
+            .and_then(predicted_kills);
+        predicted.map_or(DrillLoss::Unknown, DrillLoss::Predicted)
+    }
+
+    fn smallest_loss(&self, state: &State, is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
+        let rebuilt = register_outputs(state, "rebuilt")
+            .filter(|output| str_member(output, "fit") == Some("yes"))
+            .filter_map(predicted_kills);
+        let backups = ["early", "found", "replayed"]
+            .into_iter()
+            .flat_map(|register| register_outputs(state, register))
+            .flat_map(|output| array_member(output, "backups"))
+            .filter(|backup| is_usable(backup))
+            .filter_map(|backup| u64_member(backup, "kills"));
+        rebuilt.chain(backups).min()
+    }
+}
+
+/// The tasks that a prediction kills, now or later.
+fn predicted_kills(predicted: &Value) -> Option<u64> {
+    let per_job = array_member(predicted, "killed_jobs")
+        .iter()
+        .filter_map(|job| u64_member(job, "kills"));
+    Some(u64_member(predicted, "kills")?.max(per_job.sum()))
+}

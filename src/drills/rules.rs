@@ -1,0 +1,133 @@
+//! What a drill has to know about a system: its faults, its cluster, and how to count a loss.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use serde_json::Value;
+
+use crate::practice_clusters::{
+    PracticeCluster,
+    scripted::{PracticeSystem, RunningSystem},
+};
+use driver::{headless::AnswersFile, locate::RunbookSource, page::TextPage};
+use session::State;
+
+pub use super::{
+    debrief::DrillLoss,
+    fault::{DrillFault, LeastLoss},
+};
+
+pub trait DrillRules: Sync {
+    /// The order of those without a seed of their own decides which fault a seed means, so it never changes.
+    fn faults(&self) -> Result<Vec<DrillFault>>;
+
+    fn runbook(&self) -> Result<RunbookSource>;
+
+    /// It is the same for every fault, so that it reveals nothing.
+    fn cluster_dir(&self) -> Result<PathBuf>;
+
+    fn start_cluster(
+        &self,
+        dir: &Path,
+        fault: &DrillFault,
+        seed: u64,
+    ) -> Result<Box<dyn PracticeCluster>>;
+
+    /// The answers for a drill without a person.
+    fn answers(&self, fault: &DrillFault) -> Result<AnswersFile>;
+
+    /// Adds to the first page.
+    fn explain(&self, _cluster_dir: &Path, _: &mut TextPage) {}
+
+    /// `None` if its only surprises are its own damages.
+    fn surprise_names(&self) -> Option<SurpriseNames> {
+        None
+    }
+
+    /// The things that a bad recovery loses. `None` if Firstlight cannot count them.
+    fn loss_unit(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Whether the cluster was up when the drill began.
+    fn was_up(&self, _: &State) -> Option<bool> {
+        None
+    }
+
+    /// The loss of a session that has changed something.
+    fn loss(&self, _: &State) -> DrillLoss {
+        DrillLoss::Unknown
+    }
+
+    /// The smallest loss among everything that the session found.
+    fn smallest_loss(&self, _: &State, _is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
+        None
+    }
+}
+
+/// A system's names for what the included surprises refer to.
+#[derive(Clone, Copy, PartialEq)]
+pub struct SurpriseNames {
+    pub hosts: [&'static str; 3],
+    /// The steps that stop the service, that prepare its hosts, and that choose a backup.
+    pub steps: [&'static str; 3],
+    pub can_fill_disks: bool,
+}
+
+impl DrillRules for PracticeSystem {
+    fn faults(&self) -> Result<Vec<DrillFault>> {
+        let faults = self.damages()?.into_iter().map(|damage| DrillFault {
+            name: damage.name,
+            description: damage.fault,
+            best_recovery: damage.best,
+            ..DrillFault::default()
+        });
+        Ok(faults.collect())
+    }
+
+    fn runbook(&self) -> Result<RunbookSource> {
+        self.runbook()
+    }
+
+    fn cluster_dir(&self) -> Result<PathBuf> {
+        self.run_dir("drill-")
+    }
+
+    fn start_cluster(
+        &self,
+        dir: &Path,
+        fault: &DrillFault,
+        _: u64,
+    ) -> Result<Box<dyn PracticeCluster>> {
+        self.check(&self.runbook()?)?;
+        Ok(Box::new(RunningSystem::create(self, dir, &fault.name)?))
+    }
+
+    fn answers(&self, fault: &DrillFault) -> Result<AnswersFile> {
+        self.answers(&fault.name)
+    }
+}
+
+/// The outputs of a register on every host.
+pub fn register_outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
+    let by_host = state.outputs.get(&register.into());
+    by_host.into_iter().flat_map(|hosts| hosts.values())
+}
+
+pub fn str_member<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
+    value.get(member)?.as_str()
+}
+
+pub fn u64_member(value: &Value, member: &str) -> Option<u64> {
+    value
+        .get(member)?
+        .as_u64()
+        .or_else(|| str_member(value, member)?.parse().ok())
+}
+
+pub fn array_member<'a>(value: &'a Value, member: &str) -> &'a [Value] {
+    value
+        .get(member)
+        .and_then(Value::as_array)
+        .map_or(&[], Vec::as_slice)
+}

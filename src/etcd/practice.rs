@@ -1,0 +1,138 @@
+//! etcd's practice cluster, whose scripts are in `assets/practice/etcd`, and the drills on it.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use serde_json::Value;
+
+use super::{Etcd, NAME};
+use crate::{
+    drills::rules::{
+        DrillFault, DrillLoss, DrillRules, LeastLoss, SurpriseNames, array_member,
+        register_outputs, u64_member,
+    },
+    practice_clusters::{
+        PracticeCluster,
+        scripted::{PracticeSystem, RunningSystem, ShippedScripts, files},
+    },
+};
+use driver::{headless::AnswersFile, locate::RunbookSource};
+use session::{RecordedAnswer, RenderContext, State};
+
+const ALL_LOST: &str = "all-lost";
+const LOST_MEMBER: &str = "lost-member";
+
+pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
+    name: NAME,
+    files: files![
+        "etcd",
+        "practice.yaml",
+        "up",
+        "damage",
+        "down",
+        "member",
+        "objects",
+        "deleted-namespace.answers.yaml",
+        "lost-quorum.answers.yaml",
+        "lost-member.answers.yaml",
+        "all-lost.answers.yaml",
+        "healthy.answers.yaml"
+    ],
+    runbook: |damage| match damage {
+        Some(LOST_MEMBER) => "etcd-replace-member",
+        _ => "etcd-restore",
+    },
+});
+
+/// Opens a cluster of version 0.1.0, which only this file identifies.
+pub fn open_old(dir: &Path) -> Option<RunningSystem> {
+    dir.join("etcd-practice")
+        .is_file()
+        .then(|| RunningSystem::adopt(&PRACTICE, dir))?
+}
+
+impl DrillRules for Etcd {
+    fn faults(&self) -> Result<Vec<DrillFault>> {
+        let mut faults = PRACTICE.faults()?;
+        // A drill says nothing about its fault, and this one shows only in a complaint.
+        faults.retain(|fault| fault.name != "deleted-namespace");
+        for fault in &mut faults {
+            fault.least_loss = if fault.name == ALL_LOST {
+                LeastLoss::Uncountable
+            } else {
+                LeastLoss::Nothing
+            };
+            if fault.name == LOST_MEMBER {
+                fault.follow_up = " The lost member still has to be replaced: firstlight start etcd-replace-member.";
+            }
+        }
+        Ok(faults)
+    }
+
+    fn runbook(&self) -> Result<RunbookSource> {
+        PRACTICE.runbook()
+    }
+
+    fn cluster_dir(&self) -> Result<PathBuf> {
+        PRACTICE.cluster_dir()
+    }
+
+    fn start_cluster(
+        &self,
+        dir: &Path,
+        fault: &DrillFault,
+        seed: u64,
+    ) -> Result<Box<dyn PracticeCluster>> {
+        PRACTICE.start_cluster(dir, fault, seed)
+    }
+
+    fn answers(&self, fault: &DrillFault) -> Result<AnswersFile> {
+        if !(fault.is_false_alarm() || fault.name == LOST_MEMBER) {
+            return PRACTICE.answers(&fault.name);
+        }
+        // Their own files are for practice with a known damage, and have another runbook or mode.
+        let mut answers = PRACTICE.answers("lost-quorum")?;
+        answers
+            .inputs
+            .insert("course".into(), "leave it".to_owned());
+        Ok(answers)
+    }
+
+    fn surprise_names(&self) -> Option<SurpriseNames> {
+        Some(SurpriseNames {
+            hosts: ["m1", "m2", "m3"],
+            steps: ["stop", "hold", "choose"],
+            can_fill_disks: false,
+        })
+    }
+
+    fn loss_unit(&self) -> Option<&'static str> {
+        Some("revision")
+    }
+
+    fn was_up(&self, state: &State) -> Option<bool> {
+        let members = register_outputs(state, "seen").next()?;
+        let majority = u64_member(members, "majority")?;
+        // Members without data can elect a leader, and then serve an empty cluster.
+        let has_data = u64_member(members, "with_their_data").is_none_or(|count| count >= majority);
+        Some(has_data && u64_member(members, "with_a_leader")? >= majority)
+    }
+
+    fn loss(&self, state: &State) -> DrillLoss {
+        let source = state.runbook().input(&"source".into());
+        match source.and_then(|(_, input)| RenderContext::local(state).answer(input)) {
+            Some(RecordedAnswer::Picked { entry, .. }) => {
+                u64_member(&entry, "lacks").map_or(DrillLoss::Unknown, DrillLoss::Counted)
+            }
+            _ => DrillLoss::Unknown,
+        }
+    }
+
+    fn smallest_loss(&self, state: &State, is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
+        register_outputs(state, "found")
+            .flat_map(|output| array_member(output, "files"))
+            .filter(|file| is_usable(file))
+            .filter_map(|file| u64_member(file, "lacks"))
+            .min()
+    }
+}
