@@ -128,7 +128,7 @@
 //! | [`drills`] | observes sessions through `driver::Hooks`; the driver does not know it |
 //! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, and its implementation of `System` |
 //!
-//! `tests/it/tidy.rs` checks the rules that the compiler cannot check.
+//! `tests/it/project/tidy.rs` checks the rules that the compiler cannot check.
 //!
 //! # Unusual decisions, and their reasons
 //!

@@ -1,7 +1,7 @@
 //! The JSON Schemas of runbooks and inventories. Editors use them, and every document is checked against them.
 //!
 //! The program only reads the files in `assets`, so that it needs no code that generates schemas.
-//! `tests/it/schemas.rs` generates them from the types: after a change, run it with `FIRSTLIGHT_BLESS=1`.
+//! `tests/it/project/schemas.rs` generates them from the types: after a change, run it with `FIRSTLIGHT_BLESS=1`.
 
 use std::sync::LazyLock;
 

@@ -22,7 +22,7 @@ mod replog;
     clippy::indexing_slicing,
     reason = "made for tests, which use all of it"
 )]
-#[path = "../it/ssh/rig.rs"]
+#[path = "../it/hosts/ssh/rig.rs"]
 mod rig;
 #[expect(
     clippy::unwrap_used,

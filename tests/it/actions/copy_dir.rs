@@ -3,7 +3,7 @@
 use std::os::unix::fs::{MetadataExt as _, chown};
 
 use super::*;
-use crate::ssh::rig::Rig;
+use crate::hosts::ssh::rig::Rig;
 use testing::needs;
 
 const NAMES: [&str; 6] = [
@@ -96,7 +96,7 @@ async fn a_damaged_or_stopped_stream_leaves_no_file() {
     bench.world = Environment::with_stub(
         Arc::new(rig.inventory("")),
         Secrets::default(),
-        Some(crate::ssh::rig::stub()),
+        Some(crate::hosts::ssh::rig::stub()),
     );
     let copy = json!({ "files": { "copy_dir": { "from": bench.text("from"), "from_host": "a", "to": bench.text("to") } } });
     let request = ActionRequest {

@@ -13,8 +13,8 @@ use serde_json::Value;
 
 use super::rig::{PROGRAM, Ran, Rig, answers_text, get, wait_for};
 use crate::{
-    ssh::rig::{Rig as SshRig, signal},
-    terminal::WorkDir,
+    hosts::ssh::rig::{Rig as SshRig, signal},
+    ui::terminal::WorkDir,
 };
 use practice::{ControlVerb, PlannedScheduler, PracticeService, Scenario, zookeeper_installed};
 use runbook::{
@@ -643,7 +643,13 @@ impl Drop for Manager {
 
 #[test]
 fn discover_detects_runit_and_supervisor() {
-    if !needs::programs(&[crate::services::RUNIT, crate::services::SUPERVISOR].concat()) {
+    if !needs::programs(
+        &[
+            crate::actions::services::RUNIT,
+            crate::actions::services::SUPERVISOR,
+        ]
+        .concat(),
+    ) {
         return;
     }
     let rig = Rig::with_zookeeper(Scenario::Healthy, 1);

@@ -281,7 +281,7 @@ fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) {
             &rig.inventory(),
         ])
         .env("XDG_STATE_HOME", rig.state());
-    let (code, said) = crate::plain::answered_seeing(&mut command, other);
+    let (code, said) = crate::driver::plain::answered_seeing(&mut command, other);
     assert_eq!(code, Some(0), "{said}");
 }
 

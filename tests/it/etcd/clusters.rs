@@ -392,7 +392,7 @@ fn a_member_is_not_stopped_if_another_one_fails_before_the_phrase() {
         ])
         .args(["--cluster", &drill.inventory()])
         .env("XDG_STATE_HOME", drill.state());
-    let (_, said) = crate::plain::answered_with(&mut command, |question| {
+    let (_, said) = crate::driver::plain::answered_with(&mut command, |question| {
         if question == "Type: replace m1" && drill.service("status", "m3") {
             assert!(drill.service("stop", "m3"));
         }

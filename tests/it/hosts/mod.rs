@@ -7,4 +7,5 @@ mod guarded;
 mod hidden;
 pub mod line;
 mod mounted;
+pub mod ssh;
 mod unprivileged;

@@ -20,7 +20,7 @@ impl Init {
     /// Whether this init system can run here. Prints the reason if not.
     pub fn possible(self) -> bool {
         match self {
-            Self::Runit => needs::programs(crate::services::RUNIT),
+            Self::Runit => needs::programs(crate::actions::services::RUNIT),
             Self::Systemd => {
                 let groups = [
                     "unshare", "--mount", "mount", "-t", "cgroup2", "cgroup2", "/mnt",

@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 
 use super::init::Init;
 use crate::{
+    actions::firewall::net,
+    aurora::zk::ensemble,
     e2e::rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, SPEED, wait_for},
-    firewall::net,
-    ssh::rig::keygen,
-    zk::ensemble,
+    hosts::ssh::rig::keygen,
 };
 use hosts::EXEC_STUB;
 use practice::{Cluster, Layout, Machines, Options, Scenario};

@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 
 use super::{init::Init, rig::Site};
 use crate::{
+    aurora::logs::disk::write_recorded,
     e2e::{
         cluster_checks::{Before, leader},
         rig::{RECOVERY_TIMEOUT, Rig, answers_text},
     },
-    replog_disk::write_recorded,
 };
 use aurora::snapshot::{list_tasks, read_backup};
 use practice::{Cluster, Scenario};

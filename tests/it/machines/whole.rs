@@ -6,14 +6,14 @@ use serde_json::{Value, json};
 
 use super::{init::Init, rig::Site};
 use crate::{
+    actions::services::script,
     e2e::{
         cluster_checks::Before,
         discover,
         rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, wait_for},
     },
     screen::{Terminal, program},
-    services::script,
-    wizard::{begin, shows_decision},
+    ui::wizard::{begin, shows_decision},
 };
 use actions::{Environment, Secrets, Sink, attempt, check};
 use aurora::flags_file::{FlagsFile, FlagsFileForm};

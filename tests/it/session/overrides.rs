@@ -116,7 +116,10 @@ fn a_failed_gate_needs_its_own_phrase_and_is_repeated_until_the_end() {
         brief.contains("overridden FAILED: the rows") && !brief.contains("unknown"),
         "{brief}"
     );
-    let report = markdown(&build_report(&crate::report::records_of(&sim), &sim.state));
+    let report = markdown(&build_report(
+        &crate::ui::report::records_of(&sim),
+        &sim.state,
+    ));
     assert!(report.contains("**FAILED and overridden**"), "{report}");
 }
 

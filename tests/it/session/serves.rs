@@ -204,7 +204,7 @@ fn no_leader_is_awaited_if_all_hosts_are_down() {
 fn the_same_problem_on_several_hosts_is_reported_once() {
     let sim = ended(&[], None, true);
     let text = ui::report::markdown(&ui::report::build_report(
-        &crate::report::records_of(&sim),
+        &crate::ui::report::records_of(&sim),
         &sim.replay(),
     ));
     assert!(

@@ -170,7 +170,10 @@ fn an_unknown_guard_blocks_until_a_person_types_the_phrase_and_a_reason() {
         .unwrap();
     assert!(sim.state.is_over() && sim.drops() == 3);
     assert_eq!(sim.replay().overrides, sim.state.overrides);
-    let report = markdown(&build_report(&crate::report::records_of(&sim), &sim.state));
+    let report = markdown(&build_report(
+        &crate::ui::report::records_of(&sim),
+        &sim.state,
+    ));
     assert!(
         report.contains("Continued without the safety check")
             && report.contains("the console shows no user"),

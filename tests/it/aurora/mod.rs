@@ -1,0 +1,17 @@
+//! Aurora's kinds, clients and commands.
+
+pub mod admin;
+pub mod backup_cli;
+pub mod client;
+pub mod flags;
+pub mod hostile;
+pub mod impact_cli;
+pub mod kinds;
+pub mod log_fits;
+pub mod logs;
+pub mod master_unknown;
+pub mod mesos_client;
+pub mod own_stops;
+pub mod replay;
+pub mod tls;
+pub mod zk;

@@ -1,0 +1,139 @@
+//! The commands that replay and verify backups, with the files of a real Aurora 0.23.
+
+use std::{fs, process::Command};
+
+use serde_json::json;
+
+use crate::{
+    aurora::kinds::{run_check, world},
+    aurora::logs::disk::write_recorded,
+};
+use aurora::{snapshot::decode_snapshot, tbinary::encode_struct};
+use session::EarlierOutputs;
+use testing::roll_forward::{LOG_FILES, file};
+
+#[test]
+fn the_command_writes_only_a_new_file_and_verify_finds_inconsistencies() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name);
+    fs::create_dir(path("log")).unwrap();
+    for name in LOG_FILES {
+        fs::write(path("log").join(name), file(name)).unwrap();
+    }
+    fs::write(path("old"), file("backup")).unwrap();
+    let run = |line: &str| {
+        Command::new(crate::screen::PROGRAM)
+            .args(line.split(' '))
+            .current_dir(&dir)
+            .output()
+            .unwrap()
+    };
+    let ran = run("backup replay old --log log --to new");
+    assert!(
+        format!("{ran:?}").contains("101 transactions, at 70 to 170"),
+        "{ran:?}"
+    );
+    fs::write(path("final"), file("final-backup")).unwrap();
+    assert!(run("backup diff final new").status.success());
+    assert!(!run("backup replay old --log log --to old").status.success());
+    assert_eq!(fs::read(path("old")).unwrap(), file("backup"));
+    assert_eq!(fs::read_dir(path("log")).unwrap().count(), LOG_FILES.len());
+    assert!(!format!("{:?}", run("backup verify new")).contains("WARNING"));
+    let mut twice = decode_snapshot(&file("backup")).unwrap();
+    let tasks = &mut twice.tasks.as_mut().unwrap().0;
+    tasks.insert(
+        0,
+        tasks
+            .iter()
+            .find(|task| task.status.is_active())
+            .unwrap()
+            .clone(),
+    );
+    tasks[0].assigned_task.task_id.push('2');
+    fs::write(path("twice"), encode_struct(&twice.to_struct())).unwrap();
+    assert!(format!("{:?}", run("backup verify twice")).contains("has 2 active tasks"));
+}
+
+const DISASTER: &str = "disasters/recovered-log-rolls-back";
+
+/// Writes the damaged replicas and the backups of the disaster, and reads them as a session does.
+async fn diagnosed(dir: &std::path::Path) -> (actions::Environment, EarlierOutputs) {
+    let hosts = ["s1", "s2", "s3"];
+    let world = world(&json!(
+        hosts.map(|name| json!({ "name": name, "reach": "local" }))
+    ));
+    let mut known = EarlierOutputs::new();
+    for (number, host) in (1..).zip(hosts) {
+        write_recorded(&format!("{DISASTER}/aurora{number}"), &dir.join(host));
+        let read = run_check(
+            &world,
+            json!({ "replica": { "path": dir.join(host) } }),
+            &known,
+        )
+        .await;
+        known
+            .entry("replicas".into())
+            .or_default()
+            .insert(host.into(), read.outputs);
+    }
+    let files = testing::replicas::directory(DISASTER);
+    fs::write(dir.join("scheduler-backup-1"), &files.files()["backup"]).unwrap();
+    let listed = run_check(&world, json!({ "backups": { "dir": dir } }), &known).await;
+    known.insert("found".into(), [("s1".into(), listed.outputs)].into());
+    (world, known)
+}
+
+#[tokio::test]
+async fn the_diagnosis_and_the_commands_name_the_same_hole() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, known) = diagnosed(dir.path()).await;
+    let verdict = json!({ "verdict": { "replicas": "replicas", "quorum": "2", "flapping": "", "messages": "", "damaged": "" } });
+    let judged = run_check(&world, verdict, &known).await.outputs;
+    let run = |line: &str| {
+        let ran = Command::new(crate::screen::PROGRAM)
+            .args(line.split(' '))
+            .current_dir(&dir)
+            .output();
+        String::from_utf8(ran.unwrap().stdout).unwrap()
+    };
+    let inspected: serde_json::Value =
+        serde_json::from_str(&run("log inspect s1 s2 s3 --json")).unwrap();
+    let hole = json!([logs::replog::PositionSpan::new(37, 43)]);
+    assert_eq!(
+        [
+            &judged["verdict"]["lacks"],
+            &inspected["histories"][0]["missing"]
+        ],
+        [&hole; 2]
+    );
+    assert!(run("log dump s1 --json").contains(r#""last":43,"state":"hole""#));
+    let page = run("log inspect s1 s2 s3");
+    assert!(
+        page.contains("--to NEW") && !page.contains("no data of Aurora"),
+        "{page}"
+    );
+    run("backup replay scheduler-backup-1 --log s1 --log s2 --log s3 --to new");
+    assert!(run("backup inspect new").contains("stays paused"));
+}
+
+#[tokio::test]
+async fn a_session_replays_unchanged_files_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, known) = diagnosed(dir.path()).await;
+    let master = format!(
+        "http://{}",
+        std::net::TcpListener::bind("127.0.0.1:0")
+            .unwrap()
+            .local_addr()
+            .unwrap()
+    );
+    let kind = json!({ "replayed_backup": { "backups": "found", "replicas": "replicas", "master": master, "preview": true } });
+    let page = async || run_check(&world, kind.clone(), &known).await.outputs["page"].clone();
+    let first = page().await;
+    assert!(first.is_array());
+    // Another replay would need the backup.
+    fs::remove_file(dir.path().join("scheduler-backup-1")).unwrap();
+    assert_eq!(page().await, first);
+    fs::remove_dir_all(dir.path().join("s3")).unwrap();
+    assert!(page().await.is_null());
+}

@@ -1,0 +1,5 @@
+//! The command line.
+
+pub mod command_line;
+pub mod existing_hosts;
+pub mod shells;

@@ -1,0 +1,9 @@
+//! Answers files, line mode, and the locks of a session.
+
+pub mod answers;
+pub mod by_person;
+pub mod journal_copies;
+pub mod locks;
+pub mod plain;
+pub mod secrets;
+pub mod unmark;

@@ -1,0 +1,7 @@
+//! The repository itself: its rules, its schemas and its manual.
+
+pub mod fuzz_corpus;
+pub mod guide;
+pub mod runbook_reference;
+pub mod schemas;
+pub mod tidy;

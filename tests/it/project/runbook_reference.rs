@@ -1,0 +1,250 @@
+//! Writes the manual page with every key and kind of a runbook. Its texts are the comments of the types, from the
+//! schema.
+
+use std::fmt::Write as _;
+
+use serde_json::{Map, Value};
+
+use crate::project::schemas::{assert_committed, runbook};
+use runbook::{
+    kind::{KindType, catalog},
+    schema::NEEDED_KEYWORD,
+};
+
+/// The parts of a runbook, in the order in which readers see them, by the names of their types.
+const PARTS: &[(&str, &str)] = &[
+    ("Phase", "A phase (`phases`)"),
+    ("Step", "A step (`steps`)"),
+    ("Input", "A question (`inputs`)"),
+    ("Choice", "An answer of a choice (`choices`)"),
+    ("Decision", "A decision (`decision`)"),
+    ("ConditionKeys", "A condition (`when`)"),
+    (
+        "GroupNeeds",
+        "A group that the inventory must have (`needs.groups`)",
+    ),
+    ("End", "An early end (`ends`)"),
+    ("InDoubt", "An unknown result (`in_doubt`)"),
+    ("Clock", "A clock (`clocks`)"),
+];
+/// The keys next to the kind in an entry of `do` and of `gates`.
+const ENTRIES: &[(&str, &str)] = &[
+    ("Action", "An entry of `do`"),
+    ("Gate", "An entry of `gates`"),
+];
+
+const HEAD: &str = "# Reference: every key and kind of a runbook
+
+`firstlight manual runbooks` shows how to write a runbook. `firstlight schema` prints this reference for editors. A key is \
+                    optional unless it is marked *needed*.
+";
+
+#[test]
+fn the_committed_reference_matches_the_types() {
+    assert_committed("assets/manual/kinds.md", &page(&runbook()));
+}
+
+fn page(schema: &Value) -> String {
+    let mut page = Page {
+        root: schema,
+        text: HEAD.to_owned(),
+    };
+    page.part("A runbook", schema, &|_| true);
+    for (name, title) in PARTS {
+        page.part(title, page.definition(name), &|_| true);
+    }
+    for (name, title) in ENTRIES {
+        page.part(title, page.definition(name), &|key| {
+            catalog().by_name(key).is_none()
+        });
+    }
+    for kinds in catalog().kinds.chunk_by(|a, b| a.system == b.system) {
+        page.kinds(kinds);
+    }
+    page.text.replace("\n\n\n", "\n\n")
+}
+
+struct Page<'a> {
+    root: &'a Value,
+    text: String,
+}
+
+impl<'a> Page<'a> {
+    fn definition(&self, name: &str) -> &'a Value {
+        self.root
+            .get("$defs")
+            .and_then(|defs| defs.get(name))
+            .unwrap_or(&Value::Null)
+    }
+
+    fn resolved(&self, schema: &'a Value) -> &'a Value {
+        let name = schema
+            .get("$ref")
+            .and_then(Value::as_str)
+            .and_then(|path| path.strip_prefix("#/$defs/"));
+        name.map_or(schema, |name| self.definition(name))
+    }
+
+    fn line(&mut self, line: &str) {
+        // Writing to a string cannot fail.
+        let _ = writeln!(self.text, "{line}");
+    }
+
+    fn part(&mut self, title: &str, schema: &'a Value, wanted: &dyn Fn(&str) -> bool) {
+        self.line(&format!("\n## {title}\n"));
+        self.keys(schema, wanted);
+    }
+
+    fn kinds(&mut self, kinds: &[&KindType]) {
+        match kinds.first().and_then(|kind| kind.system) {
+            Some(system) => self.line(&format!("\n## Kinds for {system}")),
+            None => self.line("\n## Kinds"),
+        }
+        let action = properties(self.definition("Action"));
+        for KindType { name, .. } in kinds {
+            let Some(schema) = action.and_then(|kinds| kinds.get(*name)) else {
+                continue;
+            };
+            let whole = self.resolved(schema);
+            let about = Some(description(whole))
+                .filter(|about| !about.is_empty())
+                .unwrap_or_else(|| description(schema));
+            self.heading(name, &about);
+            match alternatives(whole) {
+                Some(verbs) => self.verbs(name, verbs),
+                None => self.keys(whole, &|_| true),
+            }
+        }
+    }
+
+    fn heading(&mut self, title: &str, about: &str) {
+        self.line(&format!("\n### {title}\n\n{about}"));
+        self.line(if about.contains("\n- ") {
+            "\nKeys:\n"
+        } else {
+            ""
+        });
+    }
+
+    /// Writes what a kind can do: first a list of the entries without keys, then each other entry with its keys.
+    fn verbs(&mut self, kind: &str, verbs: &'a [Value]) {
+        let mut with_keys = Vec::new();
+        for verb in verbs {
+            if let Some(word) = verb.get("const").and_then(Value::as_str) {
+                self.line(&format!("- `{word}`: {}", one_line_description(verb)));
+            }
+            for (name, schema) in properties(verb).into_iter().flatten() {
+                let inner = self.resolved(schema);
+                match properties(inner) {
+                    Some(_) => with_keys.push((name, verb, inner)),
+                    None => self.line(&format!("- `{name}`: {}", one_line_description(verb))),
+                }
+            }
+        }
+        for (name, verb, keys) in with_keys {
+            self.heading(&format!("{kind}: {name}"), &description(verb));
+            self.keys(keys, &|_| true);
+        }
+    }
+
+    fn keys(&mut self, schema: &'a Value, wanted: &dyn Fn(&str) -> bool) {
+        let needed = schema
+            .get("required")
+            .or(schema.get(NEEDED_KEYWORD))
+            .and_then(Value::as_array);
+        for (key, schema) in properties(schema)
+            .into_iter()
+            .flatten()
+            .filter(|(key, _)| wanted(key))
+        {
+            let needed = needed.is_some_and(|needed| needed.iter().any(|one| one == key));
+            let needed = if needed { ", *needed*" } else { "" };
+            let about = self.about(schema);
+            self.line(&format!("- `{key}`{needed}: {about}"));
+        }
+    }
+
+    /// Returns the description of a key, with the words that it can have.
+    fn about(&self, schema: &'a Value) -> String {
+        let whole = self.resolved(schema);
+        let mut about = Some(one_line_description(schema))
+            .filter(|about| !about.is_empty())
+            .unwrap_or_else(|| one_line_description(whole));
+        // Conditions have their own section.
+        if whole != self.definition("Condition") {
+            about.push_str(&self.shapes(whole));
+        }
+        about
+    }
+
+    /// Returns the words and forms that a value can have, each with its description.
+    fn shapes(&self, schema: &'a Value) -> String {
+        let any = schema.get("anyOf").and_then(Value::as_array);
+        alternatives(schema)
+            .or(any)
+            .into_iter()
+            .flatten()
+            .map(|one| self.shape(one))
+            .collect()
+    }
+
+    fn shape(&self, one: &'a Value) -> String {
+        let inner = self.resolved(one);
+        if let Some(word) = inner.get("const").and_then(Value::as_str) {
+            return format!(" `{word}`: {}", one_line_description(one));
+        }
+        if alternatives(inner).is_some() {
+            return self.shapes(inner);
+        }
+        let shape = match (properties(inner), inner.get("type").and_then(Value::as_str)) {
+            (Some(keys), _) => format!(
+                "`{{ {}: … }}`",
+                keys.keys().next().map_or("", String::as_str)
+            ),
+            (None, Some("array")) => "A list".to_owned(),
+            (None, _) => "A text".to_owned(),
+        };
+        format!(" {shape}: {}", one_line_description(one))
+    }
+}
+
+fn properties(schema: &Value) -> Option<&Map<String, Value>> {
+    schema.get("properties").and_then(Value::as_object)
+}
+
+/// Returns the forms that a value can have. `None` if the schema only says which keys exclude each other.
+fn alternatives(schema: &Value) -> Option<&Vec<Value>> {
+    schema
+        .get("oneOf")
+        .filter(|_| properties(schema).is_none())
+        .and_then(Value::as_array)
+}
+
+/// Returns the description in one line.
+fn one_line_description(schema: &Value) -> String {
+    description(schema)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+/// Returns the description, with each paragraph and each entry of a list on its own line.
+fn description(schema: &Value) -> String {
+    let text = schema
+        .get("description")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
+    let mut out = String::new();
+    let mut goes_on = false;
+    for line in text.lines().map(str::trim) {
+        let is_entry = line.starts_with("- ");
+        if goes_on && !is_entry && !line.is_empty() {
+            out.push(' ');
+        } else if !out.is_empty() {
+            out.push('\n');
+        }
+        out.push_str(line);
+        goes_on = !line.is_empty();
+    }
+    out
+}
