@@ -28,10 +28,11 @@ phases:
     title: New log
     steps:
       - include: aurora-restore-from-backup/2-assess-new-log.yaml
+      - include: aurora-restore-from-backup/3-restore-start-isolated.yaml
   - id: restore
     title: Restore
     steps:
-      - include: aurora-restore-from-backup/3-restore.yaml
+      - include: aurora-restore-from-backup/3-restore-the-backup.yaml
   - id: cleanup
     title: Clean up
     always: true

@@ -102,7 +102,8 @@ runbook::ship! {
     "aurora-restore-from-backup/1-prepare-stop.yaml",
     "aurora-restore-from-backup/2-assess-damaged-log.yaml",
     "aurora-restore-from-backup/2-assess-new-log.yaml",
-    "aurora-restore-from-backup/3-restore.yaml",
+    "aurora-restore-from-backup/3-restore-start-isolated.yaml",
+    "aurora-restore-from-backup/3-restore-the-backup.yaml",
     "aurora-restore-from-backup/4-clean-up-and-start.yaml",
     "aurora-restore-from-backup/4-clean-up-check.yaml",
 }

@@ -1,0 +1,56 @@
+# Restore: start the schedulers, still isolated from Mesos.
+#
+# Only a leader can commit a backup, and it needs a quorum of running schedulers.
+
+- id: start-initialized
+  title: Start every scheduler, isolated from Mesos
+  why: >-
+    Only a leader can commit a backup, and it needs a quorum of voting replicas. Firstlight has checked every
+    replica before this start.
+  expect: >-
+    Every scheduler runs, and none is registered with the master. Within a minute one becomes leader and stays.
+    With a new log it reports that it found no framework id. That is harmless now, because it cannot reach the
+    master.
+  by_hand: "{{ service.scheduler.start }}"
+  on: schedulers
+  danger: changes
+  confirm: key
+  with: [move-aside, stop-schedulers]
+  idempotent: true
+  holds_until: commit
+  undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
+  guard:
+    - service: { free: {} }
+    - flags:
+        file:
+          version: "{{ cluster.version }}"
+          has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
+          where_known: { reconciliation_initial_delay: 365days }
+          has_not: [gc_executor_path]
+    - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
+  do:
+    # If this step runs again, a former leader still has its process, and a start would do nothing.
+    - service: { stop_unwatched: scheduler }
+    - service: { start: scheduler }
+  gates:
+    - flags:
+        running:
+          log: "{{ host.log_file }}"
+          version: "{{ cluster.version }}"
+          has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
+          where_known: { reconciliation_initial_delay: 365days }
+          has_not: [gc_executor_path]
+      say: its flags isolate it from Mesos
+      every: 500ms
+      within: 120s
+    - process: { present: scheduler }
+      say: the scheduler runs
+    - vars:
+        has: { framework_registered: "0" }
+        any: { scheduler_lifecycle_STORAGE_PREPARED: "1", scheduler_lifecycle_LEADER_AWAITING_REGISTRATION: "1" }
+      say: it is up, and not registered
+      every: 250ms
+      within: 120s
+    - master: { registered: false }
+      say: no scheduler is registered with the master
+      within: 120s
