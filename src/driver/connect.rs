@@ -27,6 +27,7 @@ pub fn to_hosts(inventory: &Inventory) -> Result<Hosts> {
 pub fn to_more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Hosts> {
     // From now on, this process may learn passwords.
     keep_memory_private();
+    crate::debug_log::collect();
     let hosts = earlier.map_or_else(
         || Hosts::new(inventory, None),
         |earlier| earlier.for_other_inventory(inventory),

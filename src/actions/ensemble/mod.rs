@@ -106,19 +106,20 @@ pub struct EnsembleReader {
 impl EnsembleReader {
     /// Opens a session. Everything must be read within this time too.
     pub async fn open(access: &EnsembleAccess, timeout: Duration) -> Result<Self, EnsembleError> {
-        let until = Instant::now() + timeout;
+        let started = Instant::now();
         let connect = access.ensemble.to_string();
         let client = with_wait_message(
             &format!("ZooKeeper at {connect}"),
             timeout,
             connect::open_session(access, timeout),
         )
-        .await?;
+        .await;
+        tracing::debug!(server = connect, is_open = client.is_ok(), took = ?started.elapsed(), "ZooKeeper session");
         Ok(Self {
-            client,
+            client: client?,
             address: connect,
             has_credentials: access.digest.is_some(),
-            deadline: until,
+            deadline: started + timeout,
         })
     }
 
@@ -241,8 +242,10 @@ impl EnsembleReader {
         path: &str,
         request: impl Future<Output = Result<T, ZkError>>,
     ) -> Result<Option<T>, EnsembleError> {
-        let deadline = self.deadline.min(Instant::now() + REQUEST_TIMEOUT);
-        let why = match timeout_at(deadline, request).await {
+        let started = Instant::now();
+        let answer = timeout_at(self.deadline.min(started + REQUEST_TIMEOUT), request).await;
+        tracing::debug!(server = self.address, path, is_answered = answer.is_ok(), took = ?started.elapsed(), "ZooKeeper request");
+        let why = match answer {
             Ok(Ok(value)) => return Ok(Some(value)),
             Ok(Err(ZkError::NoNode)) => return Ok(None),
             Ok(Err(ZkError::NoAuth)) if self.has_credentials => {

@@ -258,11 +258,15 @@ pub(super) async fn run_script<'a>(
     operation: Operation<'a>,
     input: ScriptInput<'_>,
 ) -> Result<ScriptOutput<'a>> {
+    let started = std::time::Instant::now();
     let result = timeout(
         operation.time_limit,
         exchange(transport, script, operation, input),
     )
     .await;
+    // The script and its input can contain secrets.
+    let is_answered = matches!(result, Ok(Ok(_)));
+    tracing::debug!(verb = operation.verb, path = operation.path, is_answered, took = ?started.elapsed(), "script");
     result.map_err(|_| operation.timeout_error())?
 }
 

@@ -439,6 +439,18 @@ impl SshMaster {
         socket: PathBuf,
         interaction: LoginMode,
     ) -> Result<SshLink, SshConnectError> {
+        let started = Instant::now();
+        let opened = self.log_in(socket, interaction).await;
+        let error = opened.as_ref().err().map(|error| &error.kind);
+        tracing::debug!(to = self.to(), ?error, took = ?started.elapsed(), "ssh connection");
+        opened
+    }
+
+    async fn log_in(
+        &self,
+        socket: PathBuf,
+        interaction: LoginMode,
+    ) -> Result<SshLink, SshConnectError> {
         self.shared.detect_client_features().await;
         let (route, jump_host) = (self.route().await, self.jump_host().await);
         let through = match &jump_host {

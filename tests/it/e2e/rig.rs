@@ -295,6 +295,7 @@ impl Rig {
             .env("XDG_CONFIG_HOME", self.path("config"))
             .env("AURORA_CONFIG_ROOT", self.path("cluster"))
             .env("USER", "tester")
+            .env("FIRSTLIGHT_LOG", "1")
             .stdin(Stdio::null())
             .stdout(File::create(&out).unwrap())
             .stderr(File::create(&err).unwrap())

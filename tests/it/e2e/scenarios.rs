@@ -29,6 +29,11 @@ fn diagnosed(scenario: Scenario) -> Rig {
         .wait(RECOVERY_TIMEOUT)
         .expect(23);
     assert_verdict(&rig, "reinitialize", "no");
+    let debug = std::fs::read_to_string(rig.session().join("debug.log")).unwrap();
+    assert_eq!(
+        debug.contains("ZooKeeper request"),
+        rig.cluster().plan().zookeeper().is_some()
+    );
     rig
 }
 

@@ -278,6 +278,11 @@ fn a_session_is_taken_over_with_the_logins_of_the_new_account() {
     let from = ["resume", "--from", "a", "--cluster", &file];
     let ran = ben.run(&[&from[..], &["--because", "lost", "--answers", &answers]].concat());
     assert!(ran.expect(0).err.contains("with your logins: ssh.config"));
+    let debug = fs::read_to_string(ada.session().join("debug.log")).unwrap();
+    assert!(
+        debug.contains("ssh connection") && debug.contains("script"),
+        "{debug}"
+    );
     assert_eq!(
         (setting.waiting.runs(), setting.second_change_count()),
         (1, 1)
