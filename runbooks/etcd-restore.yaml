@@ -63,7 +63,9 @@ branches:
   - { when: has-api-servers, say: the hosts have API servers of Kubernetes }
   - { when: goes-back, say: you chose the old data }
   - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
-  - { when: { text: "{{ inputs.source.what }}", is: [surviving data] }, say: you restore surviving data }
+  - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
+  - { when: { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }, say: the revision goes back }
+  - { when: { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.marks.hosts }}" }, say: etcd cannot tell its clients so }
   - { when: { text: "{{ inputs.source.lacks }}", is: ["0"] }, say: no revision is lost }
   - { when: { text: "{{ outputs.api.ready }}", is: ["no"] }, say: Kubernetes is not ready }
   - { when: { text: "{{ outputs.survivor.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }

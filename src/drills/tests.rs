@@ -288,7 +288,7 @@ fn a_damaged_backup_is_never_recommended() {
         drill.debrief().deviations.first().unwrap().recommended,
         "b2"
     );
-    assert!(drill.page().contains("newest undamaged snapshot"));
+    assert!(drill.page().contains("damaged backup"));
 }
 
 #[test]
@@ -307,7 +307,10 @@ fn decision_time_counts_only_while_a_question_is_open() {
     drill.wait(30);
     let request = drill.actions.remove(0);
     let why = "b3 cannot be read".to_owned();
-    drill.finish(&request, Outcome::failed(why));
+    drill.finish(
+        &request,
+        Outcome::failed(why).with_cause(Some(session::Cause::UnusableFile)),
+    );
     drill.wait(8);
     drill.restore("b2");
     let debrief = drill.debrief();
@@ -456,7 +459,10 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     drill.confirm("shown");
     let request = drill.actions.remove(0);
     let why = "b3 cannot be read".to_owned();
-    drill.finish(&request, Outcome::failed(why));
+    drill.finish(
+        &request,
+        Outcome::failed(why).with_cause(Some(session::Cause::UnusableFile)),
+    );
     drill.wait(12);
     drill.restore("b2");
     let debrief = drill.debrief();

@@ -123,32 +123,3 @@ impl State {
             || self.has_old_writer && shown.starts_with(&format!("{}: ", self.step_title(step)))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_old_outcome_is_taken_apart() {
-        let parts = parts_of(
-            "west DOES NOT SERVE (s1: no; s2: no); aborted: a; b; s2 and s3 has to be seen to on its return",
-        );
-        assert_eq!(
-            parts.health.as_deref(),
-            Some("west DOES NOT SERVE (s1: no; s2: no)")
-        );
-        assert_eq!(
-            (parts.result.as_str(), parts.to_repair.len()),
-            ("aborted: a; b", 2)
-        );
-        let plain = "completed; 1 change is still on the cluster";
-        assert_eq!(
-            parts_of(plain),
-            OutcomeParts {
-                health: None,
-                result: plain.to_owned(),
-                to_repair: Vec::new()
-            }
-        );
-    }
-}

@@ -505,7 +505,7 @@ fn two_backups_are_compared() {
     let text = stdout(&run(&["diff", &empty, &later]));
     assert!(text.contains("… 25 more; --all shows them"), "{text}");
     let text = stdout(&run(&["diff", &empty, &later, "--all"]));
-    assert!(!text.contains(" more"), "{text}");
+    assert!(!text.contains(" more;"), "{text}");
     for pair in [
         [&empty, &later],
         [&later, &empty],

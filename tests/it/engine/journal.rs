@@ -722,7 +722,14 @@ fn a_session_is_adopted_from_a_copy_of_its_journal() {
     let (mut other, records, end) = there.open_for_writing(ID, &holder()).unwrap();
     assert_eq!(
         (records.len(), end, &records[2].event),
-        (3, None, &note("taken over"))
+        (
+            3,
+            None,
+            &Event::Noted {
+                text: "taken over".to_owned(),
+                takes_over: true
+            }
+        )
     );
     assert_eq!(
         (dir.claim().unwrap(), other.dir().unwrap().claim().unwrap()),

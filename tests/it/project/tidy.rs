@@ -5,10 +5,7 @@
     reason = "helpers of tests, beside the tests themselves"
 )]
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{fs, path::PathBuf};
 
 /// Which files may name something, as prefixes of their paths below `src/`.
 const ONLY_IN: &[(&str, &[&str])] = &[
@@ -29,7 +26,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "aurora/practice/control.rs",
         ],
     ),
-    ("cli", &["cli/", "main.rs", "systems.rs"]),
+    ("cli", &["cli/", "lib.rs", "main.rs", "systems.rs"]),
     ("println!", &["driver/output.rs", "main.rs"]),
     ("print!", &["driver/output.rs", "main.rs"]),
     ("eprintln!", &["driver/output.rs", "main.rs"]),
@@ -429,10 +426,6 @@ fn every_test_file_is_compiled() {
         }
     }
     report(wrong);
-}
-
-fn is_rust(path: &Path) -> bool {
-    path.extension().is_some_and(|end| end == "rs")
 }
 
 #[test]

@@ -101,10 +101,8 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
 
 #[test]
 fn every_change_keeps_its_guards_gates_and_undo() {
-    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/runbooks");
-    for file in std::fs::read_dir(dir).unwrap() {
-        let source = std::fs::read(file.unwrap().path()).unwrap();
-        let runbook = load_runbook("shipped", &source).unwrap();
+    for shipped in runbook::shipped::RUNBOOKS.iter() {
+        let runbook = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
         let steps = runbook.all_steps().map(|step| {
             let lines = facts(step).into_iter();
             let lines = lines.map(|(role, text)| format!("{}  {role:<7}  {text}\n", step.id));

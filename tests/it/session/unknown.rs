@@ -8,7 +8,9 @@ use super::sim::{Sim, World};
 use crate::typed::{Typed, typed};
 use driver::plain::{ParsedInput, current_question, parse_line};
 use runbook::{Mode, kind::Kind};
-use session::{ActionRequest, CheckRequest, Command, Finding, Outcome, Refusal, Report};
+use session::{
+    ActionRequest, CheckRequest, Command, Finding, Outcome, OutcomeParts, Refusal, Report,
+};
 use ui::report::{build_report, markdown};
 
 const RUNBOOK: &str = r#"
@@ -101,7 +103,9 @@ impl World for Programs {
         match report.finding {
             Finding::Holds => Outcome::Done(report),
             Finding::Fails => Outcome::failed(report.seen),
-            Finding::Unknown => Outcome::failed("unknown: no answer".to_owned()),
+            Finding::Unknown => {
+                Outcome::failed("no answer".to_owned()).with_cause(Some(session::Cause::NoResult))
+            }
         }
     }
 
@@ -273,4 +277,51 @@ fn in_an_old_journal_a_silent_host_is_not_mistaken_for_the_host_of_the_action() 
         silent("s1")
     );
     assert_eq!(cause_in("exit code 1", &"s1".into()), None);
+}
+
+#[test]
+fn an_old_outcome_is_taken_apart() {
+    let parts_of = |outcome| OutcomeParts::recorded(outcome, None);
+    let parts = parts_of(
+        "west DOES NOT SERVE (s1: no; s2: no); aborted: a; b; s2 and s3 has to be seen to on its return",
+    );
+    assert_eq!(
+        parts.health.as_deref(),
+        Some("west DOES NOT SERVE (s1: no; s2: no)")
+    );
+    assert_eq!(
+        (parts.result.as_str(), parts.to_repair.len()),
+        ("aborted: a; b", 2)
+    );
+    let plain = "completed; 1 change is still on the cluster";
+    assert_eq!(
+        parts_of(plain),
+        OutcomeParts {
+            health: None,
+            result: plain.to_owned(),
+            to_repair: Vec::new()
+        }
+    );
+}
+
+#[test]
+fn a_message_is_read_for_its_cause_only_after_an_old_release() {
+    for (version, cause) in [
+        ("0.1.0", Some(&session::Cause::IgnoresStop)),
+        ("0.5.0", None),
+    ] {
+        let yaml = "{ format: 1, id: x, title: X, phases: [{ title: A, steps: [{ title: B, do: [{ wait: { for: 1s } }] }] }] }";
+        let mut sim = Sim::new(yaml, Mode::Recovery, super::sim::Healthy);
+        sim.begin();
+        let (state, why) = (&mut sim.state, "it ignores its stop command");
+        for event in [
+            serde_json::json!({ "resumed": { "operator": "a", "machine": "m", "version": version, "pid": 1 } }),
+            serde_json::json!({ "attempt_finished": { "attempt": 1, "took_ms": 1, "outcome": { "failed": { "why": why } } } }),
+        ] {
+            state
+                .apply(state.last_event_at, &serde_json::from_value(event).unwrap())
+                .unwrap();
+        }
+        assert_eq!(state.steps[0].rows[0].stop_cause(), cause);
+    }
 }
