@@ -39,7 +39,7 @@
 //!    the action relies on: its guard. Conditions that the host can check itself are part of the command that makes the
 //!    change.
 //! 6. "Unknown" is a result of its own. It never counts as good or bad. A person can waive an unknown guard, but not one
-//!    that fails.
+//!    that fails. A runbook can let a check pass without a result (`may_be_unknown`); its outputs then say "unknown".
 //! 7. Views (the wizard, line mode and answers files) never change the session's state, and the state does not know the views. The code
 //!    that blocks a step also writes the reason, and views show it unchanged.
 //! 8. Live output may lose lines. It is never an event, and no gate depends on it. The full output of each attempt is
@@ -49,14 +49,14 @@
 //! 10. Secrets are never part of a command, an event or the state. Texts contain a placeholder instead. The code that runs an action
 //!     inserts the secret, only into the environment, a header or a body.
 //! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
-//!     Procedures are runbooks. Kinds are in [`actions`] and in each system's package, and tell the session what they do through `Spec`. There are
-//!     two exceptions: the session fills in `possible`, which is part of the runbook language, and the table and the
-//!     report of killed tasks (`task_fates.rs` and `report/impact.rs` in [`ui`]) know the outputs of Aurora's kinds.
+//!     Procedures are runbooks. Kinds are in [`actions`] and in each system's package, and tell the session what they do through `Spec`. The
+//!     one exception is `possible`: it is part of the runbook language, and the session fills it in.
 //! 12. `State::outdated` is the only function that decides whether the result of an earlier step is still valid.
 //! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
-//! 14. Code decides on a failure's `Cause`, never on its message. Only `session/old_journals.rs` reads the sentences of
-//!     events that have no cause.
+//! 14. Code decides on typed facts, such as a failure's `Cause`, never on Firstlight's own sentences. Only
+//!     `session/old_journals.rs` reads those, for events of releases that recorded nothing else.
+//! 15. `State::question` says what a person answers next, and `State::problem` what blocks a step. Views only present them.
 //!
 //! # Words in the code
 //!
@@ -123,10 +123,12 @@
 //!
 //! | folder in `src` | contents |
 //! |---|---|
-//! | [`cli`] | from arguments to exit code, and the one list of systems (`cli/systems.rs`) |
+//! | [`cli`] | from arguments to exit code |
+//! | `system.rs`, `systems.rs` | what a system adds to the program, and the one list of systems |
+//! | `practice_clusters` | the life cycle of every practice cluster, and those that consist of scripts |
 //! | [`discover`], [`doctor`] | the general parts of these commands |
 //! | [`drills`] | observes sessions through `driver::Hooks`; the driver does not know it |
-//! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, and its implementation of `System` |
+//! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, practice cluster and drills, and its implementation of `System` |
 //!
 //! `tests/it/project/tidy.rs` checks the rules that the compiler cannot check.
 //!
@@ -139,6 +141,8 @@
 //!   not depend on the code that runs them. Each package with kinds therefore registers its list, and a `Kind` is a
 //!   trait object. A list that is passed in would have to reach every `Deserialize` of a runbook or an event.
 //!   Only `command`, `possible` and `undo` have their fields in `runbook`, because they are part of its language.
+//!   The shipped runbooks are registered in the same way, by the package whose kinds they use.
+//! - *The general kind `port` can check a Mesos master's address.* Released runbooks write it so, and a kind has one package.
 //! - *This machine reads without a shell.* All hosts make changes with the same scripts, over ssh or in a local `sh`.
 //!   `LocalHost` adds direct reads of files and processes, because a session makes hundreds of them, and direct starts
 //!   of programs, which must end if Firstlight is killed. One contract test covers both.
