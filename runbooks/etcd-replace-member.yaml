@@ -45,6 +45,8 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
+  - when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
+    say: the hosts have API servers of Kubernetes
   - { when: list-elsewhere, say: Firstlight cannot edit the list of members }
   - { when: list-in-file, say: the members are listed in an environment file }
   - { when: list-in-configuration, say: the members are listed in a configuration file }
