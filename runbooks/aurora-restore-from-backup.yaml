@@ -1,6 +1,6 @@
 # Recovers the Aurora schedulers in four phases: prepare, assess log damage, restore, clean up.
 #
-# This file is the index, with everything that the steps share. The steps are in the folder next to it.
+# Each `include` stands for the steps of one file. What the steps share comes after the phases.
 #   firstlight plan --outline                        the procedure on one page
 #   firstlight runbooks aurora-restore-from-backup   all files as one
 #

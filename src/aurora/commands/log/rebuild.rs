@@ -138,6 +138,9 @@ fn print_report(
             ),
         );
     }
+    if report.end_may_be_lost || report.missing.iter().any(|span| span.last > 0) {
+        page.hanging("", "Mesos accepts this log, but an instance may have two tasks or none. If you have a backup, prefer `firstlight backup replay`, which repairs that.");
+    }
     if !args.dry_run {
         page.hanging("", "Stop every scheduler and rename each old log directory. Put this log on every host, with the same bytes, before you start one:");
         page.command(&["cp", "-a", &path, "LOG_DIRECTORY"]);

@@ -365,8 +365,8 @@ impl ImpactWriter {
 
     fn groups(&mut self, impact: &RestoreImpact) {
         for (title, groups) in [
-            ("By role", &impact.by_role),
-            ("By environment", &impact.by_environment),
+            ("Affected roles", &impact.by_role),
+            ("Affected environments", &impact.by_environment),
         ] {
             let mut groups: Vec<_> = groups
                 .iter()

@@ -140,7 +140,7 @@ fn add_backup_notes(impact: &mut RestoreImpact, backup: &BackupSide, live: &Live
             );
         } else if age > OLD_BACKUP_MS {
             let message = format!(
-                "the backup is {} hours old: tasks started after it are killed",
+                "the backup is {} hours old: it lacks every later change",
                 age / HOUR_MS
             );
             impact.add_warning("old-backup", &message);

@@ -36,7 +36,7 @@ pub(super) const BAD_STATES: [ReplicaState; 5] = [
 /// How to recover the log by hand.
 const WITHOUT_BACKUP: &str = "To recover the log without a backup: stop every scheduler, build one log from all \
                               replicas (`firstlight log rebuild`), rename the old logs, put the new one on every \
-                              host, and start the schedulers";
+                              host, and start the schedulers. If it lacks entries, prefer `firstlight backup replay`";
 
 /// Returns the verdict for this evidence.
 pub fn judge(evidence: &VerdictInput) -> LogVerdict {
