@@ -328,7 +328,7 @@ fn is_open(state: &State, id: &StepId) -> bool {
 }
 
 /// Titles of the steps that this one also confirms.
-pub fn covered_step_titles<'a>(state: &'a State, id: &StepId) -> Vec<&'a str> {
+pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
     let covered = state.runbook().all_steps().filter(|step| {
         // If several steps confirm this one, the next of them counts.
         let next = step
@@ -339,7 +339,24 @@ pub fn covered_step_titles<'a>(state: &'a State, id: &StepId) -> Vec<&'a str> {
             && step.when.is_none()
             && is_open(state, &step.id)
     });
-    covered.map(|step| step.title.as_str()).collect()
+    let may_end_before = |later: &StepId| {
+        let rest = state
+            .runbook()
+            .all_steps()
+            .skip_while(|step| step.id != *id);
+        rest.take_while(|step| step.id != *later)
+            .any(|step| step.ends.is_some())
+    };
+    covered
+        .map(|step| {
+            step.title.clone()
+                + if may_end_before(&step.id) {
+                    ", if needed"
+                } else {
+                    ""
+                }
+        })
+        .collect()
 }
 
 /// Selects the answer with this number.
