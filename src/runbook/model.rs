@@ -161,6 +161,16 @@ pub struct Phase {
     pub steps: Vec<Step>,
 }
 
+/// A phrase of an answers file that counts in place of the step's own.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WiderPhrase {
+    /// The phrase.
+    pub phrase: Text,
+    /// It counts only if this is known to be true.
+    pub when: Condition,
+}
+
 /// A step.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -208,6 +218,9 @@ pub struct Step {
     pub confirm: Confirm,
     /// An earlier wording of the phrase. It is accepted too, so that existing answers files stay valid.
     pub former_phrase: Option<Text>,
+    /// Phrases with which an answers file has agreed to more harm than the step does now. A person cannot use them.
+    #[serde(default)]
+    pub wider_phrases: Vec<WiderPhrase>,
     /// What a person can do while this step waits. Hidden while one of its values is unknown.
     pub meanwhile: Option<Text>,
     /// An action that a person can choose while this step waits.

@@ -278,6 +278,10 @@ impl<'a> NameChecker<'a, '_> {
             self.check_texts([phrase], &path.key("confirm").key("type"), &scope);
         }
         self.check_texts(&step.former_phrase, &path.key("former_phrase"), &scope);
+        for (path, wider) in path.list("wider_phrases", &step.wider_phrases) {
+            self.check_texts([&wider.phrase], &path.key("phrase"), &scope);
+            self.check_condition([&wider.when], &path.key("when"), &scope);
+        }
         self.check_texts(&step.meanwhile, &path.key("meanwhile"), &scope);
 
         scope.row = match &step.on {

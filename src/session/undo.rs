@@ -137,6 +137,7 @@ fn undo_step(id: &str) -> Step {
         ),
         by_hand_when: None,
         former_phrase: None,
+        wider_phrases: Vec::new(),
         meanwhile: None,
         offer: None,
         watch: None,

@@ -267,11 +267,20 @@ impl DecisionDraft<'_> {
                 .former_phrase
                 .as_ref()
                 .and_then(|former| RenderContext::local(&self.state).render_phrase(former).ok());
-
+            let context = RenderContext::local(&self.state);
+            let wider: Vec<_> = model
+                .wider_phrases
+                .iter()
+                .filter(|wider| {
+                    unattended && context.applies_if_known(Some(&wider.when)) == Some(true)
+                })
+                .filter_map(|wider| context.render_if_known(Some(&wider.phrase)))
+                .collect();
             if !typed.is_some_and(|typed| {
                 former
                     .iter()
                     .chain([&phrase])
+                    .chain(&wider)
                     .any(|phrase| text::phrase::is_same(typed, phrase))
             }) {
                 return Err(Refusal::WrongPhrase { phrase });

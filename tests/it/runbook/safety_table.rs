@@ -67,6 +67,12 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
         ("confirm", confirm),
     ];
     facts.extend(step.when.iter().map(|when| ("if", condition_text(when))));
+    facts.extend(step.wider_phrases.iter().map(|wider| {
+        (
+            "or file",
+            format!("{} if {}", wider.phrase, condition_text(&wider.when)),
+        )
+    }));
     facts.extend(step.guard.iter().map(|kind| ("guard", kind_text(kind))));
     for action in &step.actions {
         let is_read = action.kind.is_read_only();
