@@ -42,6 +42,7 @@ mod outdated;
 mod output;
 mod overrides;
 mod picks;
+pub mod plans;
 mod prediction;
 mod problem;
 mod questions;
@@ -75,7 +76,7 @@ pub use event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart}
 pub use excluded_hosts::{Exclusion, FollowUp};
 pub use problem::{Problem, ProblemKind};
 pub use questions::{OpenInput, Question, StepQuestion};
-pub use remedies::{ONLY_COPY_OUTPUT, Remedy, RemedyAction};
+pub use remedies::{Remedy, RemedyAction};
 pub use side_action::{OpenOffer, SideAction};
 
 pub use gate::{GateView, gate_view};

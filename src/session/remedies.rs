@@ -2,15 +2,10 @@
 
 use super::{
     AttemptId, Cause, Command, Finding, MissingValue, ProblemKind, RowStatus, Stamp, State,
-    StepState, decide, last_answered_step,
+    StepState, decide, last_answered_step, plans::DataLocations,
 };
 use runbook::model::{HostName, InputKind, Step, StepId};
 use text::words::{count, duration};
-
-/// The output in which a check names the host that has the only good copy of the data.
-pub const ONLY_COPY_OUTPUT: &str = "only_copy";
-/// The output in which a check lists the hosts whose data it has read, and cannot recover anything from.
-const USELESS_OUTPUT: &str = "useless";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Remedy {
@@ -437,23 +432,28 @@ impl State {
         remedies
     }
 
+    fn data_locations(&self) -> impl Iterator<Item = DataLocations> {
+        self.outputs
+            .values()
+            .flat_map(|by_host| by_host.values())
+            .map(DataLocations::read)
+    }
+
     /// False if this session has read the data of this host and found it useless.
     pub(super) fn may_have_best_data(&self, host: &HostName) -> bool {
-        let mut outputs = self.outputs.values().flat_map(|by_host| by_host.values());
-        !outputs.any(|outputs| {
-            outputs[USELESS_OUTPUT]
-                .as_array()
-                .is_some_and(|hosts| hosts.iter().any(|name| name == host.as_str()))
-        })
+        !self
+            .data_locations()
+            .any(|found| found.useless.contains(host))
     }
 
     fn has_only_copy(&self, host: &HostName) -> bool {
-        let mut outputs = self.outputs.values().flat_map(|by_host| by_host.values());
         self.passed_point_of_no_return().is_none()
-            && outputs.any(|outputs| {
-                outputs
-                    .get(ONLY_COPY_OUTPUT)
-                    .is_some_and(|name| name == host.as_str())
+            && self.data_locations().any(|found| {
+                let left = found
+                    .best_on
+                    .iter()
+                    .filter(|holder| self.exclusion(holder).is_none());
+                left.eq([host])
             })
     }
 

@@ -10,6 +10,7 @@ mod left_out;
 mod mended;
 mod overrides;
 mod picks;
+mod plans;
 mod question;
 mod resume;
 mod serves;

@@ -1,0 +1,78 @@
+//! The comparison of the ways to recover.
+
+use super::sim::{Healthy, Sim};
+use runbook::Mode;
+use session::{
+    Command,
+    plans::{
+        Plan,
+        Soundness::{self, Sound, Unknown, Unsound},
+        recommend,
+    },
+};
+
+/// Each letter of `loses` is a loss, and `?` is unknown. `new` contains `old`.
+fn plan(id: &'static str, soundness: Soundness, loses: &str) -> Plan<&'static str> {
+    let loses = (loses != "?").then(|| loses.chars().map(String::from).collect());
+    Plan {
+        id,
+        soundness,
+        loses,
+        contains: Vec::from_iter((id == "new").then_some("old")),
+    }
+}
+
+#[test]
+fn later_changes_win_unless_they_are_known_to_be_worse() {
+    for (old, new, best) in [
+        ("ab", "a", "new"),
+        ("", "", "new"),
+        ("?", "?", "new"),
+        ("", "?", "new"),
+        ("a", "b", "new"),
+        ("a", "ab", "old"),
+    ] {
+        let mut plans = [plan("old", Sound, old), plan("new", Sound, new)];
+        for _ in 0..2 {
+            assert_eq!(recommend(&plans).unwrap().id, best, "{plans:?}");
+            plans.reverse();
+        }
+    }
+}
+
+#[test]
+fn unknown_is_neither_good_nor_bad() {
+    for (one, other, best) in [
+        ((Unknown, ""), (Sound, "a"), Some("other")),
+        ((Unsound, ""), (Unknown, "a"), Some("other")),
+        ((Unsound, ""), (Unsound, "a"), None),
+        ((Sound, "?"), (Sound, "a"), None),
+        ((Sound, "b"), (Sound, "a"), None),
+        ((Sound, "a"), (Sound, "a"), Some("one")),
+    ] {
+        let plans = [plan("one", one.0, one.1), plan("other", other.0, other.1)];
+        assert_eq!(recommend(&plans).map(|plan| plan.id), best, "{plans:?}");
+    }
+}
+
+#[test]
+fn only_an_answers_file_can_use_a_wider_phrase_and_only_if_its_condition_is_true() {
+    let yaml = "format: 1\nid: x\ntitle: X\nphases: [{ title: A, steps: [{ title: B, confirm: { type: kill 0 }, \
+                wider_phrases: [{ phrase: kill 7, when: { mode: training } }] }] }]";
+    for (mode, unattended, is_accepted) in [
+        (Mode::Training, true, true),
+        (Mode::Training, false, false),
+        (Mode::Recovery, true, false),
+    ] {
+        let mut sim = Sim::new(yaml, mode, Healthy);
+        sim.begin();
+        let run = Command::Run {
+            step: "b".into(),
+            typed: Some("kill 7".to_owned()),
+            shown: String::new(),
+            seen_seq: sim.state.seq,
+            unattended,
+        };
+        assert_eq!(sim.send(&run).is_ok(), is_accepted);
+    }
+}
