@@ -37,7 +37,9 @@ pub fn diff(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<
         before: SnapshotSummary::new(before, Ok(&first)),
         after: SnapshotSummary::new(after, Ok(&second)),
         warning: match Origin::of(&first, &[], Some(&second)) {
-            Origin::Foreign | Origin::EarlierLife => Some("These files are of DIFFERENT CLUSTERS."),
+            Origin::Foreign | Origin::EarlierLife | Origin::Replaced => {
+                Some("These files are of DIFFERENT CLUSTERS.")
+            }
             Origin::Unknown | Origin::OtherMembers => {
                 Some("It is unknown whether these files are of the same cluster.")
             }

@@ -29,7 +29,16 @@ pub fn is_etcd(path: &str) -> bool {
         .to_string_lossy();
     let says_nothing =
         ArchiveFormat::detect(&head).is_some() || head.first().is_none_or(|byte| *byte == 0);
-    is_database(&head) || says_nothing && name.split('.').any(|part| part == "db")
+    // Only the beginning is there, so this ends with an error.
+    let mut unpacked = Vec::new();
+    drop(
+        flate2::read::GzDecoder::new(head.as_slice())
+            .take(4096)
+            .read_to_end(&mut unpacked),
+    );
+    is_database(&head)
+        || is_database(&unpacked)
+        || says_nothing && name.split('.').any(|part| part == "db")
 }
 
 /// A pipe or a device could block.

@@ -73,6 +73,9 @@ pub struct Database {
     pub kubernetes_uid: Option<String>,
     /// The names of the keys that the API server needs to decrypt its objects.
     pub encryption_keys: BTreeSet<String>,
+    /// Namespaces that were being deleted. After a restore, Kubernetes goes on to delete all that is in them.
+    #[serde(default)]
+    pub terminating: BTreeSet<String>,
     pub bytes: u64,
     pub sha256: String,
     pub has_checksum: bool,
@@ -136,6 +139,7 @@ struct Change {
     value_crc: Option<u32>,
     encryption_key: Option<Box<str>>,
     kubernetes_uid: Option<Box<str>>,
+    is_terminating_namespace: bool,
 }
 
 fn summarize(key: &[u8], value: &[u8]) -> Pair {
@@ -160,6 +164,8 @@ fn parse_change(row: &[u8], message: &[u8]) -> Option<Change> {
     let (key, value) = (key_name(message.bytes(1)), message.bytes(5));
     let uid = (key == kubernetes::IDENTITY_KEY).then(|| kubernetes::uid(value));
     Some(Change {
+        is_terminating_namespace: key.starts_with(kubernetes::NAMESPACE_PREFIX)
+            && kubernetes::is_terminating(value),
         at: (big_endian(row)?, big_endian(sub)?),
         key,
         value_crc: (!is_deletion).then(|| crc32c::crc32c(value)),
@@ -261,6 +267,13 @@ fn apply(database: &mut Database, rows: Vec<Pair>) -> Result<(), ReadError> {
         .iter()
         .find_map(|change| change.kubernetes_uid.as_deref())
         .map(Into::into);
+    let terminating = changes
+        .iter()
+        .filter(|change| change.is_terminating_namespace);
+    database.terminating = terminating
+        .filter_map(|change| change.key.strip_prefix(kubernetes::NAMESPACE_PREFIX))
+        .map(Into::into)
+        .collect();
     database.encryption_keys = changes
         .iter_mut()
         .filter_map(|change| change.encryption_key.take())

@@ -170,12 +170,30 @@ impl<'a> ComparedMembers<'a> {
             .any(|member| matches!(member.state, MemberState::Leader | MemberState::Follower))
     }
 
+    /// Returns the hosts of which a restore needs one, so that it loses nothing that was seen. A quorum needs none.
+    pub fn hosts_with_newest_data(&self) -> Vec<String> {
+        let with_data = || {
+            self.regular()
+                .filter(|member| member.data == MemberData::Yes && !self.has_quorum())
+        };
+        let newest = with_data().map(|member| member.revision).max();
+        with_data()
+            .filter(|member| Some(member.revision) == newest)
+            .map(|member| member.host.clone())
+            .collect()
+    }
+
     /// The size of a quorum, by etcd's own list if a member gave one.
     pub fn quorum(&self) -> usize {
         let listed = self.regular().filter(|member| !member.list.is_empty());
         let best = listed.max_by_key(|member| (member.has_leader(), member.revision));
         best.map_or(self.members.len(), |member| {
-            member.list.iter().filter(|one| !one.is_learner).count()
+            // A restore with 3.4 leaves the old members in the database, next to the new ones with their addresses.
+            let voters = member.list.iter().filter(|one| !one.is_learner);
+            voters
+                .map(|one| &one.peers)
+                .collect::<std::collections::BTreeSet<_>>()
+                .len()
         }) / 2
             + 1
     }

@@ -49,7 +49,7 @@ pub struct NamedKey {
     pub resource: Option<String>,
     /// The name of the object, or the whole key.
     pub name: String,
-    /// True for events, leases, and what controllers create again.
+    /// True for events, leases, and what controllers create again or were deleting.
     pub routine: bool,
 }
 
@@ -213,6 +213,13 @@ impl KeyDifferences {
                 key: NamedKey::new(key, is_kubernetes),
             })
             .collect();
+        for one in all
+            .iter_mut()
+            .filter(|one| one.change == KeyChange::Deleted)
+        {
+            one.key.routine |=
+                one.key.resource.is_some() && first.terminating.contains(one.key.place());
+        }
         all.sort_by(|one, other| one.key.cmp(&other.key));
         Self(all)
     }

@@ -4,6 +4,7 @@ use crate::{database::key_name, protobuf::Message};
 
 /// Every Kubernetes cluster has this namespace, and never creates it again.
 pub const IDENTITY_KEY: &str = "/registry/namespaces/kube-system";
+pub const NAMESPACE_PREFIX: &str = "/registry/namespaces/";
 pub const NAMESPACES: &str = "namespaces";
 
 /// The API groups of built-in resources, which their keys do not have.
@@ -135,13 +136,27 @@ fn built_in(directory: &str) -> String {
     }
 }
 
+/// Returns whether Kubernetes had begun to delete an object. An encrypted one does not show it.
+pub fn is_terminating(value: &[u8]) -> bool {
+    match value.strip_prefix(b"k8s\0") {
+        Some(wrapper) => metadata(wrapper).is_some_and(|metadata| !metadata.bytes(9).is_empty()),
+        None => serde_json::from_slice::<serde_json::Value>(value).is_ok_and(|object| {
+            object
+                .pointer("/metadata/deletionTimestamp")
+                .is_some_and(serde_json::Value::is_string)
+        }),
+    }
+}
+
+fn metadata(wrapper: &[u8]) -> Option<Message<'_>> {
+    let object = Message::parse(Message::parse(wrapper)?.bytes(2))?;
+    Message::parse(object.bytes(1))
+}
+
 /// Returns the uid of an object, unless it is encrypted.
 pub fn uid(value: &[u8]) -> Option<String> {
     let uid = match value.strip_prefix(b"k8s\0") {
-        Some(wrapper) => {
-            let object = Message::parse(Message::parse(wrapper)?.bytes(2))?;
-            key_name(Message::parse(object.bytes(1))?.bytes(5))
-        }
+        Some(wrapper) => key_name(metadata(wrapper)?.bytes(5)),
         None => {
             let object: serde_json::Value = serde_json::from_slice(value).ok()?;
             key_name(object.pointer("/metadata/uid")?.as_str()?.as_bytes())

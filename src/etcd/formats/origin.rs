@@ -14,6 +14,8 @@ pub enum Origin {
     /// It has our members, but another Kubernetes: the cluster was set up again since.
     EarlierLife,
     Unknown,
+    /// An earlier life whose successor has been in use for a while. Their revisions cannot be compared.
+    Replaced,
     /// Only its members differ: it is of another cluster, or of this one on its former hosts.
     OtherMembers,
     Foreign,
@@ -55,9 +57,19 @@ impl Origin {
                         .any(|key| key.revision <= snapshot.revision)
             })
         };
+        let is_in_use = current.is_none_or(|current| !current.keys.is_empty());
         match is_same_uid {
             Some(false) if !shared.is_empty() => Self::EarlierLife,
             Some(false) => Self::Foreign,
+            // A restore with 3.4 keeps the old members, so a clone of this cluster lists ours next to its own.
+            _ if has_address
+                && shared.len() < snapshot.members.len()
+                && shared.len() >= members.len()
+                && is_in_use
+                && !is_our_past() =>
+            {
+                Self::Unknown
+            }
             _ if has_address => Self::Own,
             // A copy of this cluster has its uid, too, but goes its own way.
             Some(true) if is_our_past() => Self::Own,
@@ -79,7 +91,7 @@ impl Origin {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Own => "ours",
-            Self::EarlierLife | Self::Unknown | Self::OtherMembers => "unknown",
+            Self::EarlierLife | Self::Replaced | Self::Unknown | Self::OtherMembers => "unknown",
             Self::Foreign => "FOREIGN",
         }
     }
@@ -98,7 +110,7 @@ impl Origin {
         };
         match self {
             Self::Own => None,
-            Self::EarlierLife => Some(
+            Self::EarlierLife | Self::Replaced => Some(
                 "It has these members, but another Kubernetes: this cluster was set up again since"
                     .to_owned(),
             ),

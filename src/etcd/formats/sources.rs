@@ -113,10 +113,11 @@ pub fn rank<'a>(
         _ if is_odd(source) => Origin::Unknown,
         _ => Origin::Own,
     };
-    let with_origin: Vec<_> = sources
+    let mut with_origin: Vec<_> = sources
         .iter()
         .map(|source| (source, origin_of(source)))
         .collect();
+    mark_replaced(&mut with_origin);
     let regular = members.iter().filter(|member| !cluster.is_odd(member));
     let had = regular
         .filter_map(|member| member.revision)
@@ -219,6 +220,29 @@ pub fn rank<'a>(
     }
 }
 
+/// A cluster that was wiped by mistake is another installation too, and may have snapshots of its own. But nobody goes
+/// on with it for a week.
+fn mark_replaced(sources: &mut [(&RestoreSource, Origin)]) {
+    const WEEK_MS: i64 = 7 * 24 * 3_600_000;
+    let own = sources.iter().filter(|(source, origin)| {
+        source.is_snapshot() && *origin == Origin::Own && source.database.kubernetes_uid.is_some()
+    });
+    let times = own.filter_map(|(source, _)| source.written_ms);
+    if times
+        .clone()
+        .min()
+        .zip(times.max())
+        .is_some_and(|(first, last)| last - first >= WEEK_MS)
+    {
+        for (_, origin) in sources
+            .iter_mut()
+            .filter(|(_, origin)| *origin == Origin::EarlierLife)
+        {
+            *origin = Origin::Replaced;
+        }
+    }
+}
+
 /// A newer file of unknown origin may be ours, so an older snapshot is not taken without a person.
 fn doubt_the_first(judged: &mut [JudgedSource<'_>]) {
     if let [first, others @ ..] = judged
@@ -274,6 +298,7 @@ impl Baseline<'_> {
                 grouped(newer.database.revision - database.revision)
             ));
         }
+        warnings.extend(database.terminating.first().filter(|_| source.is_snapshot()).map(|name| format!("The namespace {name} was being deleted then: only an older snapshot brings it back")));
         if !source.has_keys {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
@@ -308,7 +333,7 @@ impl Baseline<'_> {
                 .max(database.revision)
                 .saturating_sub(database.last_change)
                 + REVISION_MARGIN,
-            may_be_default: origin < Origin::OtherMembers,
+            may_be_default: origin < Origin::Replaced,
         }
     }
 

@@ -20,6 +20,7 @@ fields! {
     /// - `quorum`: `yes` if the cluster serves
     /// - `hosts`, `majority`, `with_a_leader`, `with_their_data`, `perhaps_with_data`, `api_servers`: numbers of hosts
     /// - `without`, `without_on`, `suspect`: the number of members that are not well, their names, and the name if it is one
+    /// - `best_on`: without a quorum, the hosts with the newest data. A session recommends waiting for the last of them
     /// - `most`, `size`: the highest revision, and the largest data in MB
     /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds the snapshots that the hosts do not allow
     /// - `rows`: an entry for each host, with `host`, `state`, `data`, `revision` and `keys`
@@ -52,6 +53,7 @@ outputs! {
         without: usize,
         without_on: String,
         suspect: Option<String>,
+        best_on: Vec<String>,
         most: String,
         size: u64,
         shrinks: Option<String>,
@@ -155,6 +157,7 @@ impl Probe for EtcdDiagnosis {
                         && diagnosis.course != Course::Undecided
                 })
                 .map(|member| member.host.clone()),
+            best_on: cluster.hosts_with_newest_data(),
             most: members
                 .iter()
                 .filter_map(|member| member.revision)

@@ -384,3 +384,95 @@ fn a_new_member_never_costs_the_quorum() {
         assert!(said.contains(expected), "{size} {up:?} {version}: {said}");
     }
 }
+
+#[test]
+fn a_clone_that_still_lists_our_members_is_not_ours() {
+    let current = hourly(2);
+    for (hour, origin) in [(3, Origin::Unknown), (1, Origin::Own)] {
+        let mut snapshot = hourly(hour);
+        snapshot.members.push(listed(7));
+        assert_eq!(
+            Origin::of(&snapshot, &current.members, Some(&current)),
+            origin
+        );
+    }
+}
+
+#[test]
+fn an_earlier_installation_is_ahead_only_of_a_young_one() {
+    for (days, best) in [(30, "data"), (1, "earlier")] {
+        let earlier = Database {
+            revision: 9000,
+            kubernetes_uid: Some("other".into()),
+            ..hourly(1)
+        };
+        let mut sources = [
+            source("first", hourly(1)),
+            source("second", hourly(2)),
+            source("earlier", earlier),
+            source("data", hourly(3)),
+        ];
+        (sources[0].written_ms, sources[1].written_ms) = (Some(0), Some(days * 86_400_000));
+        let ranking = rank(
+            &sources,
+            &members("leaderless 585, stopped 0, stopped 0"),
+            &hourly(3).members,
+        );
+        assert_eq!(
+            (
+                ranking.sources[0].source.name.as_str(),
+                ranking.ahead.is_some()
+            ),
+            (best, best == "earlier")
+        );
+    }
+}
+
+#[test]
+fn a_restore_needs_a_host_with_the_newest_data() {
+    for (states, needed) in [
+        ("leaderless 585, stopped 0, gone", 1),
+        ("stopped 585, stopped 585, stopped 580", 2),
+        ("stopped 0, stopped 0, gone", 0),
+    ] {
+        assert_eq!(
+            ComparedMembers::new(&members(states))
+                .hosts_with_newest_data()
+                .len(),
+            needed,
+            "{states}"
+        );
+    }
+}
+
+#[test]
+fn members_that_a_restore_left_in_the_list_are_no_voters() {
+    let mut all = members("stopped 585, stopped 585, gone");
+    for member in &mut all {
+        member.list = [1, 2, 3, 1, 2, 3].map(listed).into();
+    }
+    assert_eq!(ComparedMembers::new(&all).quorum(), 2);
+}
+
+#[test]
+fn a_namespace_that_was_being_deleted_does_not_come_back() {
+    use etcd_formats::{
+        diff::{KeyChange::Deleted, KeyDifferences},
+        kubernetes::is_terminating,
+    };
+    // The metadata has a time in field 9, or in field 8.
+    assert!(
+        is_terminating(b"k8s\0\x12\x06\x0a\x04\x4a\x02\x08\x01")
+            && !is_terminating(b"k8s\0\x12\x06\x0a\x04\x42\x02\x08\x01")
+    );
+    let (mut before, now) = (hourly(1), hourly(3));
+    let back = |before: &Database| {
+        KeyDifferences::between(before, &now)
+            .namespaces(Deleted)
+            .into_iter()
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
+    before.terminating = back(&before).into_iter().collect();
+    assert!(!before.terminating.is_empty() && back(&before).is_empty());
+}

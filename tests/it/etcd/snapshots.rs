@@ -227,3 +227,16 @@ fn a_torn_last_write_is_no_damage_of_the_log() {
     );
     assert!(!check(&|bytes| bytes[key] ^= 1) && !check(&|bytes| bytes.fill(0)));
 }
+
+#[test]
+fn a_compressed_snapshot_is_recognized_by_its_contents() {
+    let rig = Rig::bare();
+    let path = rig.path("nightly");
+    fs::copy("tests/data/kubernetes/hourly-1.db.gz", &path).unwrap();
+    let run = rig.run(&["backup", "verify", path.to_str().unwrap()]);
+    let text = format!("{}{}", run.out, run.err);
+    assert!(
+        text.contains("is compressed: unpack") && !text.contains("Aurora"),
+        "{text}"
+    );
+}
