@@ -107,6 +107,11 @@ conditions:
   replaces_log: { text: "{{ inputs.keep_log }}", is: ["no"] }
   can_recover_log: { all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
   log_was_rebuilt: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
+  log_has_losses: { text: "{{ outputs.rebuilt.whole }}", is: ["no"] }
+  replay_is_best: { all: [{ text: "{{ outputs.repaired.best }}", known: true }, { text: "{{ outputs.repaired.best }}", is: [replay] }] }
+  repairs_log: { text: "{{ inputs.survivor }}", is: [repair] }
+  log_is_lost: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
+  kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
   writes_recovered_log: { text: "{{ inputs.survivor }}", is: [copy] }
   checks_copies: { text: "{{ inputs.survivor }}", is: [copy, copied] }
   copies_are_good: { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
@@ -237,7 +242,10 @@ branches:
   - { when: { text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }, say: this host has the bad replica }
   - { when: { text: "{{ outputs.before.registered }}", is: ["yes"] }, say: the cluster is up }
   - { when: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }, say: the diagnosis is unchanged }
-  - { when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }, say: the stopped log is lost }
+  - { when: log_is_lost, say: the stopped log is lost }
+  - { when: { not: log_is_lost }, say: the stopped log is not lost }
+  - { when: log_has_losses, say: it has lost entries }
+  - { when: { not: repairs_log }, say: you did not choose to repair it }
   - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
   - { when: { text: "{{ outputs.begin.sure }}", is: ["no"] }, say: the end of an old log is unknown }
   - { when: { not: { text: "{{ cluster.outside }}", is: [none] } }, say: the inventory names a machine outside }

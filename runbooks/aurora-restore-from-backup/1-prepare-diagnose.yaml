@@ -430,14 +430,14 @@
 - id: keep-or-anew
   title: Keep the replicated log?
   why: >-
-    The log is healthy. Keeping it is quicker; with a new one you practise the whole procedure. Either way, tasks
-    that are not in the backup are killed.
+    The log is healthy. Keeping it is quicker; with a new one you practise the whole procedure. Either way, Firstlight
+    adds the log's later changes to the newest backup.
   expect: The old log stays where it is, or is renamed and kept.
   by_hand: Decide.
   when: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
   decision:
     headline: The log is healthy. Keep it, or practise with a new one?
-    means: Either way the backup replaces the state, and tasks that were started after it are killed.
+    means: Either way Firstlight adds the log's later changes to the newest backup. You see any kills before the commit.
   danger: reads
   confirm: key
   inputs:

@@ -105,6 +105,21 @@
       say: the new log is on this machine
       when: log_was_rebuilt
 
+- id: try-repair
+  title: Find out what the lost entries have left behind
+  why: >-
+    A log with holes can have two tasks for one instance, or none. Aurora starts with it, and fails later. A replay of the
+    same entries over the newest backup repairs that.
+  expect: Whether a replay is possible, what it repairs, and which tasks it kills. No host is changed.
+  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  when: { all: [can_recover_log, log_has_losses] }
+  danger: reads
+  may_skip: true
+  timeout: 300s
+  do:
+    - replayed_backup: { backups: early, replicas: stopped, rebuilt: rebuilt, preview: true }
+      register: repaired
+
 - id: bring-back
   title: Recover the log, or restore a backup?
   why: >-
@@ -141,15 +156,21 @@
           shown: recover the log
           means: "builds one log from all replicas; loses {{ outputs.rebuilt.loses }}"
           when: log_was_rebuilt
-          advised: { all: [log_was_rebuilt, { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }] }
+          advised: { all: [log_was_rebuilt, { not: replay_is_best }, { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }] }
         - choice: restore
           shown: restore a backup instead
-          means: gives this log up; loses every change since the backup
+          means: gives this log up; you choose the backup later
         - choice: copied
           shown: check a copy that was made by hand
           means: changes nothing; h shows how to copy
         - choice: stop here
           means: "{{ cluster.name }} stays down, and no log is changed"
+        # It comes last, so that the other answers keep their numbers.
+        - choice: repair
+          shown: recover and repair it
+          means: "repairs what the lost entries have left behind, with {{ outputs.repaired.costs }}"
+          when: replay_is_best
+          advised: { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }
   confirm: key
   ends:
     when: { text: "{{ inputs.survivor }}", is: [stop here] }
@@ -313,13 +334,13 @@
     The log can still be recovered: {{ outputs.final.reason }}. You chose to restore a backup instead.
   expect: >-
     To recover the log, go back (b) to “Recover the log, or restore a backup?”. If you go on, the old logs are renamed with the
-    others and kept, and every change since the backup is lost.
+    others and kept, and you choose a backup, with or without the log's later changes.
   by_hand: Decide, and write down why.
-  when: can_recover_log
+  when: { all: [can_recover_log, { not: repairs_log }] }
   decision:
     headline: The log can still be recovered. Give it up?
     warns: true
-    means: A backup loses every later change. The old logs are renamed and kept. To recover the log, go back (b).
+    means: A backup alone loses every later change. The old logs are renamed and kept. To recover the log, go back (b).
   danger: reads
   checklist:
     - id: survivor-considered

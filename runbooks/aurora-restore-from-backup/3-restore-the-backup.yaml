@@ -159,7 +159,7 @@
   why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-  when: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
+  when: log_is_lost
   danger: reads
   confirm: key
   with: [move-aside, stop-schedulers]
@@ -185,10 +185,30 @@
       say: the new backup is on this machine
       when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
+# A recovery with a healthy log is meant to undo its last changes, so it gets no replay.
+- id: replay-readable
+  title: Add the changes up to the stop to the newest backup
+  why: The log can be read, and has the changes since the backup. With them, a restore loses the least.
+  expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
+  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  when: { all: [{ not: log_is_lost }, { any: [{ mode: training }, can_recover_log] }] }
+  danger: reads
+  may_skip: true
+  timeout: 300s
+  do:
+    - replayed_backup: { backups: found, replicas: stopped }
+      register: replayed
+  again_from: choose-backup
+  holds_until: choose-backup
+  gates:
+    - files: { exists: { path: "{{ outputs.replayed.file }}" } }
+      say: the new backup is on this machine
+      when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
+
 - id: choose-backup
   title: Choose the backup
   why: >-
-    The cluster goes back to this backup. Use the recommended one, or else the newest. “Later changes” come from the damaged
+    The cluster goes back to this backup. Use the recommended one, or else the newest. “Later changes” come from the old
     log: Firstlight has added them to the newest backup, so that Aurora knows more of the running tasks.
   expect: >-
     It can be read to its last byte, has a framework id, and has about as many tasks as its neighbours. The
@@ -421,6 +441,9 @@
   danger: point_of_no_return
   confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }
   former_phrase: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks"
+  wider_phrases:
+    - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.total }}", when: kills_no_other_task }
+    - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
   timeout: 300s
   undo: { none: "the log is overwritten. To go back, restore another backup, or the old log by hand" }
   settles: [set-lost-aside, move-aside, stage]

@@ -15,8 +15,9 @@ use text::truncate_start;
 /// Columns with long texts are not made narrower than this.
 const COLUMN_WIDTH_MIN: usize = 12;
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 8] = [
+const HIDDEN_MEMBERS: [&str; 9] = [
     "advised",
+    "counts",
     "last_resort",
     "never_first",
     "rank",

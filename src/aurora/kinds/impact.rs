@@ -316,7 +316,7 @@ fn summary_report(impact: &Assessment, kills: KillCount, confirmed: Option<KillC
 }
 
 /// Returns why the backup must not be restored.
-fn refusal(impact: &Assessment) -> Option<String> {
+pub(super) fn refusal(impact: &Assessment) -> Option<String> {
     Some(clean::line(&impact.stops.first()?.message))
 }
 
@@ -596,7 +596,7 @@ async fn kills_and_restarts(
 ) -> Result<(u64, u64, bool), String> {
     let side = read_backup_side(context, path, None).await;
     let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
-    kills_of_side(&side, live)
+    kills_of_impact(&assess(&side, live))
 }
 
 /// Describes such a result for the list of backups.
@@ -610,15 +610,11 @@ pub(super) fn describe_listed_kills(result: &Result<(u64, u64, bool), String>) -
     }
 }
 
-pub(super) fn kills_of_side(
-    side: &BackupSide,
-    live: &LiveSide,
-) -> Result<(u64, u64, bool), String> {
-    let impact = assess(side, live);
+pub(super) fn kills_of_impact(impact: &Assessment) -> Result<(u64, u64, bool), String> {
     let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
     let restarts = impact.counts.sum(TaskFate::starts_new_task);
-    match KillCount::new(&impact) {
-        _ if refusal(&impact).is_some() => Err("MUST NOT be restored".to_owned()),
+    match KillCount::new(impact) {
+        _ if refusal(impact).is_some() => Err("MUST NOT be restored".to_owned()),
         KillCount::Unknown => Err("unknown".to_owned()),
         KillCount::AtLeast(_) => Ok((kills, restarts, false)),
         KillCount::Exact(_) => Ok((kills, restarts, true)),

@@ -30,6 +30,7 @@ mod master;
 mod newest_backup;
 mod other_restore;
 mod outcome;
+mod plans;
 mod progress;
 mod quorum;
 mod reach;

@@ -34,7 +34,7 @@ fields! {
     /// - `log`: the file
     /// - `begin`: its first position, or `none` if it keeps the positions of the old log
     /// - `from`: the hosts that contributed entries
-    /// - `loses`: what no replica has
+    /// - `loses`: what no replica has. `whole` is `yes` if its files show no loss
     /// - `newer`: `yes` if an excluded host may have newer entries
     /// - `replicas`: a table with `host`, `holds` and `gives`
     /// - `starts`: the number of tasks in the log that do not run. They are started again
@@ -58,7 +58,8 @@ impl Spec for RebuiltLog {
     fn outputs(&self) -> Option<Vec<String>> {
         // The order of the members depends on the result, so no struct can describe them.
         let own = [
-            "fit", "why", "log", "begin", "from", "loses", "newer", "replicas", "starts", "page",
+            "fit", "why", "log", "begin", "from", "loses", "whole", "newer", "replicas", "starts",
+            "page",
         ];
         Some(
             own.iter()
@@ -337,9 +338,14 @@ fn add_log_outputs(
     let begin = report
         .begins_at
         .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
+    // No leader writes position 0.
+    let is_whole = report.missing.iter().all(|span| span.last == 0)
+        && report.disputed.is_empty()
+        && !report.end_may_be_lost;
     let members = json!({
         "fit": "yes", "log": log, "begin": begin, "from": contributors.joined(" and "), "loses": loses,
         "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
+        "whole": yes_no(is_whole),
     });
     outputs.extend(members.as_object().cloned().unwrap_or_default());
     let mut costs = Vec::new();
@@ -369,7 +375,7 @@ fn unusable_report(why: &str, notes: Vec<String>) -> Report {
     let mut details = vec![why.clone()];
     details.extend(notes);
     let outputs = json!({
-        "fit": "no", "why": why, "from": "", "loses": "everything", "newer": "no", "begin": IN_PLACE, "kills_text": why, "page": details,
+        "fit": "no", "whole": "no", "why": why, "from": "", "loses": "everything", "newer": "no", "begin": IN_PLACE, "kills_text": why, "page": details,
     });
     Report::passes(format!("no log can be recovered: {why}"))
         .with_details(details)

@@ -1,7 +1,7 @@
 //! `replayed_backup`: offers the newest backup together with the log's later transactions.
 //!
-//! The file is saved with the session's evidence, so no host changes unless somebody chooses it. A replay that does not
-//! work never blocks: the plain backups remain.
+//! The file is saved with the session's evidence, so no host changes unless somebody chooses it. If the files allow no
+//! replay, the plain backups remain.
 
 use std::{
     io::Read as _,
@@ -11,15 +11,17 @@ use std::{
 use super::{
     backups::{decode_file, output_entry, read_report},
     fetched_logs::{FetchedLog, WhichLog, fetch_logs, read_together},
-    impact::{describe_listed_kills, fetch_live_side, kills_of_side},
+    impact::fetch_live_side,
+    plans::{Cost, Way, best_way},
 };
 use actions::prelude::*;
 use aurora::{
     impact::{BackupSide, LiveSide, MasterAnswer},
-    replay::{AppliedLog, ReplayError, ReplayReport, UnknownJob},
+    replay::{AppliedLog, ReplayError, ReplayReport, Setback, UnknownJob},
 };
 use hosts::lock;
 use logs::replog::Losses;
+use session::plans::Soundness;
 use text::{
     digest::sha256_hex,
     table::{self, Column, ColumnKind, Table},
@@ -28,10 +30,12 @@ use text::{
 
 fields! {
     /// Applies the transactions that the replicas still have to the newest usable backup, as `firstlight backup replay`
-    /// does. It also finds logs that this session has renamed. It always passes.
+    /// does. It also finds logs that this session has renamed. It passes, unless it cannot save the result.
     ///
     /// Outputs `backups`: a list as that of `backups`, with the result on the host `local`, or empty. The entry is
-    /// `advised` if it kills fewer tasks than the backup alone. `file` is its path, or `none`.
+    /// `advised` unless the backup alone is known to lose less. If it kills no other task than that backup, its `counts`
+    /// have `own` and `plain`, each with `total` and `kills` as for `impact`. `file` is its path, or `none`.
+    /// `best` is `replay`, `log`, `backup` or `unknown`, and `costs` says what the replay is and kills.
     /// `page` lists what was applied and repaired. `adoptable` is a table of the jobs for `adopt`, if there are any.
     pub struct ReplayedBackup {
         /// The register of `backups`.
@@ -45,6 +49,8 @@ fields! {
         pub adopt: Option<Text> = default,
         /// True if it only says what the result would kill, and offers no backup.
         pub preview: bool = default,
+        /// The register of `rebuilt_log`, if that log is another way to recover.
+        pub rebuilt: Option<String> = default,
     }
 }
 
@@ -61,6 +67,8 @@ impl Spec for ReplayedBackup {
             "backups".to_owned(),
             "file".to_owned(),
             "page".to_owned(),
+            "best".to_owned(),
+            "costs".to_owned(),
             "adoptable".to_owned(),
         ])
     }
@@ -74,7 +82,11 @@ impl Spec for ReplayedBackup {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.backups, &self.replicas]
+        [&self.backups, &self.replicas]
+            .into_iter()
+            .chain(&self.rebuilt)
+            .map(String::as_str)
+            .collect()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -92,7 +104,7 @@ impl Probe for ReplayedBackup {
         });
         Ok(replayed.unwrap_or_else(|why| {
             Report::passes(clean::line(format!("not possible: {why}")))
-                .with_outputs(json!({ "backups": [], "file": "none" }))
+                .with_outputs(json!({ "backups": [], "file": "none", "best": "unknown" }))
         }))
     }
 }
@@ -114,9 +126,10 @@ struct Replayed {
     report: ReplayReport,
     /// A sentence for each job that was chosen, but has no task to adopt.
     not_adopted: Vec<String>,
-    impact: String,
-    kills: Option<Value>,
-    kills_fewer: bool,
+    cost: Cost,
+    /// The cost of the backup alone, and what else that loses.
+    plain: Cost,
+    setbacks: Vec<Setback>,
 }
 
 impl Replayed {
@@ -142,18 +155,19 @@ impl Replayed {
                 result => break result.map_err(error_text)?,
             }
         };
-        let before = kills_of_side(&applied.plain, live);
-        let after = BackupSide::read(bytes.as_slice())
-            .map_err(error_text)
-            .and_then(|side| kills_of_side(&side, live));
+        let side = BackupSide::read(bytes.as_slice()).map_err(error_text)?;
         Ok(Self {
-            impact: describe_listed_kills(&after),
-            kills_fewer: matches!((&before, &after), (Ok((before, ..)), Ok((after, ..))) if after < before),
-            kills: after.ok().map(|(kills, ..)| kills.into()),
+            cost: Cost::of(&side, live),
+            plain: Cost::of(&applied.plain, live),
+            setbacks: applied.log.setbacks.clone(),
             bytes,
             report,
             not_adopted,
         })
+    }
+
+    fn best_way(&self, log: Option<Soundness>) -> Option<Way> {
+        best_way(&self.plain, &self.cost, &self.setbacks, log)
     }
 
     fn adopted(&self) -> impl Iterator<Item = &UnknownJob> {
@@ -185,7 +199,16 @@ impl Replayed {
             .describe()
             .into_iter()
             .map(|(label, text)| clean::line(format!("{label}: {text}")));
-        self.not_adopted.iter().cloned().chain(lines).collect()
+        let saved = self
+            .setbacks
+            .iter()
+            .map(|setback| clean::line(format!("saves: {setback}")));
+        self.not_adopted
+            .iter()
+            .cloned()
+            .chain(lines)
+            .chain(saved)
+            .collect()
     }
 
     /// Returns the lines for the journal.
@@ -252,7 +275,7 @@ impl Replayed {
         let path = saved
             .get("path")
             .and_then(Value::as_str)
-            .ok_or("the file cannot be saved in the session's directory")?;
+            .ok_or_else(|| details.last().cloned().unwrap_or_default())?;
         let checked = read_report(&*context.host, path).await?;
         if let Some(problem) = checked.problems.first() {
             return Err(problem.message.clone());
@@ -260,27 +283,44 @@ impl Replayed {
         let holes = text_if(self.report.has_holes(), " (some may be lost)");
         let repairs = count(self.report.repairs.len() as u64, "repair");
         let deploy_again: Vec<_> = self.adopted().map(|job| clean::line(&job.job)).collect();
+        let is_advised = self.best_way(None) == Some(Way::Replay);
+        let more = self.setbacks.len().saturating_sub(1);
+        let saves = phrase(
+            "; saves ",
+            self.setbacks.first(),
+            &text_if(more > 0, format!(" and {more} more")),
+        );
         let mut entry = output_entry(context, &checked, "");
         for (member, value) in [
             ("name", name.into()),
-            ("replayed", format!("{what}{holes}, with {repairs}").into()),
+            (
+                "replayed",
+                clean::line(format!("{what}{holes}, with {repairs}{saves}")).into(),
+            ),
             (
                 "amended",
                 json!({ "changes": self.page(), "deploy_again": deploy_again }),
             ),
-            ("impact", self.impact.into()),
+            ("impact", self.cost.description.as_str().into()),
             ("problems", self.not_adopted.into()),
             // Right after its backup, which stays the first entry for answers files.
             (
                 "rank",
                 base["rank"].as_i64().unwrap_or(0).saturating_add(1).into(),
             ),
-            ("advised", self.kills_fewer.into()),
+            ("advised", is_advised.into()),
         ] {
             add_member(&mut entry, member, value);
         }
-        if let Some(kills) = self.kills {
-            add_member(&mut entry, "kills", kills);
+        if self.cost.kills_no_other_task_than(&self.plain) {
+            add_member(
+                &mut entry,
+                "counts",
+                json!({ "own": self.cost.counts, "plain": self.plain.counts }),
+            );
+        }
+        if let Some(kills) = self.cost.kills {
+            add_member(&mut entry, "kills", kills.into());
         }
         Ok(entry)
     }
@@ -309,15 +349,34 @@ impl ReplayedBackup {
         let built = tokio::task::spawn_blocking(move || Replayed::build(&applied, &live, adopt));
         let replayed = built.await.map_err(error_text)??;
         let (page, what) = (replayed.page(), replayed.describe());
-        let mut outputs = json!({ "backups": [], "file": "none", "page": page });
         let summary = match &what {
-            Some(what) => format!("{what}: {}", replayed.impact),
+            Some(what) => format!("{what}: {}", replayed.cost.description),
             None => clean::line(format!("not possible: {why_nothing}")),
         };
         let summary = [&summary]
             .into_iter()
             .chain(&replayed.not_adopted)
             .joined("; ");
+        // Only a replay finds and repairs what lost entries leave behind.
+        let rebuilt = self
+            .rebuilt
+            .as_ref()
+            .and_then(|register| context.first_result(register));
+        let log = rebuilt.map(|log| {
+            if log["whole"] == "yes" {
+                Soundness::Sound
+            } else {
+                Soundness::Unknown
+            }
+        });
+        let best = match replayed.best_way(log) {
+            Some(Way::Log) => "log",
+            Some(Way::Replay) if what.is_some() => "replay",
+            Some(Way::Replay | Way::Backup) => "backup",
+            None => "unknown",
+        };
+        let mut outputs =
+            json!({ "backups": [], "file": "none", "page": page, "best": best, "costs": summary });
         if !self.preview {
             if let Some(jobs) = replayed.adoptable_jobs().map_err(error_text)? {
                 let name = format!("adoptable{}", table::FILE_SUFFIX);
@@ -328,7 +387,15 @@ impl ReplayedBackup {
                 );
             }
             if let Some(what) = &what {
-                let entry = replayed.offer(context, base, what, &mut details).await?;
+                let entry = match replayed.offer(context, base, what, &mut details).await {
+                    Ok(entry) => entry,
+                    // The plain backup would lose what has been read already.
+                    Err(why) => {
+                        return Ok(Report::unknown(clean::line(format!(
+                            "the backup with the later changes is not saved: {why}"
+                        ))));
+                    }
+                };
                 add_member(&mut outputs, "file", json!(entry.get("path")));
                 add_member(&mut outputs, "backups", json!([entry]));
             }

@@ -78,7 +78,7 @@ outputs! {
         initialize: bool,
         reason: String,
         host: String,
-        /// The host with the last good copy; see `session::ONLY_COPY_OUTPUT`.
+        /// The host with the last good copy. The session recommends waiting for it.
         only_copy: Option<String>,
 useless: Vec<String>,
         path: String,

@@ -298,7 +298,7 @@ fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
     file["path"] = json!("/sessions/rebuilt-log.bin");
     holds(json!({
         "fit": if log.is_some() { "yes" } else { "no" }, "log": file, "begin": begin, "from": rebuilt.around.as_str(),
-        "loses": "nothing, as far as is known", "newer": newer, "kills_text": "NOT KNOWN", "killed_jobs": [],
+        "loses": "nothing, as far as is known", "whole": "yes", "newer": newer, "kills_text": "NOT KNOWN", "killed_jobs": [],
     }))
 }
 

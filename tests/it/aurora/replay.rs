@@ -120,13 +120,7 @@ async fn the_diagnosis_and_the_commands_name_the_same_hole() {
 async fn a_session_replays_unchanged_files_once() {
     let dir = tempfile::tempdir().unwrap();
     let (world, known) = diagnosed(dir.path()).await;
-    let master = format!(
-        "http://{}",
-        std::net::TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap()
-    );
+    let master = silent_master();
     let kind = json!({ "replayed_backup": { "backups": "found", "replicas": "replicas", "master": master, "preview": true } });
     let page = async || run_check(&world, kind.clone(), &known).await.outputs["page"].clone();
     let first = page().await;
@@ -136,4 +130,32 @@ async fn a_session_replays_unchanged_files_once() {
     assert_eq!(page().await, first);
     fs::remove_dir_all(dir.path().join("s3")).unwrap();
     assert!(page().await.is_null());
+}
+
+#[tokio::test]
+async fn the_replay_beats_a_log_with_holes_also_without_the_master() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed(dir.path()).await;
+    let mut kind = json!({ "replayed_backup": { "backups": "found", "replicas": "replicas", "rebuilt": "rebuilt", "master": silent_master(), "preview": true } });
+    for (whole, best) in [("yes", "log"), ("no", "replay")] {
+        known.insert(
+            "rebuilt".into(),
+            [("local".into(), json!({ "whole": whole }))].into(),
+        );
+        assert_eq!(
+            run_check(&world, kind.clone(), &known).await.outputs["best"],
+            best
+        );
+    }
+    // Nothing can be saved here, and that must not lead to the plain backup.
+    kind["replayed_backup"]["preview"] = false.into();
+    assert_eq!(
+        run_check(&world, kind, &known).await.finding,
+        session::Finding::Unknown
+    );
+}
+
+fn silent_master() -> String {
+    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    format!("http://{}", closed.local_addr().unwrap())
 }

@@ -578,3 +578,19 @@ fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
     }
     assert!(ran.out.lines().count() < 80, "{}", ran.out);
 }
+
+#[test]
+#[ignore = "long"]
+fn training_with_the_recommended_backup_kills_no_task_and_keeps_its_old_phrase() {
+    let rig = Rig::up(Scenario::Healthy, 3);
+    let before = Before::of(&rig);
+    let text = answers_text(Scenario::Healthy).replace(
+        "  course: restore",
+        "  backup: recommended\n  course: restore",
+    );
+    rig.start_recovery(&rig.file("recommended.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_nothing_lost(&rig);
+    assert_eq!(outputs(&rig, "happened")["killed"], 0);
+}

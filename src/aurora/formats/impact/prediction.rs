@@ -83,6 +83,17 @@ impl ImpactPrediction {
         }
     }
 
+    /// Returns the ids of the running tasks that Aurora kills, at its first reconciliation or later.
+    pub fn killed_ids(&self) -> std::collections::BTreeSet<String> {
+        let mut ids = std::collections::BTreeSet::new();
+        self.for_each_task(|_, id, fate| {
+            if fate.is_killed() || fate == TaskFate::PendingRuns {
+                ids.insert(id.to_owned());
+            }
+        });
+        ids
+    }
+
     /// Returns how many tasks have this fate.
     pub fn count(&self, fate: TaskFate) -> u64 {
         self.jobs

@@ -10,6 +10,7 @@ mod instances;
 mod locks;
 mod place;
 mod repair;
+mod setbacks;
 mod store;
 mod task;
 
@@ -17,6 +18,7 @@ pub use adopt::UnknownJob;
 pub use entries::LogPayloads;
 pub use history::Until;
 pub use place::HistoryAge;
+pub use setbacks::Setback;
 
 use crate::{
     consistency::Inconsistency,
@@ -24,6 +26,7 @@ use crate::{
     snapshot::read_and_check_backup,
     tbinary::TBinaryError,
 };
+use setbacks::Wanted;
 use store::Store;
 use text::words::{count, utc_time};
 
@@ -151,21 +154,30 @@ pub fn amend(
     histories: &[LogPayloads],
     options: &ReplayOptions<'_>,
 ) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
-    let (store, report) = apply_log(backup, histories, options.until)?;
+    let (store, report) = apply_log(Store::read(backup)?, histories, options.until)?;
     complete(store, report, options.master, options.adopt)
 }
 
 /// The part of [`amend`] that depends only on files. It can be completed again whenever the master's tasks change.
 pub struct AppliedLog {
     state: Vec<u8>,
+    /// What the backup alone loses, the worst first.
+    pub setbacks: Vec<Setback>,
     report: ReplayReport,
 }
 
 impl AppliedLog {
     pub fn new(backup: &[u8], histories: &[LogPayloads]) -> Result<Self, ReplayError> {
+        let backup = Store::read(backup)?;
+        let before = Wanted::of(&backup)?;
         let (store, report) = apply_log(backup, histories, None)?;
+        let setbacks = before.setbacks(&Wanted::of(&store)?).into_iter().collect();
         let state = store.encode();
-        Ok(Self { state, report })
+        Ok(Self {
+            state,
+            setbacks,
+            report,
+        })
     }
 
     pub fn complete(
@@ -183,11 +195,11 @@ impl AppliedLog {
 }
 
 fn apply_log<'a>(
-    backup: &'a [u8],
+    backup: Store<'a>,
     histories: &'a [LogPayloads],
     until: Option<Until>,
 ) -> Result<(Store<'a>, ReplayReport), ReplayError> {
-    let (store, mut report) = history::replay(Store::read(backup)?, histories, until)?;
+    let (store, mut report) = history::replay(backup, histories, until)?;
     if !store.is_complete {
         return Err(ReplayError::OnlyInSql);
     }

@@ -317,13 +317,13 @@ fn had_settings(
 
 /// Quotas and cron jobs, in a form that no release changes when it loads them.
 #[derive(Default, PartialEq)]
-struct Settings {
-    quotas: BTreeMap<String, FlatAmounts>,
-    cron_jobs: BTreeMap<String, (String, i32, Option<String>)>,
+pub(super) struct Settings {
+    pub quotas: BTreeMap<String, FlatAmounts>,
+    pub cron_jobs: BTreeMap<String, (String, i32, Option<String>)>,
 }
 
 impl Settings {
-    fn of(store: &Store<'_>) -> Self {
+    pub fn of(store: &Store<'_>) -> Self {
         let mut settings = Self::default();
         for quota in store.rest.quotas.iter().flat_map(|set| set.iter()) {
             let amounts = quota.quota.as_ref().map(ResourceAggregate::resources_flat);

@@ -555,3 +555,25 @@ fn adopted_tasks_get_the_ports_that_the_master_names() {
             .any(|task| task.assigned_task.assigned_ports == named)
     );
 }
+
+#[test]
+fn the_losses_of_the_plain_backup_have_names() {
+    use aurora::replay::Setback::{CronJob, Job, Quota, Release, RevivedJob};
+    let logs = histories(&[directory("disasters/power-cut/undamaged")]);
+    let setbacks = |name| {
+        AppliedLog::new(&recorded("power-cut", name), &logs)
+            .unwrap()
+            .setbacks
+    };
+    assert_eq!(
+        setbacks("backup"),
+        [
+            Job("shop/prod/cart".into()),
+            RevivedJob("ml/prod/serve".into()),
+            Release("pay/prod/api".into()),
+            Quota("shop".into()),
+            CronJob("shop/prod/invoices".into())
+        ]
+    );
+    assert_eq!(setbacks("final"), []);
+}

@@ -1,0 +1,99 @@
+//! What a cluster loses if it goes back from one state to an earlier one, apart from running tasks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{place::Settings, store::Store, task::RawTask};
+use crate::{tbinary::TBinaryError, types::ScheduleStatus};
+use text::digest::sha256_hex;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Setback {
+    Job(String),
+    /// A job that was killed, or has ended, runs again.
+    RevivedJob(String),
+    Release(String),
+    Instances(String),
+    Quota(String),
+    CronJob(String),
+}
+
+impl std::fmt::Display for Setback {
+    /// Follows “loses” or “saves”.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Job(job) => write!(f, "the job {job}"),
+            Self::RevivedJob(job) => write!(f, "the end of {job}"),
+            Self::Release(job) => write!(f, "the release of {job}"),
+            Self::Instances(job) => write!(f, "the number of instances of {job}"),
+            Self::Quota(role) => write!(f, "the quota of {role}"),
+            Self::CronJob(job) => write!(f, "the change of the cron job {job}"),
+        }
+    }
+}
+
+/// The parts of a state that its users have set.
+pub(super) struct Wanted {
+    /// The number of instances of each job, and a digest of the command of its newest task.
+    jobs: BTreeMap<String, (usize, String)>,
+    settings: Settings,
+}
+
+impl Wanted {
+    pub fn of(store: &Store<'_>) -> Result<Self, TBinaryError> {
+        let mut active: BTreeMap<&str, (BTreeSet<i32>, &RawTask<'_>)> = BTreeMap::new();
+        for task in store.tasks.values() {
+            if task.status.is_active() && task.status != ScheduleStatus::Killing {
+                let (instances, newest) =
+                    active.entry(&task.job).or_insert((BTreeSet::new(), task));
+                instances.insert(task.instance);
+                if task.events_ms > newest.events_ms {
+                    *newest = task;
+                }
+            }
+        }
+        let mut jobs = BTreeMap::new();
+        for (job, (instances, newest)) in active {
+            let config = newest.decode()?.assigned_task.task.unwrap_or_default();
+            let command = config.executor_config.and_then(|executor| executor.data);
+            jobs.insert(
+                job.to_owned(),
+                (instances.len(), sha256_hex(command.unwrap_or_default())),
+            );
+        }
+        Ok(Self {
+            jobs,
+            settings: Settings::of(store),
+        })
+    }
+
+    /// Returns what is lost if this state replaces a later one, the worst first.
+    pub fn setbacks(&self, later: &Self) -> BTreeSet<Setback> {
+        let (own, theirs) = (&self.settings, &later.settings);
+        let mut all: BTreeSet<_> = differing(&own.quotas, &theirs.quotas)
+            .map(Setback::Quota)
+            .collect();
+        all.extend(differing(&own.cron_jobs, &theirs.cron_jobs).map(Setback::CronJob));
+        // The tasks of a cron job come and go.
+        for job in
+            differing(&self.jobs, &later.jobs).filter(|job| !theirs.cron_jobs.contains_key(job))
+        {
+            all.insert(match (self.jobs.get(&job), later.jobs.get(&job)) {
+                (None, _) => Setback::Job(job),
+                (_, None) => Setback::RevivedJob(job),
+                (Some((_, old)), Some((_, new))) if old != new => Setback::Release(job),
+                _ => Setback::Instances(job),
+            });
+        }
+        all
+    }
+}
+
+fn differing<'a, T: PartialEq>(
+    one: &'a BTreeMap<String, T>,
+    other: &'a BTreeMap<String, T>,
+) -> impl Iterator<Item = String> {
+    let names = one.keys().chain(other.keys());
+    names
+        .filter(|name| one.get(*name) != other.get(*name))
+        .cloned()
+}
