@@ -113,3 +113,12 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
         assert_eq!(walk.sim.replay().side_actions, walk.sim.state.side_actions);
     });
 }
+
+#[test]
+fn the_stop_does_not_promise_a_step_that_a_recovered_log_leaves_out() {
+    story(SURVIVOR, |walk| {
+        walk.reach(&answers(Scenario::LostQuorum), "stop-schedulers");
+        let screen = walk.type_keys(&mut ScriptedWizard::default(), "");
+        assert!(screen.contains("from Mesos, if needed"), "{screen}");
+    });
+}

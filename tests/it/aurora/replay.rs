@@ -112,6 +112,7 @@ async fn the_diagnosis_and_the_commands_name_the_same_hole() {
         page.contains("--to NEW") && !page.contains("no data of Aurora"),
         "{page}"
     );
+    assert!(run("log rebuild s1 s2 s3 --to rebuilt").contains("may have two tasks"));
     run("backup replay scheduler-backup-1 --log s1 --log s2 --log s3 --to new");
     assert!(run("backup inspect new").contains("stays paused"));
 }
