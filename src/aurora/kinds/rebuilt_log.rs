@@ -338,14 +338,10 @@ fn add_log_outputs(
     let begin = report
         .begins_at
         .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
-    // No leader writes position 0.
-    let is_whole = report.missing.iter().all(|span| span.last == 0)
-        && report.disputed.is_empty()
-        && !report.end_may_be_lost;
     let members = json!({
         "fit": "yes", "log": log, "begin": begin, "from": contributors.joined(" and "), "loses": loses,
         "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
-        "whole": yes_no(is_whole),
+        "whole": yes_no(report.is_whole()),
     });
     outputs.extend(members.as_object().cloned().unwrap_or_default());
     let mut costs = Vec::new();

@@ -138,7 +138,7 @@ fn print_report(
             ),
         );
     }
-    if report.end_may_be_lost || report.missing.iter().any(|span| span.last > 0) {
+    if !report.is_whole() {
         page.hanging("", "Mesos accepts this log, but an instance may have two tasks or none. If you have a backup, prefer `firstlight backup replay`, which repairs that.");
     }
     if !args.dry_run {

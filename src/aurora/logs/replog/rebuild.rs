@@ -57,6 +57,15 @@ pub struct RebuildReport {
     pub replicas: Vec<Contribution>,
 }
 
+impl RebuildReport {
+    /// Returns whether the replicas show no loss. No leader writes position 0, so it may be missing.
+    pub fn is_whole(&self) -> bool {
+        self.missing.iter().all(|span| span.last == 0)
+            && self.disputed.is_empty()
+            && !self.end_may_be_lost
+    }
+}
+
 /// Part of one replica in a rebuilt log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Contribution {
