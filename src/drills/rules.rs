@@ -1,4 +1,4 @@
-//! What a drill has to know about a system: its faults, its cluster, and how to count a loss.
+//! A system's rules for drills: its faults, its cluster, and how to count a loss.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! What a person has to answer next, the questions of a step, and which answers can still change.
+//! The next question for a person, the questions of a step, and which answers can still change.
 
 use super::{
     RenderContext, State, StepState, StepStatus, context::secret_placeholder,

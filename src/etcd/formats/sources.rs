@@ -220,8 +220,8 @@ pub fn rank<'a>(
     }
 }
 
-/// A cluster that was wiped by mistake is another installation too, and may have snapshots of its own. But nobody goes
-/// on with it for a week.
+/// Marks earlier installations as replaced once the snapshots of the current one span a week. A younger installation may
+/// be a cluster that was wiped by mistake.
 fn mark_replaced(sources: &mut [(&RestoreSource, Origin)]) {
     const WEEK_MS: i64 = 7 * 24 * 3_600_000;
     let own = sources.iter().filter(|(source, origin)| {

@@ -1,4 +1,4 @@
-//! What a cluster loses if it goes back from one state to an earlier one, apart from running tasks.
+//! The jobs, releases, quotas and cron jobs that a cluster loses if it returns to an earlier state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
