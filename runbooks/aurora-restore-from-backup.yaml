@@ -19,6 +19,7 @@ phases:
     title: Diagnose
     steps:
       - include: aurora-restore-from-backup/1-prepare-diagnose.yaml
+      - include: aurora-restore-from-backup/1-prepare-choose.yaml
   - id: prepare
     title: Stop
     steps:

@@ -100,6 +100,7 @@ actions::kinds! {
 runbook::ship! {
     "aurora-restore-from-backup.yaml",
     "aurora-restore-from-backup/1-prepare-diagnose.yaml",
+    "aurora-restore-from-backup/1-prepare-choose.yaml",
     "aurora-restore-from-backup/1-prepare-stop.yaml",
     "aurora-restore-from-backup/2-assess-damaged-log.yaml",
     "aurora-restore-from-backup/2-assess-new-log.yaml",
