@@ -108,18 +108,33 @@ conditions:
   replaces_log: { text: "{{ inputs.keep_log }}", is: ["no"] }
   can_recover_log: { all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
   log_was_rebuilt: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
-  log_has_losses: { text: "{{ outputs.rebuilt.whole }}", is: ["no"] }
-  replay_is_best: { all: [{ text: "{{ outputs.repaired.best }}", known: true }, { text: "{{ outputs.repaired.best }}", is: [replay] }] }
+  wants_earlier_state: { all: [{ mode: recovery }, { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }] }
+  trains_on_healthy_log: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
+  has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
+  a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
+  wants_other_backup: { text: "{{ inputs.course }}", is: [another backup] }
+  undoes_mistake: { text: "{{ inputs.course }}", is: [undo a mistake] }
+  # For an answers file, `restore` alone names no plan: its `survivor` and `backup` do.
+  names_a_plan: { any: [{ not: { text: "{{ inputs.course }}", is: [restore] } }, { text: "{{ inputs.pause_updates }}", is: ["yes"] }] }
+  plan_loses_nothing: { text: "{{ outputs.plan.plan.loses_nothing }}", is: ["yes"] }
+  updates_go_on: { not: { text: "{{ outputs.plan.plan.updates }}", is: [""] } }
+  writes_backup_first: { text: "{{ inputs.new_backup }}", is: ["yes"] }
+  log_is_not_best: { all: [{ text: "{{ outputs.repaired.best }}", known: true }, { not: { text: "{{ outputs.repaired.best }}", is: [log] } }] }
+  all_logs_were_read: { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }
   repairs_log: { text: "{{ inputs.survivor }}", is: [repair] }
   log_is_lost: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
   kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
   writes_recovered_log: { text: "{{ inputs.survivor }}", is: [copy] }
+  plans_with_log: { any: [writes_recovered_log, { text: "{{ outputs.plan.plan.way }}", is: [log] }] }
   checks_copies: { text: "{{ inputs.survivor }}", is: [copy, copied] }
+  ends_recovered:
+    all: [{ text: "{{ session.ending }}", is: [early] }, { any: [checks_copies, { text: "{{ inputs.other_restore }}", is: [keep it] }] }]
   copies_are_good: { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
   one_copy_is_bad: { text: "{{ outputs.copied.decision }}", is: [one_replica] }
   log_begins_at_start: { text: "{{ outputs.begin.at }}", is: [none] }
   someone_restored: { text: "{{ outputs.other.found }}", is: ["yes"] }
-  has_changed: { text: "{{ session.changed }}", is: ["yes"] }
+  # The backup before a training is the only change before the stop, and needs no clean-up.
+  has_changed: { text: "{{ session.stopped }}", is: ["yes"] }
   runs_to_the_end: { text: "{{ session.ending }}", is: [none] }
   quorum_has_state: { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
   logs_conflict: { text: "{{ outputs.meant.contrary }}", is: [several] }
@@ -136,6 +151,7 @@ defaults:
     cluster: "{{ cluster.name }}"
     committed: { among: schedulers, path_var: log_dir, quorum: "{{ cluster.quorum }}" }
   backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
+  chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}" }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
   flags: { service: scheduler, file: { file: "{{ host.flags_file }}" }, running: { url: "{{ host.api_url }}" } }
   impact: { master: "{{ cluster.master_url }}" }
@@ -156,6 +172,7 @@ defaults:
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }
   master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+  no_new_facts: { master: "{{ cluster.master_url }}" }
   other_restore:
     among: schedulers
     path_var: log_dir
@@ -163,9 +180,10 @@ defaults:
     kept: "{{ inputs.keep_log }}"
     stopped: stopped
     backups: found
-  replayed_backup: { master: "{{ cluster.master_url }}" }
+  recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir }
   replica: { path: "{{ host.log_dir }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
+  serving_leader: { among: schedulers, url_var: api_url }
   sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}" }
   vars: { url: "{{ host.api_url }}" }
   verdict: { quorum: "{{ cluster.quorum }}" }
@@ -184,19 +202,19 @@ outline:
   - title: Prepare
     items:
       - { title: Look at the cluster, from: running-tasks }
-      - { title: Decide what to do, from: decide }
+      - { title: Choose how to recover, from: decide }
       - { title: Stop the schedulers, from: stop-schedulers }
   - title: Assess log damage
     items:
       - { title: Check every replica, from: replicas-stopped }
-      - { title: Write the recovered log, from: set-lost-aside, when: seems_recoverable }
+      - { title: Write the recovered log, from: set-lost-aside, when: plans_with_log }
       - { title: Give up the log, from: copies-fail, when: { text: "{{ inputs.survivor }}", is: [restore] } }
       - { title: Isolate from Mesos, from: block-traffic }
       - { title: Reinitialize the log, from: move-aside }
   - title: Restore
     items:
       - { title: Elect a leader, from: start-initialized }
-      - { title: Choose a backup, from: list-backups }
+      - { title: Prepare the backup, from: list-backups }
       - { title: Stage it on the leader, from: copy-backup }
       - { title: Commit it, from: commit }
   - title: Clean up
@@ -219,12 +237,13 @@ branches:
   - { when: can_recover_log, say: the stopped log can be recovered }
   - { when: log_was_rebuilt, say: a log could be built }
   - { when: writes_recovered_log, say: you chose to recover the log }
+  - { when: plans_with_log, say: your plan recovers the log }
   - { when: checks_copies, say: the recovered log was copied }
   - { when: copies_are_good, say: every copy is good }
   - { when: one_copy_is_bad, say: only a quorum of the copies is good }
   - { when: log_begins_at_start, say: every old log was renamed }
   - { when: someone_restored, say: someone else has restored a backup }
-  - { when: has_changed, say: this session has changed something }
+  - { when: has_changed, say: this session has stopped the schedulers }
   - { when: runs_to_the_end, say: the procedure has not ended early }
   - { when: { not: runs_to_the_end }, say: the procedure has ended early }
   - { when: quorum_has_state, say: a quorum has the right state }
@@ -245,7 +264,18 @@ branches:
   - { when: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }, say: the diagnosis is unchanged }
   - { when: log_is_lost, say: the stopped log is lost }
   - { when: { not: log_is_lost }, say: the stopped log is not lost }
-  - { when: log_has_losses, say: it has lost entries }
+  - { when: wants_earlier_state, say: you recover although a quorum is good }
+  - { when: wants_other_backup, say: you chose another backup }
+  - { when: undoes_mistake, say: you chose to undo a mistake }
+  - { when: { text: "{{ inputs.course }}", is: [restore] }, say: you chose the first plan }
+  - { when: { text: "{{ inputs.course }}", is: [restore, adopt, log, backup] }, say: you chose a listed plan }
+  - { when: updates_go_on, say: the plan has rolling updates }
+  - { when: plan_loses_nothing, say: the plan loses nothing }
+  - { when: writes_backup_first, say: you chose to write a backup first }
+  - { when: ends_recovered, say: the cluster was recovered without a commit }
+  - { when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }, say: a scheduler leads }
+  - { when: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }, say: a scheduler leads after such a recovery }
+  - { when: { not: { text: "{{ outputs.fresh.scheduler_backup_success }}", is: [""] } }, say: a new backup was written }
   - { when: { not: repairs_log }, say: you did not choose to repair it }
   - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
   - { when: { text: "{{ outputs.begin.sure }}", is: ["no"] }, say: the end of an old log is unknown }

@@ -4,25 +4,44 @@
 # A simulated training ends in this file.
 
 - id: early-replay
-  title: Look for changes after the backup
-  why: A damaged log usually still has transactions from after the backup. With them, a restore kills fewer tasks.
-  expect: How many there are, and what a restore with them would kill.
+  title: Compare the ways to recover
+  why: >-
+    A damaged log usually still has changes from after the backup. Firstlight builds every state that the files allow, and
+    compares it with the running tasks.
+  expect: Each plan with the tasks that it kills, and the jobs, releases, quotas and cron jobs that it loses.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-  when: seems_lost
+  when: { not: wants_earlier_state }
   danger: reads
   may_skip: true
-  timeout: 120s
+  timeout: 30min
   do:
-    - replayed_backup: { backups: early, replicas: replicas, preview: true }
-      register: replayed
+    - rebuilt_log: { replicas: replicas, around: "{{ outputs.verdict.host }}", begin: none, master: "{{ cluster.master_url }}", logs: logs }
+      when: seems_recoverable
+      register: early_log
+    - recovery_plans: { backups: early, replicas: replicas, newest: newest, rebuilt: early_log }
+      register: plans
+  watch: { no_new_facts: { since: plans }, when: { text: "{{ outputs.plans.master_lists }}", is: ["no"] }, until: decide }
+
+- id: recent-changes
+  title: List the recent changes
+  why: The log is good, so only a mistake calls for a restore. Firstlight saves the entries before Aurora truncates them.
+  expect: The changes that can be undone, and what the newest backup would lose.
+  by_hand: firstlight log dump DIRECTORY
+  when: wants_earlier_state
+  danger: reads
+  may_skip: true
+  timeout: 30min
+  do:
+    - recovery_plans: { backups: early, replicas: replicas, newest: newest, undo: true }
+      register: plans
 
 - id: decide
   title: Choose what to do
   why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
   expect: >-
-    “stop here” ends the session and changes nothing. “{{ outputs.verdict.way }}” starts the outage: Firstlight
-    stops the schedulers, and nobody can change a job until the end. It then checks the replicas again, and asks you
-    before it changes a log. A replica can only copy the log from a good one. If none is good, copying never ends.
+    “stop here” ends the session and changes nothing. Each plan starts the outage: Firstlight stops the schedulers, and
+    nobody can change a job until the end. It then compares the plans again, and asks you if the result differs.
+    A replica can only copy the log from a good one. If none is good, copying never ends.
   # One bad replica needs no restore: its scheduler copies the log from the others.
   by_hand: |-
     {{ service.scheduler.stop }}
@@ -35,13 +54,13 @@
   on: schedulers
   decision:
     headline: "{{ outputs.verdict.diagnosis }}: {{ outputs.verdict.because }}"
-    means: "Seen: {{ outputs.verdict.seen }}."
-    costs: "{{ outputs.newest.warning }}"
+    means: "Seen: {{ outputs.verdict.seen }}. {{ outputs.verdict.elsewhere }}"
+    costs: "{{ outputs.plans.warning }}"
     table: { from: verdict, list: replicas, show: [host, log, holds] }
     evidence:
       - { step: running-tasks, as: tasks }
       - { step: early-backups, as: backups }
-      - { step: early-replay, as: with log }
+      - { step: early-replay, as: plans }
   danger: reads
   confirm: key
   inputs:
@@ -51,29 +70,40 @@
       type: choice
       choices:
         - choice: restore
-          shown: "{{ outputs.verdict.way }}"
-          means: "{{ outputs.verdict.way_back }}"
-          # A dead host may still have what the others lost: only the engineer can weigh that. Killing tasks of a healthy
-          # cluster is never recommended, not even in a training.
+          shown: "{{ outputs.plans.first.name }}"
+          means: "{{ outputs.plans.first.what }}: {{ outputs.plans.first.costs }}"
+          # A dead host may still have what the others lost: only the engineer can weigh that.
           advised:
             all:
+              - has_best_plan
+              - { text: "{{ outputs.verdict.elsewhere }}", is: [""] }
               - no_host_is_back
               - any:
                   - seems_recoverable
-                  - all:
-                      - seems_lost
-                      - { text: "{{ session.left_out }}", is: [none] }
-                      - { text: "{{ outputs.verdict.unnamed }}", is: [none] }
-                      # Without a backup there is nothing to restore.
-                      - not: { text: "{{ outputs.newest.usable }}", is: ["no"] }
+                  - seems_lost
+                  - all: [trains_on_healthy_log, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
+        - choice: adopt
+          shown: and adopt tasks
+          means: "{{ outputs.plans.adopt.costs }}; guesses their release"
+          when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
+        - choice: log
+          shown: the log as it is
+          means: "{{ outputs.plans.log.costs }}"
+          when: { text: "{{ outputs.plans.log.costs }}", known: true }
+        - choice: backup
+          shown: the backup alone
+          means: "{{ outputs.plans.backup.costs }}"
+          when: { text: "{{ outputs.plans.backup.costs }}", known: true }
+        - choice: undo a mistake
+          means: such as “{{ outputs.plans.suspect.change }}”
+          when: { text: "{{ outputs.plans.suspect.change }}", known: true }
+        - choice: another backup
+          means: shows the list
+          when: { text: "{{ outputs.newest.usable }}", is: ["yes"] }
         - choice: do not restore
           shown: stop here
           means: changes nothing
-          advised:
-            all:
-              - { mode: recovery }
-              - no_host_is_back
-              - { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
+          advised: { all: [wants_earlier_state, no_host_is_back] }
         - choice: simulate
           shown: simulate a lost log
           means: an exercise; changes nothing
@@ -138,6 +168,88 @@
     when: { text: "{{ inputs.course }}", is: [simulate] }
     outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
 
+- id: other-backup
+  title: Choose another backup
+  why: The cluster goes back to this backup as it is, without the log's later changes.
+  expect: It is usable, and has about as many tasks as its neighbours. You see its costs before the stop.
+  by_hand: firstlight backup list --cluster {{ cluster.name }}
+  when: wants_other_backup
+  decision:
+    headline: The cluster goes back to the moment of a backup
+    means: Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
+  danger: reads
+  confirm: key
+  inputs:
+    - id: other_backup
+      title: Which backup?
+      type: pick
+      from: early
+      list: backups
+      value: path
+      show: [age, host, fit, impact, name]
+      only_fit: true
+  timeout: 30min
+  do:
+    - { chosen_plan: { backup: "{{ inputs.other_backup.sha256 }}" }, register: plan }
+
+- id: choose-moment
+  title: Choose the change to undo
+  why: The log has every change since its last snapshot. The cluster goes back to just before the one that you choose.
+  expect: The changes that people have made, newest first. All later ones are undone, too.
+  by_hand: |-
+    firstlight log dump DIRECTORY
+    firstlight backup replay FILE --log DIRECTORY --until POSITION --to NEW   # the position before the change
+  when: undoes_mistake
+  decision:
+    headline: Undo a change, and all later ones
+    means: >-
+      The list reaches back to {{ outputs.plans.reach }}. For an earlier state, go back (b) and choose a backup. You see the
+      costs before the stop.
+  danger: reads
+  confirm: key
+  inputs:
+    - id: moment
+      title: Go back to just before which change?
+      type: pick
+      from: plans
+      list: moments
+      value: position
+      show: [time, change]
+      agreed: { answer: "{{ outputs.plans.suspect.position }}" }
+  timeout: 30min
+  do:
+    - { chosen_plan: { moment: "{{ inputs.moment }}" }, register: plan }
+
+- id: plan
+  title: Record the chosen plan
+  why: After the stop, Firstlight asks again only if this plan costs more, or is no longer the best.
+  expect: The plan and its costs.
+  by_hand: Write down the plan and its costs.
+  when: { text: "{{ inputs.course }}", is: [restore, adopt, log, backup] }
+  danger: reads
+  do:
+    - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
+
+- id: plan-updates
+  title: Pause the rolling updates?
+  why: Aurora goes on with an update as soon as it registers, and kills its next instance. Its owner may have aborted it since.
+  expect: Firstlight pauses them in a copy of the backup. Their owners continue them with `aurora update resume`.
+  by_hand: Right after the last start, run `aurora update pause` for each job.
+  when: { all: [updates_go_on, { not: { all: [{ mode: training }, plan_loses_nothing] } }] }
+  decision:
+    headline: The restored state has rolling updates
+    means: "Aurora goes on with them as soon as it is up, and kills their next instances: {{ outputs.plan.plan.updates }}."
+  danger: reads
+  confirm: key
+  inputs:
+    - id: pause_updates
+      title: Pause them in the restored file?
+      type: choice
+      choices:
+        - { choice: "yes", shown: pause them, means: "their owners run `aurora update resume`", advised: updates_go_on }
+        - { choice: "no", shown: let them go on, means: "they may kill more tasks" }
+      default: "no"
+
 - id: still-serves
   title: Confirm that a working cluster has to be stopped
   why: >-
@@ -151,9 +263,8 @@
   decision:
     headline: "{{ cluster.name }} is still up"
     means: >-
-      A scheduler is registered with the Mesos master. The next steps stop it for everybody, and a restore kills the tasks
-      that were started after the backup.
-    evidence: [{ step: running-tasks, as: tasks }]
+      A scheduler is registered with the Mesos master. The next steps stop it for everybody.
+    evidence: [{ step: running-tasks, as: tasks }, { step: plan, as: plan }, { step: other-backup, as: plan }, { step: choose-moment, as: plan }]
   danger: reads
   checklist:
     - id: meant
@@ -167,10 +278,10 @@
     adds the log's later changes to the newest backup.
   expect: The old log stays where it is, or is renamed and kept.
   by_hand: Decide.
-  when: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
+  when: trains_on_healthy_log
   decision:
     headline: The log is healthy. Keep it, or practise with a new one?
-    means: Either way Firstlight adds the log's later changes to the newest backup. You see any kills before the commit.
+    means: Either way, the first plan has the leader write a new backup now, and adds the changes up to the stop.
   danger: reads
   confirm: key
   inputs:
@@ -181,3 +292,45 @@
         - { choice: "yes", means: restores the backup into this log, advised: { mode: training } }
         - { choice: "no", means: "renames and keeps it, and initializes a new one, as after a loss" }
       default: "no"
+
+# An answers file has to ask for it, because a new backup would change which one it restores.
+- id: training-leader
+  title: Find the leader for a new backup
+  why: With a new backup, a training loses nothing even if the log's later changes cannot be added.
+  expect: One scheduler is active.
+  by_hand: aurora_admin get_scheduler {{ cluster.name }}
+  when: { all: [trains_on_healthy_log, { text: "{{ inputs.course }}", is: [restore] }] }
+  danger: reads
+  confirm: key
+  with: keep-or-anew
+  may_skip: true
+  timeout: 20s
+  inputs:
+    - id: new_backup
+      title: Have the leader write a new backup?
+      type: choice
+      choices: ["yes", "no"]
+      default: "no"
+      agreed: { answer: "yes" }
+  do:
+    - { serving_leader: {}, when: writes_backup_first, register: serving }
+
+- id: training-backup
+  title: Write a backup for the training
+  why: The training restores this backup, with the changes up to the stop.
+  expect: The counter of successful backups goes up.
+  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
+  on: { host: "{{ outputs.serving.name }}" }
+  when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }
+  danger: changes
+  confirm: key
+  with: training-leader
+  may_skip: true
+  idempotent: true
+  timeout: 300s
+  undo: { unneeded: "another backup does no harm" }
+  do:
+    - aurora: { backup: {} }
+  gates:
+    - serving_leader: { more_backups_than: "{{ outputs.serving.backups }}" }
+      say: a backup was written

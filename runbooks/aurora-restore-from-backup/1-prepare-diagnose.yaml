@@ -247,7 +247,6 @@
   why: A restore kills every task that was started after the backup. No scheduler has been stopped yet.
   expect: The newest usable backup is younger than {{ inputs.max_backup_age }}. If it is not, the next page says so.
   by_hand: Compare the time of the newest backup with {{ inputs.max_backup_age }}.
-  when: { not: seems_recoverable }
   danger: reads
   may_skip: true
   do:

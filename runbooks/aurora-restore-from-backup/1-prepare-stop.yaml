@@ -20,6 +20,7 @@
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
     means: "{{ outputs.before.continue_text }} Nobody can change a job until the end."
+    evidence: [{ step: plan, as: plan }, { step: other-backup, as: plan }, { step: choose-moment, as: plan }]
   danger: changes
   confirm: { type: "stop {{ cluster.name }}" }
   idempotent: true

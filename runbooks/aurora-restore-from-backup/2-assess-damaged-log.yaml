@@ -106,19 +106,23 @@
       when: log_was_rebuilt
 
 - id: try-repair
-  title: Find out what the lost entries have left behind
+  title: Compare the plans again
   why: >-
     A log with holes can have two tasks for one instance, or none. Aurora starts with it, and fails later. A replay of the
     same entries over the newest backup repairs that.
   expect: Whether a replay is possible, what it repairs, and which tasks it kills. No host is changed.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-  when: { all: [can_recover_log, log_has_losses] }
+  when: can_recover_log
   danger: reads
   may_skip: true
   timeout: 300s
   do:
-    - replayed_backup: { backups: early, replicas: stopped, rebuilt: rebuilt, preview: true }
+    - recovery_plans: { backups: early, replicas: stopped, rebuilt: rebuilt, chosen: plan, back: "{{ session.back }}" }
       register: repaired
+  watch:
+    no_new_facts: { since: repaired, back: "{{ session.back }}" }
+    when: { any: [a_host_is_excluded, { text: "{{ outputs.repaired.master_lists }}", is: ["no"] }] }
+    until: set-lost-aside
 
 - id: bring-back
   title: Recover the log, or restore a backup?
@@ -142,8 +146,8 @@
   when: can_recover_log
   decision:
     headline: "{{ outputs.final.diagnosis }}"
-    means: "Every scheduler is stopped. No log has been changed. If you recover the log: {{ outputs.rebuilt.kills_text }}."
-    costs: "{{ outputs.rebuilt.costs }}."
+    means: "No log has been changed. If you recover the log: {{ outputs.rebuilt.kills_text }}. {{ outputs.final.elsewhere }}"
+    costs: "{{ outputs.repaired.warning }}"
     table: { from: rebuilt, list: killed_jobs, show: [kills, job, owners] }
     evidence: [{ step: replicas-stopped, as: log }]
   danger: reads
@@ -156,7 +160,7 @@
           shown: recover the log
           means: "builds one log from all replicas; loses {{ outputs.rebuilt.loses }}"
           when: log_was_rebuilt
-          advised: { all: [log_was_rebuilt, { not: replay_is_best }, { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }] }
+          advised: { all: [log_was_rebuilt, { not: log_is_not_best }, all_logs_were_read] }
         - choice: restore
           shown: restore a backup instead
           means: gives this log up; you choose the backup later
@@ -167,10 +171,14 @@
           means: "{{ cluster.name }} stays down, and no log is changed"
         # It comes last, so that the other answers keep their numbers.
         - choice: repair
-          shown: recover and repair it
-          means: "repairs what the lost entries have left behind, with {{ outputs.repaired.costs }}"
-          when: replay_is_best
-          advised: { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }
+          shown: "{{ outputs.repaired.first.name }}"
+          means: "{{ outputs.repaired.first.what }}: {{ outputs.repaired.first.costs }}"
+          when: { text: "{{ outputs.repaired.best }}", is: [replay, backup] }
+          advised: log_is_not_best
+      agreed:
+        answer: "{{ outputs.repaired.survivor }}"
+        when: { text: "{{ outputs.repaired.stands }}", is: ["yes"] }
+        unattended: names_a_plan
   confirm: key
   ends:
     when: { text: "{{ inputs.survivor }}", is: [stop here] }

@@ -108,9 +108,7 @@
   decision:
     headline: Reinitialize the replicated log on every host
     means: The old logs are renamed and kept.
-    costs: >-
-      {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
-      abort (A): no log has been changed yet, and another session checks all logs.
+    costs: "{{ session.unread }} IS BACK. Before the commit, Firstlight reads its log, and offers the changes that it has."
   danger: destroys
   confirm: { type: "move the log of {{ cluster.name }} aside" }
   undo: inverse

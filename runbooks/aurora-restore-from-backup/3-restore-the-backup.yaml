@@ -154,6 +154,47 @@
     when: { text: "{{ inputs.other_restore }}", is: [keep it] }
     outcome: kept {{ outputs.other.name }}, which someone else has restored
 
+- id: replay-readable
+  title: Make the backup of the chosen plan
+  why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
+  expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
+  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  when: { all: [{ not: log_is_lost }, { not: wants_earlier_state }] }
+  danger: reads
+  may_skip: true
+  timeout: 30min
+  do:
+    - recovery_plans:
+        { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}" }
+      register: replayed
+  again_from: choose-backup
+  holds_until: choose-backup
+  gates:
+    - files: { exists: { path: "{{ outputs.replayed.file }}" } }
+      say: the new backup is on this machine
+      when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
+
+- id: replay-earlier
+  title: Make the backup of the earlier state
+  why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
+  expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
+  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  when: { all: [{ not: log_is_lost }, wants_earlier_state] }
+  danger: reads
+  may_skip: true
+  timeout: 30min
+  do:
+    - recovery_plans:
+        { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}",
+          undo: true }
+      register: replayed
+  again_from: choose-backup
+  holds_until: choose-backup
+  gates:
+    - files: { exists: { path: "{{ outputs.replayed.file }}" } }
+      say: the new backup is on this machine
+      when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
+
 - id: replay
   title: Add the later changes to the newest backup
   why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
@@ -164,7 +205,7 @@
   confirm: key
   with: [move-aside, stop-schedulers]
   may_skip: true
-  timeout: 300s
+  timeout: 30min
   inputs:
     - id: adopt_jobs
       title: Adopt running tasks that no log knows
@@ -176,27 +217,9 @@
       table: adoptable
       optional: true
   do:
-    - replayed_backup: { backups: found, replicas: stopped, adopt: "{{ inputs.adopt_jobs }}" }
-      register: replayed
-  again_from: choose-backup
-  holds_until: choose-backup
-  gates:
-    - files: { exists: { path: "{{ outputs.replayed.file }}" } }
-      say: the new backup is on this machine
-      when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
-
-# A recovery with a healthy log is meant to undo its last changes, so it gets no replay.
-- id: replay-readable
-  title: Add the changes up to the stop to the newest backup
-  why: The log can be read, and has the changes since the backup. With them, a restore loses the least.
-  expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-  when: { all: [{ not: log_is_lost }, { any: [{ mode: training }, can_recover_log] }] }
-  danger: reads
-  may_skip: true
-  timeout: 300s
-  do:
-    - replayed_backup: { backups: found, replicas: stopped }
+    - recovery_plans:
+        { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}",
+          adopt: "{{ inputs.adopt_jobs }}" }
       register: replayed
   again_from: choose-backup
   holds_until: choose-backup
@@ -220,13 +243,15 @@
     headline: The cluster goes back to the moment of a backup
     means: >-
       Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
-    costs: >-
-      {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
-      abort (A): another session checks all logs.
+    costs: "{{ outputs.replayed.warning }}"
   danger: reads
   confirm: key
   holds_until: commit
   again_from: list-backups
+  watch:
+    no_new_facts: { since: replayed, back: "{{ session.back }}" }
+    when: { any: [a_host_is_excluded, { text: "{{ outputs.replayed.master_lists }}", is: ["no"] }] }
+    until: commit
   inputs:
     - id: backup
       title: Which backup?
@@ -237,6 +262,10 @@
       value: path
       show: [age, host, fit, impact, name]
       default: first
+      agreed:
+        answer: "{{ outputs.replayed.path }}"
+        when: { text: "{{ outputs.replayed.stands }}", is: ["yes"] }
+        unattended: names_a_plan
   do:
     - backup:
         path: "{{ inputs.backup.path }}"
@@ -279,7 +308,7 @@
   when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
   decision:
     headline: This backup is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
-    means: Every task that was started since then is killed. To choose another backup, go back (b). The newest is on top.
+    means: "{{ outputs.impact.kills_text }}. To choose another backup, go back (b). The newest is on top."
   danger: reads
   checklist:
     - id: owners-told
@@ -413,6 +442,7 @@
     # A log that was kept may have the backup's snapshot already. After the commit only a later one counts.
     - replica: {}
       register: uncommitted
+  watch: { no_new_facts: { since: doomed }, when: { text: "{{ outputs.doomed.master_lists }}", is: ["no"] }, until: commit }
 
 - id: commit
   title: Commit the backup
@@ -431,7 +461,7 @@
     means: >-
       {{ outputs.doomed.gone_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
     costs: >-
-      {{ session.unread }} IS BACK, and nobody has checked its log. It may be the only good one. To use it,
+      {{ session.unread }} IS BACK, and nothing from its log is in this backup. If that log may be good,
       abort (A): another session checks all logs.
     table: { from: doomed, list: killed_jobs, show: [kills, job, after, owners] }
   checklist:

@@ -421,6 +421,54 @@
     - aurora: { backup: {} }
   gates:
     - vars: { at_least: { scheduler_backup_success: 1 } }
+      register: fresh
+      say: a backup was written
+
+- id: as-before
+  title: Compare the cluster with how it was
+  why: A training must lose nothing. The new backup shows what the leader has now.
+  expect: The same jobs, tasks, quotas and cron jobs as at the stop, unless someone has changed them since the start.
+  by_hand: firstlight backup diff OLD NEW   # the restored backup, and the new one
+  on: { host: "{{ outputs.final.name }}" }
+  when: { all: [trains_on_healthy_log, { not: { text: "{{ outputs.fresh.scheduler_backup_success }}", is: [""] } }] }
+  danger: reads
+  may_skip: true
+  timeout: 300s
+  outcome: "{{ outputs.trained.text }}"
+  do:
+    - { backups: {}, register: latest }
+    - { same_state: { before: replayed, backups: latest }, register: trained }
+
+- id: recovered-leader
+  title: Wait for a leader that can write a backup
+  why: The newest backup is from before this recovery. The next one should not have to go back to it.
+  expect: One scheduler is active. If none is, the last page says what to do.
+  by_hand: aurora_admin get_scheduler {{ cluster.name }}
+  when: { all: [ends_recovered, quorum_has_state, { not: logs_conflict }] }
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - { serving_leader: {}, register: recovered }
+
+- id: recovered-backup
+  title: Write a backup of the recovered state
+  why: The next recovery then starts from here.
+  expect: The counter of successful backups goes up.
+  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
+  on: { host: "{{ outputs.recovered.name }}" }
+  when: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }
+  danger: changes
+  confirm: key
+  with: start-normal
+  may_skip: true
+  idempotent: true
+  timeout: 300s
+  undo: { unneeded: "another backup does no harm" }
+  do:
+    - aurora: { backup: {} }
+  gates:
+    - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
       say: a backup was written
 
 - id: purge

@@ -296,7 +296,7 @@ impl DebriefBuilder<'_> {
             self.diagnosis = Some((model.id.clone(), at));
         }
         // An earlier confirmation covers it, unless the session was resumed in between.
-        if !model.with.is_empty() || !needs_decision {
+        if !model.with.is_empty() && !self.state.is_decided_anew(model) || !needs_decision {
             if took_ms > COVERED_MS_MAX {
                 self.add_decision(took_ms, at, model.title.clone(), Vec::new());
             }

@@ -174,7 +174,10 @@ fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurpris
                 (host_of(records, *attempt), cause.as_ref(), why.as_str())
             }
             Outcome::InDoubt { why } => (host_of(records, *attempt), None, why.as_str()),
-            Outcome::Done(_) | Outcome::Cancelled { .. } => return false,
+            Outcome::Done(report) => {
+                return happened.file.is_some() && report.outputs.get("differs").is_some();
+            }
+            Outcome::Cancelled { .. } => return false,
         },
         Event::RowStopped { host, why, .. } => (from_ref(host), None, why.as_str()),
         Event::HostExcluded { host, .. } | Event::ExcludedHostObserved { host, .. } => {

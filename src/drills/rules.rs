@@ -69,8 +69,8 @@ pub trait DrillRules: Sync {
 #[derive(Clone, Copy, PartialEq)]
 pub struct SurpriseNames {
     pub hosts: [&'static str; 3],
-    /// The steps that stop the service, that prepare its hosts, and that choose a backup.
-    pub steps: [&'static str; 3],
+    /// The steps that stop the service, that prepare its hosts, that choose a backup, and the last question before its copy.
+    pub steps: [&'static str; 4],
     pub can_fill_disks: bool,
 }
 

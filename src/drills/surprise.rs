@@ -255,17 +255,17 @@ pub fn find(words: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<
 
 /// Gives an included surprise the steps and the hosts of another system. `None` if that has no such step.
 fn renamed(mut surprise: Surprise, from: SurpriseNames, to: SurpriseNames) -> Option<Surprise> {
-    let rename = |name: &str, from: [&str; 3], to: [&str; 3]| {
-        from.into_iter()
+    let rename = |name: &str, from: &[&str], to: &[&str]| {
+        from.iter()
             .zip(to)
-            .find_map(|(old, new)| (old == name).then(|| new.to_owned()))
+            .find_map(|(old, new)| (*old == name).then(|| (*new).to_owned()))
     };
     if let SurpriseTrigger::After(step) | SurpriseTrigger::While(step) = &mut surprise.when {
-        *step = rename(step, from.steps, to.steps)?;
+        *step = rename(step, &from.steps, &to.steps)?;
     }
     surprise.host = surprise
         .host
-        .and_then(|host| rename(&host, from.hosts, to.hosts));
+        .and_then(|host| rename(&host, &from.hosts, &to.hosts));
     Some(surprise)
 }
 

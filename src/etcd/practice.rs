@@ -101,7 +101,7 @@ impl DrillRules for Etcd {
     fn surprise_names(&self) -> Option<SurpriseNames> {
         Some(SurpriseNames {
             hosts: ["m1", "m2", "m3"],
-            steps: ["stop", "hold", "choose"],
+            steps: ["stop", "hold", "choose", "choose"],
             can_fill_disks: false,
         })
     }

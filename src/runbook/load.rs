@@ -491,8 +491,11 @@ impl Checker<'_> {
         }
         if let Some(watch) = &step.watch {
             self.require_read_only(&watch.kind, &path.key("watch"), "a watch");
-            if !matches!(step.on, crate::model::Target::Group(_)) {
-                self.error(&path.key("watch"), "a watch needs `on` with a group");
+            if watch.stops.is_some() && !matches!(step.on, crate::model::Target::Group(_)) {
+                self.error(
+                    &path.key("watch"),
+                    "a watch with `stops` needs `on` with a group",
+                );
             }
         }
         self.check_undo(step, path);

@@ -225,7 +225,7 @@ pub struct Step {
     pub meanwhile: Option<Text>,
     /// An action that a person can choose while this step waits.
     pub offer: Option<OfferedAction>,
-    /// A check that goes on after this step, and stops a service if it fails.
+    /// A check that goes on after this step. If it fails, a service is stopped, or the session goes back.
     pub watch: Option<Watch>,
     /// How the cluster is after an abort, once this step is done or has changed something. It replaces the text of the
     /// runbook, and those of earlier steps.
@@ -299,6 +299,11 @@ impl Step {
     /// True if it only asks a question, and does nothing else.
     pub fn is_question_only(&self) -> bool {
         self.actions.is_empty() && self.gates.is_empty() && !self.inputs.is_empty()
+    }
+
+    /// True if an earlier decision may answer one of its questions.
+    pub fn may_be_agreed(&self) -> bool {
+        self.inputs.iter().any(|input| input.agreed.is_some())
     }
 
     /// True if a person does its work, and then confirms that.
@@ -532,15 +537,18 @@ impl Gate {
 }
 
 /// A check that runs every two seconds on each host of its step, from the end of that step: exactly one kind. If it
-/// fails, Firstlight stops a service on that host at once and without asking. An unknown result stops nothing.
+/// fails, Firstlight acts at once and without asking. An unknown result does nothing.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
 pub struct Watch {
     #[serde(flatten)]
     #[schemars(skip)]
     pub kind: Kind,
-    /// The service to stop.
-    pub stops: String,
+    /// The service to stop on that host. Without it, the session goes back to this step, or to its `again_from` if that
+    /// is earlier. It goes back only over changes that were confirmed with this step and are `idempotent`.
+    pub stops: Option<String>,
+    /// Nothing is watched unless this is true.
+    pub when: Option<Condition>,
     /// The id of a later step. The watch ends when that step is over, or after an abort.
     pub until: StepId,
 }
@@ -636,11 +644,27 @@ pub struct Input {
     pub kind: InputKind,
     /// The answer that is filled in at first.
     pub default: Option<Text>,
+    /// The answer that follows from an earlier decision.
+    pub agreed: Option<AgreedAnswer>,
     /// True if the step can run without an answer.
     #[serde(default)]
     pub optional: bool,
     /// Not asked unless this is true.
     pub when: Option<Condition>,
+}
+
+/// The answer to a `choice` or a `pick` that follows from an earlier decision. The step's `with` counts only while this
+/// answer stands, and nobody has gone back over the step.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Agreed")]
+pub struct AgreedAnswer {
+    /// The answer. It is selected if it is known and offered.
+    pub answer: Text,
+    /// It stands only if this is true. Otherwise the engineer is asked.
+    pub when: Option<Condition>,
+    /// If this is true, it also replaces `default` for an answers file. The run ends if the answer does not stand.
+    pub unattended: Option<Condition>,
 }
 
 /// A regular expression that the whole answer must match.

@@ -28,7 +28,7 @@ const ROOTS: [&str; 7] = [
     "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
 ];
 /// The names below `session`.
-const SESSION_NAMES: [&str; 11] = [
+const SESSION_NAMES: [&str; 12] = [
     "id",
     "operator",
     "mode",
@@ -36,6 +36,7 @@ const SESSION_NAMES: [&str; 11] = [
     "ending",
     "changed",
     "no_way_back",
+    "stopped",
     "left_out",
     "back",
     "returned",
@@ -202,6 +203,12 @@ impl<'a> NameChecker<'a, '_> {
         for (path, input) in path.list("inputs", inputs) {
             self.check_texts(&input.help, &path.key("help"), &scope);
             self.check_texts(&input.default, &path.key("default"), &scope);
+            if let Some(agreed) = &input.agreed {
+                let path = path.key("agreed");
+                self.check_texts([&agreed.answer], &path.key("answer"), &scope);
+                self.check_condition(&agreed.when, &path.key("when"), &scope);
+                self.check_condition(&agreed.unattended, &path.key("unattended"), &scope);
+            }
             self.check_condition_texts(&input.when, &path.key("when"), &scope);
             match &input.kind {
                 InputKind::Host(group) => self.check_group(&group.0, &path.key("group")),
@@ -304,12 +311,6 @@ impl<'a> NameChecker<'a, '_> {
             self.check_texts([&offer.say], &path.key("say"), &scope);
             self.check_condition(&offer.when, &path.key("when"), &scope);
         }
-        if let Some(watch) = &step.watch {
-            let path = path.key("watch");
-            self.check_kind(&watch.kind, &path, &scope);
-            self.check_service(&watch.stops, &path.key("stops"));
-            self.later_step(position, &watch.until.0, &path.key("until"));
-        }
         if let Some(in_doubt) = &step.in_doubt {
             let path = path.key("in_doubt");
             self.check_kind(&in_doubt.happened, &path.key("happened"), &scope);
@@ -331,6 +332,15 @@ impl<'a> NameChecker<'a, '_> {
             scope
                 .written
                 .extend(gate.register.iter().map(Register::as_str));
+        }
+        if let Some(watch) = &step.watch {
+            let path = path.key("watch");
+            self.check_kind(&watch.kind, &path, &scope);
+            self.check_condition(&watch.when, &path.key("when"), &scope);
+            if let Some(service) = &watch.stops {
+                self.check_service(service, &path.key("stops"));
+            }
+            self.later_step(position, &watch.until.0, &path.key("until"));
         }
         for (path, action) in path.list("undo", step.undo.actions()) {
             self.check_kind(&action.kind, &path, &scope);

@@ -370,8 +370,15 @@ impl<'a> Planner<'a> {
         });
         self.push_for_each_row("then watches", &rows, Block::List, &|row| {
             let watches = step.watch.iter().map(|watch| {
-                let (check, stops) = (row.describe_kind(&watch.kind), &watch.stops);
-                format!("until step {}: {check}; if not, stops {stops}", watch.until)
+                let then = watch
+                    .stops
+                    .as_ref()
+                    .map_or("goes back".to_owned(), |service| format!("stops {service}"));
+                format!(
+                    "until step {}: {}; if not, {then}",
+                    watch.until,
+                    row.describe_kind(&watch.kind)
+                )
             });
             watches.collect()
         });

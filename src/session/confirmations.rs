@@ -42,9 +42,14 @@ impl Confirmations {
         state: &State,
         model: &'m Step,
     ) -> Option<&'m ConfirmedWith> {
-        model.with.iter().find(|with| {
-            is_complete(state, with) && (self.0.contains(with) || self.covers_series(state, with))
-        })
+        model
+            .with
+            .iter()
+            .find(|with| {
+                is_complete(state, with)
+                    && (self.0.contains(with) || self.covers_series(state, with))
+            })
+            .filter(|_| !state.must_ask_again(model))
     }
 
     /// True if a confirmed step has the same `with`: after a resume, one question is enough for the rest of the steps.
@@ -52,7 +57,7 @@ impl Confirmations {
         self.0.iter().any(|confirmed| match confirmed {
             ConfirmedWith::Step(id) => state
                 .runbook_step(id)
-                .is_some_and(|step| step.with.contains(with)),
+                .is_some_and(|step| step.with.contains(with) && !step.may_be_agreed()),
             ConfirmedWith::Begin | ConfirmedWith::Abandon => false,
         })
     }
@@ -62,7 +67,14 @@ impl Confirmations {
         let step = state
             .current_step()
             .filter(|step| step.status == StepStatus::Ready && step.reopen_reason.is_none())?;
-        let with = self.covering_confirmation(state, state.runbook_step(&step.id)?)?;
+        let model = state.runbook_step(&step.id)?;
+        let with = self.covering_confirmation(state, model)?;
+        let mut open = state
+            .questions_of(model)
+            .filter(|input| !state.answers.contains_key(&input.id));
+        if let Some(answer) = open.find_map(|input| state.agreed_command(input)) {
+            return Some(answer);
+        }
         if state.is_paused || !block_reasons(state, &step.id, now).is_empty() {
             return None;
         }
@@ -95,7 +107,9 @@ pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
         .all_steps()
         .skip_while(|later| later.id != step.id)
         .skip(1)
-        .filter(|later| is_step_open(state, &later.id) && later.when.is_none())
+        .filter(|later| {
+            is_step_open(state, &later.id) && later.when.is_none() && !later.may_be_agreed()
+        })
         .filter(|later| later.with.iter().any(|with| shared.contains(&with)))
         // Steps that another open step confirms wait for that one.
         .filter(|later| {

@@ -238,6 +238,9 @@ impl<'a> RenderContext<'a> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
+        if let Some(agreed) = self.state.agreed_answer(input) {
+            return Some(agreed);
+        }
         if let Some(choice) = self.recommended_choice(input) {
             return Some(RecordedAnswer::Text(choice.value.clone()));
         }
@@ -296,6 +299,7 @@ impl<'a> RenderContext<'a> {
         let registers = [from].into_iter().chain(also_from);
         let mut entries: Vec<Value> = registers
             .flat_map(|from| self.pick_entries_in(input, from))
+            .map(|entry| self.state.marked_if_failed(entry))
             .collect();
         entries.sort_by_key(rank);
         entries
@@ -536,6 +540,7 @@ impl<'a> RenderContext<'a> {
                 join_host_names(unread)
             }
             "changed" => yes_or_no(self.state.has_changed_anything()),
+            "stopped" => yes_or_no(self.state.has_run_a_stop()),
             "no_way_back" => yes_or_no(self.state.passed_point_of_no_return().is_some()),
             _ => return Err(LookupError::Undefined),
         }))

@@ -76,6 +76,16 @@ impl State {
         self.steps.iter().any(|step| step.has_acted())
     }
 
+    /// True once a step that stops a service has begun to act.
+    pub(super) fn has_run_a_stop(&self) -> bool {
+        self.steps_with_models().any(|(step, model)| {
+            step.has_acted()
+                && model
+                    .action_kinds()
+                    .any(|kind| kind.stopped_service().is_some())
+        })
+    }
+
     fn irreversible_change_of(&self, step: &StepState, model: &Step) -> Option<IrreversibleChange> {
         let changed: Vec<&StepRow> = step
             .rows

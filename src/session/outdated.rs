@@ -27,6 +27,8 @@ pub(super) enum OutdatedCause<'a> {
     Excluded(&'a HostName),
     /// This host is about to be included again, for this reason.
     Included(&'a HostName, &'a str),
+    /// The watch of this step has found this.
+    NewFacts(&'a Step, &'a str),
     /// This step has to run again.
     Repeated(&'a StepId),
 }
@@ -85,9 +87,23 @@ impl State {
                     RedoScope::AllFromHere
                         .for_step(&step.id, format!("{host} is included again: {reason}"))
                 }),
+            OutdatedCause::NewFacts(model, seen) => self.step_without_new_facts(model, seen),
             OutdatedCause::Repeated(step) => self.step_with_dependent_findings(step),
         };
         outdated.into_iter().collect()
+    }
+
+    /// Returns the step from which everything is repeated. No confirmation survives, because it was given without these facts.
+    fn step_without_new_facts(&self, model: &Step, seen: &str) -> Option<OutdatedStep> {
+        let from = model
+            .again_from
+            .iter()
+            .chain([&model.id])
+            .min_by_key(|id| self.position(id))?;
+        let mut since = self.all_steps().skip_while(|step| step.id != *from);
+        let can_go_back = super::why_cannot_go_back(self, &model.id).is_none()
+            && !since.any(|step| step.has_acted() && !self.reruns_with(&model.id, &step.id));
+        can_go_back.then(|| RedoScope::AllFromHere.for_step(from, seen))
     }
 
     /// Returns the first step whose checks fail now. A later step that was already started continues afterwards.

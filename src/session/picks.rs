@@ -3,10 +3,10 @@
 use serde_json::Value;
 
 use super::{
-    RecordedAnswer, RenderContext, State,
+    Cause, RecordedAnswer, RenderContext, State,
     context::{is_advised, is_usable, may_be_default, member_text, why_unusable},
 };
-use runbook::model::{Input, InputKind};
+use runbook::model::{Input, InputKind, StepId};
 
 /// The answers that mean an entry without naming it, unless an entry has that name.
 const FIRST: &str = "first";
@@ -113,6 +113,79 @@ pub fn last_resort_warning(answer: &RecordedAnswer) -> Option<String> {
 }
 
 impl State {
+    /// Remembers the entry that was chosen last, if the current step cannot use its file.
+    pub(super) fn note_failed_entry(&mut self) {
+        let Some(step) = self.current_step().filter(|step| {
+            step.rows
+                .iter()
+                .any(|row| row.stop_cause() == Some(&Cause::UnusableFile))
+        }) else {
+            return;
+        };
+        let reached = self
+            .runbook()
+            .all_steps()
+            .take(self.position(&step.id).map_or(0, |at| at + 1));
+        let last = reached
+            .flat_map(|model| &model.inputs)
+            .filter(|input| matches!(input.kind, InputKind::Pick { .. }))
+            .last();
+        if let Some(RecordedAnswer::Picked { entry, .. }) =
+            last.and_then(|input| self.answers.get(&input.id)).cloned()
+            && entry.get("path").is_some()
+        {
+            std::sync::Arc::make_mut(&mut self.failed_entries).push(entry);
+        }
+    }
+
+    /// A file that has failed comes last, and is never proposed. Someone who has repaired it can still name it.
+    pub(super) fn marked_if_failed(&self, mut entry: Value) -> Value {
+        let is_same = |failed: &Value| {
+            ["host", "path", "sha256"]
+                .iter()
+                .all(|member| failed.get(member) == entry.get(member))
+        };
+        if self.failed_entries.iter().any(is_same)
+            && let Some(members) = entry.as_object_mut()
+        {
+            let marks: [(_, Value); 4] = [
+                ("fit", "no".into()),
+                ("advised", false.into()),
+                ("rank", i64::MAX.into()),
+                ("problems", ["it has failed in this session"].into()),
+            ];
+            members.extend(marks.map(|(member, value)| (member.to_owned(), value)));
+        }
+        entry
+    }
+
+    /// Says what the recommended entry would have saved, if a step runs with another one.
+    pub fn better_entry_warning(&self, step: &StepId) -> Option<String> {
+        let context = RenderContext::local(self);
+        self.runbook_step(step)?.inputs.iter().find_map(|input| {
+            let RecordedAnswer::Picked { entry, .. } = context.answer(input)? else {
+                return None;
+            };
+            let better = context
+                .pick_entries(input)
+                .into_iter()
+                .find(is_advised)
+                .filter(|better| *better != entry)?;
+            Some(format!(
+                "`{}: {RECOMMENDED}` would save {}",
+                input.id,
+                member_text(&better, "saves")?
+            ))
+        })
+    }
+
+    /// Returns why `recommended` will mean nothing, if a comparison of plans has said so.
+    pub fn why_none_is_recommended(&self, input: &Input, text: &str) -> Option<&str> {
+        let mut all = self.outputs.values().flat_map(|by_host| by_host.values());
+        all.find_map(|outputs| outputs["no_recommendation"].as_str())
+            .filter(|_| text == RECOMMENDED && input.agreed.is_some())
+    }
+
     /// Returns why the answer to a pick will be refused, if the preview of its list already shows that.
     pub fn foreseen_refusal(&self, input: &Input, text: &str) -> Option<String> {
         self.foreseen_answer(input, text)?.err()

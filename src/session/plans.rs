@@ -7,9 +7,10 @@ use serde::Deserialize;
 use runbook::model::HostName;
 
 /// Whether a state is readable, consistent, and from this cluster's history.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Soundness {
     Unsound,
+    #[default]
     Unknown,
     Sound,
 }
@@ -65,18 +66,25 @@ pub fn recommend<Id: PartialEq>(plans: &[Plan<Id>]) -> Option<&Plan<Id>> {
 pub(crate) struct DataLocations {
     /// Each of these has the best data, so one of them is needed.
     pub best_on: Vec<HostName>,
-    /// Their data was read, and cannot help.
+    /// Their data was read: it cannot help, or is part of a plan already.
     pub useless: Vec<HostName>,
 }
 
 impl DataLocations {
+    pub fn of_plan(outputs: &serde_json::Value) -> Option<Self> {
+        Some(Self {
+            best_on: Vec::deserialize(outputs.get("file_on")?).ok()?,
+            useless: Vec::new(),
+        })
+    }
+
     pub fn read(outputs: &serde_json::Value) -> Self {
         let hosts = |name: &str| Vec::deserialize(&outputs[name]).unwrap_or_default();
         let mut best_on = hosts("best_on");
         best_on.extend(outputs["only_copy"].as_str().map(HostName::from));
         Self {
             best_on,
-            useless: hosts("useless"),
+            useless: [hosts("useless"), hosts("also_read")].concat(),
         }
     }
 }

@@ -446,15 +446,25 @@ impl State {
             .any(|found| found.useless.contains(host))
     }
 
+    /// Each comparison of plans replaces the one before.
+    fn needed_by_plan(&self) -> Option<DataLocations> {
+        let registers = self.runbook().all_steps().flat_map(Step::registers);
+        let outputs = registers.filter_map(|register| self.outputs.get(register)?.values().next());
+        outputs.filter_map(DataLocations::of_plan).last()
+    }
+
     fn has_only_copy(&self, host: &HostName) -> bool {
         self.passed_point_of_no_return().is_none()
-            && self.data_locations().any(|found| {
-                let left = found
-                    .best_on
-                    .iter()
-                    .filter(|holder| self.exclusion(holder).is_none());
-                left.eq([host])
-            })
+            && self
+                .data_locations()
+                .chain(self.needed_by_plan())
+                .any(|found| {
+                    let left = found
+                        .best_on
+                        .iter()
+                        .filter(|holder| self.exclusion(holder).is_none());
+                    left.eq([host])
+                })
     }
 
     fn exclude(&self, host: &HostName) -> Remedy {

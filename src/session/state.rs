@@ -76,6 +76,10 @@ pub struct State {
     pub side_actions: Vec<SideAction>,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
+    /// The steps with an agreed answer over which the session has gone back.
+    pub(super) revisited: Vec<StepId>,
+    /// Chosen entries of lists whose files could not be used.
+    pub(super) failed_entries: Arc<Vec<Value>>,
     /// Why the session has run without a lock against other sessions, if it has.
     pub missing_lock: Option<String>,
     /// Known once the session has ended.

@@ -25,8 +25,8 @@ pub struct ConfirmationTracker {
     confirmed: session::Confirmations,
     /// Confirmations that the engine has not replied to yet, with their request ids.
     pending: Vec<(u64, ConfirmedWith)>,
-    /// The last step that was started because it was confirmed earlier, and the question behind it.
-    last_started: Option<(StepId, u64)>,
+    /// The last step that was started because it was confirmed earlier, the question behind it, and the number of answers then.
+    last_started: Option<(StepId, u64, usize)>,
     /// The step that runs as soon as these answers are recorded.
     awaited_answers: Option<(StepId, Vec<InputId>)>,
     /// The step that runs again as soon as this question has this answer.
@@ -337,6 +337,7 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
             .find(|with| matches!(with, ConfirmedWith::Step(id) if is_open(state, id)));
         next == Some(&ConfirmedWith::Step(id.clone()))
             && step.when.is_none()
+            && !step.may_be_agreed()
             && is_open(state, &step.id)
     });
     let may_end_before = |later: &StepId| {
@@ -451,7 +452,7 @@ pub fn run_confirmed(situation: Situation<'_>, ui: &mut UiState) {
         }
         ui.confirmations.awaited_correction = None;
     }
-    let question = Some((step.id.clone(), step.prompt_seq));
+    let question = Some((step.id.clone(), step.prompt_seq, state.answers.len()));
     if can_start
         && ui.confirmations.last_started != question
         && let Some(command) = ui

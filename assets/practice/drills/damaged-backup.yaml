@@ -1,5 +1,5 @@
-# The newest backup is damaged while the trainee chooses one.
+# The newest backup is damaged after the trainee has chosen a plan.
 format: 1
 surprises:
-  - while: choose-backup
+  - while: move-aside
     event: newest-backup-damaged

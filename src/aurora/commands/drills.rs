@@ -38,9 +38,10 @@ const DRAWN: [Scenario; 7] = [
 ];
 
 /// These faults have seeds of their own, far from those that are drawn by chance. Only `--scenario` chooses them.
-const BY_NAME: [(u64, Scenario); 2] = [
+const BY_NAME: [(u64, Scenario); 3] = [
     (4_718_305_926, Scenario::BrokenSnapshot),
     (6_092_481_753, Scenario::PowerCut),
+    (7_350_864_219, Scenario::KilledJobs),
 ];
 
 impl From<Scenario> for DrillFault {
@@ -130,7 +131,12 @@ impl DrillRules for Aurora {
     fn surprise_names(&self) -> Option<SurpriseNames> {
         Some(SurpriseNames {
             hosts: ["s1", "s2", "s3"],
-            steps: ["stop-schedulers", "set-flags", "choose-backup"],
+            steps: [
+                "stop-schedulers",
+                "set-flags",
+                "choose-backup",
+                "move-aside",
+            ],
             can_fill_disks: true,
         })
     }
@@ -160,6 +166,13 @@ impl DrillRules for Aurora {
     }
 
     fn smallest_loss(&self, state: &State, is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
+        // The last comparison knew the most. Sessions of earlier releases have none.
+        let mut comparisons = ["replayed", "repaired", "plans"]
+            .into_iter()
+            .flat_map(|register| register_outputs(state, register));
+        if let Some(first) = comparisons.find_map(|outputs| outputs.get("first")) {
+            return u64_member(first, "kills");
+        }
         let rebuilt = register_outputs(state, "rebuilt")
             .filter(|output| str_member(output, "fit") == Some("yes"))
             .filter_map(predicted_kills);

@@ -45,13 +45,50 @@ pub(super) fn read_together(logs: &[FetchedLog], quorum: usize) -> Result<Readin
 
 /// The intact entries of a host's replica, and the traces of the others.
 pub(super) struct FetchedLog {
-    host: String,
+    pub host: String,
     files: MemoryDir,
     losses: Losses,
     sha256: String,
 }
 
 impl FetchedLog {
+    fn new(host: &str, path: &str, copy: ReplicaCopy, sha256: String) -> Self {
+        let files = files_with_wal(copy.wal)
+            .into_iter()
+            .map(|(name, bytes)| (name.to_owned(), bytes));
+        Self {
+            host: host.to_owned(),
+            files: MemoryDir::new(path, files.collect()),
+            losses: copy.losses,
+            sha256,
+        }
+    }
+
+    /// Saves it with the session's evidence, and returns what [`Self::load`] needs.
+    pub async fn save(&self, context: &Context<'_>, details: &mut Vec<String>) -> Option<Value> {
+        let (_, wal) = self
+            .files
+            .files()
+            .iter()
+            .find(|(name, _)| name.rsplit('.').next() == Some("log"))?;
+        let file = context
+            .save_as_output(&format!("log-{}.bin", self.host), wal.clone(), details)
+            .await;
+        (!file.is_null())
+            .then(|| json!({ "host": self.host, "entries": file, "losses": self.losses }))
+    }
+
+    /// `None` if the file is on another machine, or has changed.
+    pub async fn load(context: &Context<'_>, saved: &Value) -> Option<Self> {
+        let (host, losses) = (
+            saved["host"].as_str()?,
+            serde_json::from_value(saved["losses"].clone()).ok()?,
+        );
+        let wal = context.read_evidence(&saved["entries"]).await.ok()?;
+        let sha256 = sha256_hex(&wal);
+        Some(Self::new(host, host, ReplicaCopy { wal, losses }, sha256))
+    }
+
     pub fn source(&self) -> ReplicaSource<'_> {
         ReplicaSource {
             losses: self.losses.clone(),
@@ -99,18 +136,7 @@ pub(super) async fn fetch_readable_entries(
         log => log,
     };
     match log {
-        Ok(None) => Ok(None),
-        Ok(Some((copy, sha256))) => {
-            let files = files_with_wal(copy.wal)
-                .into_iter()
-                .map(|(name, bytes)| (name.to_owned(), bytes));
-            Ok(Some(FetchedLog {
-                host: name.to_string(),
-                files: MemoryDir::new(path, files.collect()),
-                losses: copy.losses,
-                sha256,
-            }))
-        }
+        Ok(log) => Ok(log.map(|(copy, sha256)| FetchedLog::new(name.as_str(), path, copy, sha256))),
         Err(TransferError::Truncated) => Err("not everything was transferred".to_owned()),
         Err(TransferError::Unreadable(why)) => Err(why),
     }

@@ -51,6 +51,7 @@ fields! {
     /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
     /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
     /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
+    /// - `master_lists`, `file_on`: as for `recovery_plans`
     /// - `reverted`: other changes that are lost
     /// - `evidence` (JSON), `table`, `tasks_csv`, `jobs_csv`, `text`: files with all details; `list` is the path of
     ///   `tasks_csv`
@@ -101,6 +102,8 @@ outputs! {
         framework_id: String,
         warnings: Vec<String>,
         reverted: Value,
+        master_lists: bool,
+        file_on: Option<Vec<String>>,
         files: Option<SavedFiles>,
     }
 }
@@ -196,6 +199,7 @@ impl Probe for Impact {
             side = with_staged(side, &tasks);
         }
         let live = fetch_live_side(context, self.master.as_str()).await;
+        let master_lists = crate::plans::lists_every_task(&live);
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
@@ -205,6 +209,9 @@ impl Probe for Impact {
         let report = summary_report(&impact, kills, confirmed.transpose()?);
         let mut details = Vec::new();
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
+        outputs.master_lists = master_lists;
+        // A staged backup no longer needs the host that it came from.
+        outputs.file_on = self.staged.as_ref().map(|_| Vec::new());
         // A check that only compares with the confirmed number keeps no evidence.
         if self.kills_at_most.is_none() {
             outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
@@ -227,7 +234,7 @@ pub(super) async fn fetch_live_side(context: &Context<'_>, url: &str) -> LiveSid
 }
 
 /// Reads the backup on this host and checks its digest.
-async fn read_backup_side(
+pub(super) async fn read_backup_side(
     context: &Context<'_>,
     path: &str,
     sha256: Option<&str>,
@@ -320,9 +327,9 @@ pub(super) fn refusal(impact: &Assessment) -> Option<String> {
     Some(clean::line(&impact.stops.first()?.message))
 }
 
-/// Returns why the master's frameworks forbid restoring an entry of `backups`. It reads no file.
-pub(super) fn framework_refusal(entry: &Value, live: &LiveSide) -> Option<String> {
-    let id = entry["framework_id"].as_str().filter(|id| !id.is_empty())?;
+/// Returns why the master's frameworks forbid restoring a backup of this framework. It reads no file.
+pub(super) fn framework_refusal(id: Option<&str>, live: &LiveSide) -> Option<String> {
+    let id = id.filter(|id| !id.is_empty())?;
     // Comparing tasks takes long, and a framework that the master has not removed is always accepted.
     if let MasterAnswer::Answered(state) = &live.master
         && let Some(framework) = state.framework(id)
@@ -416,7 +423,7 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Output
             .map(|note| clean::line(&note.message))
             .collect(),
         reverted,
-        files: None,
+        ..Outputs::default()
     }
 }
 
@@ -559,7 +566,9 @@ pub(super) async fn add_to_backup_list(
     let live = fetch_live_side(context, master.as_str()).await;
     let mut compared = 0;
     for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
-        if entry["fit"] == "yes" && framework_refusal(entry, &live).is_some() {
+        if entry["fit"] == "yes"
+            && framework_refusal(entry["framework_id"].as_str(), &live).is_some()
+        {
             let rank = entry["rank"].as_i64().unwrap_or_default();
             entry["rank"] = rank.saturating_add(REFUSED_BACKUP_PENALTY).into();
         }

@@ -30,7 +30,7 @@ mod master;
 mod newest_backup;
 mod other_restore;
 mod outcome;
-mod plans;
+pub mod plans;
 mod progress;
 mod quorum;
 mod reach;
@@ -42,7 +42,9 @@ mod replica;
 mod restored_log;
 mod roster;
 mod same_host;
+mod same_state;
 mod serverset;
+mod serving_leader;
 mod staged_ids;
 mod staged_table;
 mod sweep;
@@ -79,6 +81,11 @@ actions::kinds! {
     "backups" = Backups in backups: "Read all backups in a directory.",
     "backup" = Backup in backup: "Read one backup file.",
     "replayed_backup" = ReplayedBackup in replayed_backup: "Add the later changes of a damaged log to the newest backup.",
+    "recovery_plans" = RecoveryPlans in plans: "Compare the ways to recover, with what each one loses.",
+    "chosen_plan" = ChosenPlan in plans: "Record the plan that the engineer has chosen.",
+    "no_new_facts" = NoNewFacts in plans: "Notice that an excluded host or the Mesos master is back.",
+    "serving_leader" = ServingLeader in serving_leader: "Wait for a leader that can write a backup.",
+    "same_state" = SameState in same_state: "Compare the state after a training with that before.",
     "master" = Master in master: "Ask the Mesos master for Aurora's running tasks.",
     "verdict" = Verdict in verdict: "Judge the replicated log from the results of earlier steps.",
     "elections" = Elections in elections: "Show who led when, from the logs of all hosts.",

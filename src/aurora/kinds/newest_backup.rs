@@ -94,7 +94,9 @@ impl Probe for NewestBackup {
         usable.sort_by_key(|entry| entry["rank"].as_i64().unwrap_or(i64::MAX));
         if let Some(master) = &self.master {
             let live = fetch_live_side(context, master.as_str()).await;
-            let refusals = usable.iter().map(|entry| framework_refusal(entry, &live));
+            let refusals = usable
+                .iter()
+                .map(|entry| framework_refusal(entry["framework_id"].as_str(), &live));
             let all_refused: Option<Vec<String>> = refusals.collect();
             if let Some(why) = all_refused.iter().flatten().next() {
                 return Ok(Report::fails(format!("no backup can be restored: {why}")));

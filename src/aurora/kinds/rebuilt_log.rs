@@ -33,6 +33,7 @@ fields! {
     /// - `fit`: `yes` if a scheduler can start with it, otherwise `no`; `why` has the reason
     /// - `log`: the file
     /// - `begin`: its first position, or `none` if it keeps the positions of the old log
+    /// - `end`: the last position of the old log
     /// - `from`: the hosts that contributed entries
     /// - `loses`: what no replica has. `whole` is `yes` if its files show no loss
     /// - `newer`: `yes` if an excluded host may have newer entries
@@ -58,8 +59,8 @@ impl Spec for RebuiltLog {
     fn outputs(&self) -> Option<Vec<String>> {
         // The order of the members depends on the result, so no struct can describe them.
         let own = [
-            "fit", "why", "log", "begin", "from", "loses", "whole", "newer", "replicas", "starts",
-            "page",
+            "fit", "why", "log", "begin", "from", "loses", "whole", "end", "newer", "replicas",
+            "starts", "page",
         ];
         Some(
             own.iter()
@@ -341,7 +342,7 @@ fn add_log_outputs(
     let members = json!({
         "fit": "yes", "log": log, "begin": begin, "from": contributors.joined(" and "), "loses": loses,
         "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
-        "whole": yes_no(report.is_whole()),
+        "whole": yes_no(report.is_whole()), "end": report.end,
     });
     outputs.extend(members.as_object().cloned().unwrap_or_default());
     let mut costs = Vec::new();

@@ -26,6 +26,7 @@ fields! {
     /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
     /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
     /// - `way`, `way_back`: `restore` or `recover the log`, and what that does
+    /// - `elsewhere`: a warning if a host that was not read may have more; otherwise empty
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
     /// - `host`, `path`: the replica that the decision is about, and its log
@@ -85,6 +86,7 @@ useless: Vec<String>,
         headline: String,
         diagnosis: Value,
         way_back: String,
+        elsewhere: String,
         way: &'static str,
         unnamed: String,
         copy_loses: Value,
@@ -242,7 +244,9 @@ impl Probe for Verdict {
                 .to_owned(),
             headline: judged.headline(),
             diagnosis: json!(judged.diagnosis()),
-            way_back: describe_recovery(&judged, &evidence),
+            way_back: judged.describe_recovery()
+                + &phrase(". ", logs_elsewhere(&judged, &evidence), ""),
+            elsewhere: phrase("", logs_elsewhere(&judged, &evidence), "."),
             way: if is_survivor {
                 "recover the log"
             } else {
@@ -314,24 +318,23 @@ async fn judge(
     }
 }
 
-/// Describes how the state can be recovered, and which excluded hosts may still have it.
-fn describe_recovery(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
-    let way = judged.describe_recovery();
+/// Says which other hosts may still have the state.
+fn logs_elsewhere(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> Option<String> {
     let (is_restore, unnamed) = (
         judged.decision == LogDecision::Reinitialize,
         evidence.unlisted_replicas(),
     );
     let excluded = evidence.excluded.join(" and ");
-    match evidence.excluded.as_slice() {
+    Some(match evidence.excluded.as_slice() {
         [] if is_restore && unnamed > 0 => {
-            format!("{way}. {unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
+            format!("{unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
         }
-        [_, ..] if is_restore => format!("{way}. {excluded} (excluded) MAY STILL HAVE THE LOG"),
+        [_, ..] if is_restore => format!("{excluded} (excluded) MAY STILL HAVE THE LOG"),
         [_, ..] if judged.decision.as_str() == "survivor" => {
-            format!("{way}. {excluded} (excluded) MAY HAVE NEWER ENTRIES")
+            format!("{excluded} (excluded) MAY HAVE NEWER ENTRIES")
         }
-        _ => way,
-    }
+        _ => return None,
+    })
 }
 
 pub(super) fn parse_quorum<T: std::str::FromStr>(text: &Text) -> Result<T, String> {

@@ -38,6 +38,7 @@ const DRAINED_HOST: usize = HOSTS - 1;
 mod update_status {
     pub const ROLLING_FORWARD: i32 = 0;
     pub const ROLLED_FORWARD: i32 = 4;
+    pub const ABORTED: i32 = 6;
 }
 
 /// A job of the history.
@@ -184,14 +185,38 @@ pub fn generate(
             leader,
         });
     }
-    let since = generator.later_transactions(&state, now_ms - age(0) / 2);
+    let mut since = generator.later_transactions(&state, now_ms - age(0) / 2);
     apply(&mut state, since.concat());
+    if scenario == Scenario::KilledJobs {
+        let kills = kill_every_job(&state, now_ms - age(0) / 4);
+        apply(&mut state, kills.concat());
+        since.extend(kills);
+    }
     ClusterHistory {
         framework_id: generator.framework_id,
         backups,
         later_transactions: since,
         state,
     }
+}
+
+/// The transactions of a script that aborts the update in its way, and kills all tasks.
+fn kill_every_job(state: &SchedulerStore, at_ms: i64) -> Vec<Vec<Struct>> {
+    let active = state.tasks.values().filter(|task| is_active(task));
+    let killing: Vec<_> = active
+        .map(|task| with_status(task, status::KILLING, at_ms, Some("Killed by cleanup")))
+        .collect();
+    let killed = killing
+        .iter()
+        .map(|task| with_status(task, status::KILLED, at_ms + 1500, None))
+        .collect();
+    [
+        update_event(UPDATING, update_status::ABORTED, at_ms - 500),
+        save_tasks(killing),
+        save_tasks(killed),
+    ]
+    .map(|op| vec![op])
+    .into()
 }
 
 fn apply(state: &mut SchedulerStore, ops: impl IntoIterator<Item = Struct>) {

@@ -119,13 +119,19 @@ scenarios! {
     "power-cut" PowerCut "every machine has restarted: no task runs, and the logs are damaged" {
         fault: "The power had failed. No task ran, the Mesos master had forgotten Aurora, and every replicated log was \
             damaged.",
-        best_recovery: "Restore the newest backup. Aurora starts its jobs again; newer jobs have to be created again.",
+        best_recovery: "Restore the newest backup with the log's later changes. Aurora starts every job again that they know.",
         loses_nothing: false,
     }
     /// The same entry is damaged on every replica, and nothing else.
     "broken-snapshot" BrokenSnapshot "the log's snapshot is destroyed, but the later transactions are intact" {
         fault: "The snapshot in the log was destroyed on every replica. The transactions after it were intact.",
         best_recovery: "Restore the newest backup together with the later changes. That kills no task.",
+        loses_nothing: true,
+    }
+    /// The log is healthy, and has the kill of every job.
+    "killed-jobs" KilledJobs "the log is healthy, but a script has killed every job" {
+        fault: "A script had killed every job. The schedulers and their log were healthy.",
+        best_recovery: "Undo the mistake: go back to just before the first kill. Every job comes back as it was.",
         loses_nothing: true,
     }
     /// The cluster is healthy: for a training.

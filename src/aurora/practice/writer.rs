@@ -197,7 +197,7 @@ fn damage_replica(
     dir: &Path,
 ) -> Result<(), Box<dyn Error>> {
     match scenario {
-        Scenario::Healthy => {}
+        Scenario::Healthy | Scenario::KilledJobs => {}
         Scenario::BrokenSnapshot => {
             damage::break_snapshot(dir, seed)?;
         }

@@ -290,6 +290,8 @@ fn answer_input(
         Some(send_answer(input, GivenAnswer::Secret))
     } else if let Some(text) = answers.inputs.get(id) {
         Some(send_answer(input, GivenAnswer::Text(text.clone())))
+    } else if state.is_agreed_unattended(input) {
+        Some(state.agreed_command(input).map_or_else(|| missing_answer(format!("input `{id}`{of_step} is not answered, and the earlier choice no longer answers it: {title} `firstlight resume` shows what has changed")), DriverMove::Send))
     } else {
         is_required.then(|| match default_of_pick(state, input) {
             // The session accepts a last resort as an answer, but not as a default. Otherwise it says why not.
@@ -316,8 +318,12 @@ fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove>
         ahead.flat_map(|model| model.inputs.iter().map(move |input| (&model.id, input)));
     inputs.find_map(|(step, input)| {
         let given = answers.inputs.get(&input.id).cloned();
-        let text = given.or_else(|| default_of_pick(state, input)).filter(|_| state.is_asked(input))?;
+        let text = given.or_else(|| default_of_pick(state, input).filter(|_| !state.is_agreed_unattended(input)));
+        let text = text.filter(|_| state.is_asked(input))?;
         let (id, text) = (&input.id, text.trim());
+        if let Some(why) = state.why_none_is_recommended(input, text) {
+            return Some(missing_answer(format!("input `{id}`: {why} Name an entry, or write `{id}: first`")));
+        }
         if let Some(why) = state.foreseen_refusal(input, text) {
             return Some(missing_answer(format!(
                 "input `{id}`: {why}. Write one of them as `{id}` under `inputs:`"

@@ -48,6 +48,11 @@ impl EventPrinter {
         {
             tell!("firstlight: warning: {warning}");
         }
+        if let Event::Confirmed { step, .. } = event
+            && let Some(warning) = latest.better_entry_warning(step)
+        {
+            tell!("firstlight: warning: {warning}");
+        }
         drop(match self.format {
             EventFormat::Story => print(&self.story_text(*seq, *at, event, latest)),
             EventFormat::Trace => print(&trace_text(latest, event)),

@@ -92,6 +92,9 @@ impl State {
             return Err(ApplyError::Over);
         }
         self.dispatch(at, event)?;
+        if matches!(event, Event::AttemptFinished { .. }) {
+            self.note_failed_entry();
+        }
         if event.is_durable() {
             self.seq += 1;
         }

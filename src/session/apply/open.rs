@@ -66,6 +66,8 @@ impl State {
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
             answered_failures: Arc::default(),
+            revisited: Vec::new(),
+            failed_entries: Arc::default(),
             missing_lock: None,
             outcome_parts: None,
 

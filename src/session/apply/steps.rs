@@ -132,6 +132,9 @@ impl State {
             step.inputs
                 .iter()
                 .for_each(|input| drop(Arc::make_mut(&mut self.answers).remove(&input.id)));
+            if step.may_be_agreed() && state.ready_at.is_some() {
+                self.revisited.push(step.id.clone());
+            }
             // A step that was not started has no outputs.
             if state.started_at.is_some() {
                 let registers = step

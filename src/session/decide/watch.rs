@@ -1,10 +1,12 @@
-//! Checks that go on after their step, and stop a service that would do harm.
+//! Checks that go on after their step: they stop a service that would do harm, or notice new facts.
 //!
 //! A watch writes no events until it fails, so a resume starts it again. It includes excluded hosts, because their services
 //! still take part in the cluster.
 
 use super::{DecideResult, DecisionDraft};
-use crate::{CheckPurpose, Effect, Event, Finding, Report, State};
+use crate::{
+    CheckPurpose, Effect, Event, Finding, RenderContext, Report, State, outdated::OutdatedCause,
+};
 use runbook::{
     kind::catalog,
     model::{HostName, Step, StepId, Target, Watch},
@@ -18,7 +20,10 @@ impl State {
     fn open_watch<'a>(&self, model: &'a Step) -> Option<&'a Watch> {
         let (watch, step) = (model.watch.as_ref()?, self.step(&model.id)?);
         let has_begun = step.is_done() || step.reopen_reason.is_some();
-        (has_begun && !self.step(&watch.until)?.is_closed()).then_some(watch)
+        (has_begun
+            && !self.step(&watch.until)?.is_closed()
+            && RenderContext::local(self).applies_if_known(watch.when.as_ref())?)
+        .then_some(watch)
     }
 }
 
@@ -30,10 +35,13 @@ impl DecisionDraft<'_> {
     }
 
     pub(super) fn start_watch(&mut self, model: &Step) {
-        if let (Some(_), Target::Group(group)) = (&model.watch, &model.on) {
-            for host in self.state.inventory().hosts_of(group) {
-                self.request_watch(model, &host, 0);
-            }
+        let hosts = match (&model.watch, &model.on, self.state.step(&model.id)) {
+            (Some(_), Target::Group(group), _) => self.state.inventory().hosts_of(group),
+            (Some(_), _, Some(step)) => step.hosts_where(|_| true),
+            _ => return,
+        };
+        for host in hosts {
+            self.request_watch(model, &host, 0);
         }
     }
 
@@ -63,18 +71,20 @@ impl DecisionDraft<'_> {
         let is_starting = attempts.any(|attempt| {
             &attempt.host == host && attempt.doubt.is_none() && attempt.kind.starts_service()
         });
-        if let Some(watch) = self.state.open_watch(model)
-            && report.finding == Finding::Fails
-            && !is_starting
-            && !self.state.runs_side_action_on(host)
-        {
-            let text = format!(
-                "Firstlight stops the {} on {host}: {}",
-                watch.stops, report.seen
-            );
-            self.emit(Event::note(text))?;
-            let stop = (catalog().built_in.stop_service)(watch.stops.as_str().into());
-            self.start_side_action(host, stop)?;
+        let failed = self
+            .state
+            .open_watch(model)
+            .filter(|_| report.finding == Finding::Fails);
+        match failed.map(|watch| watch.stops.as_deref()) {
+            Some(None) => _ = self.redo_outdated(OutdatedCause::NewFacts(model, &report.seen))?,
+            Some(Some(service)) if !is_starting && !self.state.runs_side_action_on(host) => {
+                self.emit(Event::note(format!(
+                    "Firstlight stops the {service} on {host}: {}",
+                    report.seen
+                )))?;
+                self.start_side_action(host, (catalog().built_in.stop_service)(service.into()))?;
+            }
+            _ => {}
         }
         self.request_watch(model, host, WATCH_EVERY_MS);
         Ok(())

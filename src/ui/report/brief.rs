@@ -174,7 +174,9 @@ fn join_first_few(items: Vec<String>) -> String {
 fn describe_decisions(state: &State) -> String {
     let context = RenderContext::local(state);
     let confirmed = steps(state).filter(|(step, model)| {
-        step.confirmed && step.started_at.is_some() && model.with.is_empty()
+        step.confirmed
+            && step.started_at.is_some()
+            && (model.with.is_empty() || model.may_be_agreed())
     });
     let decisions = confirmed.filter_map(|(_, model)| {
         let answers =

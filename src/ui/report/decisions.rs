@@ -221,7 +221,7 @@ fn decision_for_confirmation(
 ) -> Option<DecisionEntry> {
     let (step, model) = model::step(state, id)?;
     let inputs: Vec<_> = state.questions_of(model).collect();
-    if !model.with.is_empty()
+    if !model.with.is_empty() && !state.is_decided_anew(model)
         || model.decision.is_none()
             && inputs.is_empty()
             && model.checklist.is_empty()

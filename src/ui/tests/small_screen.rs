@@ -86,14 +86,20 @@ fn the_diagnosis_and_all_its_answers_are_visible() {
         "decision": "reinitialize", "diagnosis": "The replicated log is lost",
         "because": "none of 3 replicas is good, and a quorum of 2 is needed",
         "seen": "unusual messages, damaged replicas. Unknown: changing leaders",
-        "way": "restore", "way_back": "from a backup; kills what was started since", "unnamed": "none",
+        "way": "restore", "way_back": "from a backup; kills what was started since", "elsewhere": "",
         "replicas": HOSTS.map(|host| json!({ "host": host, "log": "damaged", "holds": "nothing", "fit": "no" })),
     });
     let warning = "The newest usable backup is 9h 2m old, past your limit of 2h. Look for a newer one before you restore.";
     let newest = json!({ "usable": "yes", "stale": "yes", "warning": warning });
+    let plan = json!({ "name": "restore a backup", "what": "with 3 later changes", "costs": "kills 3 tasks" });
+    let plans = json!({ "best": "replay", "warning": warning, "first": plan, "adopt": plan, "backup": plan });
     let mut fixture = at(
         "decide",
-        &[("verdict", LOCAL, verdict), ("newest", LOCAL, newest)],
+        &[
+            ("verdict", LOCAL, verdict),
+            ("newest", LOCAL, newest),
+            ("plans", LOCAL, plans),
+        ],
     );
     shows(
         &mut fixture,
@@ -108,8 +114,8 @@ fn the_diagnosis_and_all_its_answers_are_visible() {
         &[
             "1 restore",
             "(recommended)",
-            "2 stop here",
-            "3 correct a finding",
+            "5 stop here",
+            "6 correct a finding",
         ],
     );
 }

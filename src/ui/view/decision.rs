@@ -27,19 +27,20 @@ const ENTRIES_MIN: usize = 5;
 const ENTRIES_AS_TEXT: usize = 12;
 
 /// How much of a decision's findings is shown: rows of the table, lines of each step's findings, and lines of the
-/// explanation.
-type FindingLimits = (usize, usize, usize);
+/// explanation. `None` leaves even the labels of the findings out.
+type FindingLimits = (usize, Option<usize>, usize);
 
 /// For a page that may be long.
-const FULL_LIMITS: FindingLimits = (6, 7, ALL);
+const FULL_LIMITS: FindingLimits = (6, Some(7), ALL);
 /// Tried in this order until the answers are visible.
-const SHRINKING_LIMITS: [FindingLimits; 6] = [
+const SHRINKING_LIMITS: [FindingLimits; 7] = [
     FULL_LIMITS,
-    (4, 3, ALL),
-    (3, 1, ALL),
-    (2, 1, 4),
-    (3, 0, 4),
-    (1, 0, 2),
+    (4, Some(3), ALL),
+    (3, Some(1), ALL),
+    (2, Some(1), 4),
+    (3, Some(0), 4),
+    (3, None, 4),
+    (1, None, 2),
 ];
 
 /// The page of a decision, in the form of an empty one. On a small screen the findings are shortened, so that the
@@ -177,7 +178,7 @@ fn write_body(
     write_decision_table(state, decision, rows, doc);
     let widest = max_chars(decision.evidence.iter().map(|(label, _)| label));
     for (label, id) in &decision.evidence {
-        if let Some(earlier) = state.step(id) {
+        if let Some((earlier, findings)) = state.step(id).zip(findings) {
             write_evidence(doc, format!("  {label:<widest$}  "), earlier, findings);
         }
     }

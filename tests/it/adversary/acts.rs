@@ -363,9 +363,6 @@ fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora
         return Outcome::failed("it does not answer; nothing was sent".to_owned());
     };
     match aurora {
-        Aurora::Stage { .. } if staged.is_some() => {
-            return Outcome::failed("another backup is already loaded".to_owned());
-        }
         Aurora::Stage { .. } if !machine.has_backup => {
             return Outcome::failed("the backup does not exist".to_owned());
         }

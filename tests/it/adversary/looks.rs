@@ -90,6 +90,16 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
         Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
+        Typed::RecoveryPlans(plans) => super::plans::compare(cluster, listing, plans, known),
+        Typed::ChosenPlan(chosen) => super::plans::choose(chosen, known),
+        Typed::NoNewFacts(check) => super::plans::no_new_facts(&check.since, listing, known),
+        Typed::ServingLeader(_) => holds(
+            cluster
+                .leader
+                .filter(|_| cluster.serves())
+                .map_or(json!({}), |at| json!({ "name": HOSTS[at], "backups": 0 })),
+        ),
+        Typed::SameState(_) => holds(json!({ "same": "yes", "text": "" })),
         Typed::NewestBackup(_) => holds(
             json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
         ),
@@ -276,6 +286,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
         "only_copy": if decision == "survivor" { host } else { "" },
         "decision": decision, "headline": decision, "diagnosis": decision, "host": host, "path": "/var/lib/aurora/scheduler/db", "reason": decision,
         "contrary": if contrary { "one" } else { "none" }, "contradicted": "no", "challenge": "", "initialize": "no", "new_begin": 0,
+        "elsewhere": if is_out.contains(&true) { "An excluded host may have more." } else { "" },
     }))
 }
 

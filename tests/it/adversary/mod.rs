@@ -20,6 +20,7 @@ mod looks;
 mod mischief;
 mod operator;
 mod overview;
+mod plans;
 mod problems;
 mod stories;
 mod walk;

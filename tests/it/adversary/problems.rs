@@ -370,3 +370,21 @@ fn after_an_answer_has_failed_twice_enter_alone_does_not_repeat_it() {
         assert!(walk.sim.state.is_busy(), "{}", wizard.screen(walk));
     });
 }
+
+#[test]
+fn a_file_that_has_failed_is_no_longer_usable() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog).replace("inputs:", "inputs:\n  backup: first");
+        walk.reach(&text, "stage");
+        walk.sim.world.next_outcome =
+            Some(session::Outcome::failed("it is cut off").with_cause(Some(Cause::UnusableFile)));
+        walk.next_problem(&text).unwrap();
+        let state = &walk.sim.state;
+        let (_, input) = state.runbook().input(&"backup".into()).unwrap();
+        assert_eq!(
+            session::RenderContext::local(state).pick_entries(input)[0]["fit"],
+            "no"
+        );
+        assert!(state.agreed_command(input).is_none());
+    });
+}

@@ -115,6 +115,8 @@ fn the_shipped_answers_recover_each_scenario() {
     for scenario in Scenario::ALL {
         let logs = match scenario {
             Scenario::Healthy => HEALTHY,
+            // The logs of the model have no single changes.
+            Scenario::KilledJobs => continue,
             Scenario::LostQuorum => SURVIVOR,
             Scenario::WipedLog => [None; 3],
             Scenario::DeadHost => [None, None, Some(Original)],

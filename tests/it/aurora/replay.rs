@@ -58,13 +58,26 @@ const DISASTER: &str = "disasters/recovered-log-rolls-back";
 
 /// Writes the damaged replicas and the backups of the disaster, and reads them as a session does.
 async fn diagnosed(dir: &std::path::Path) -> (actions::Environment, EarlierOutputs) {
+    diagnosed_as(dir, DISASTER, 3).await
+}
+
+/// The hosts after the first `replicas` were wiped.
+async fn diagnosed_as(
+    dir: &std::path::Path,
+    disaster: &str,
+    replicas: u8,
+) -> (actions::Environment, EarlierOutputs) {
     let hosts = ["s1", "s2", "s3"];
-    let world = world(&json!(
-        hosts.map(|name| json!({ "name": name, "reach": "local" }))
-    ));
+    let world = world(&json!(hosts.map(
+        |name| json!({ "name": name, "reach": "local", "vars": { "log_dir": dir.join(name) } })
+    )));
     let mut known = EarlierOutputs::new();
     for (number, host) in (1..).zip(hosts) {
-        write_recorded(&format!("{DISASTER}/aurora{number}"), &dir.join(host));
+        if number <= replicas {
+            write_recorded(&format!("{disaster}/aurora{number}"), &dir.join(host));
+        } else {
+            fs::create_dir(dir.join(host)).unwrap();
+        }
         let read = run_check(
             &world,
             json!({ "replica": { "path": dir.join(host) } }),
@@ -76,7 +89,7 @@ async fn diagnosed(dir: &std::path::Path) -> (actions::Environment, EarlierOutpu
             .or_default()
             .insert(host.into(), read.outputs);
     }
-    let files = testing::replicas::directory(DISASTER);
+    let files = testing::replicas::directory(disaster);
     fs::write(dir.join("scheduler-backup-1"), &files.files()["backup"]).unwrap();
     let listed = run_check(&world, json!({ "backups": { "dir": dir } }), &known).await;
     known.insert("found".into(), [("s1".into(), listed.outputs)].into());
@@ -125,23 +138,27 @@ async fn a_session_replays_unchanged_files_once() {
     let kind = json!({ "replayed_backup": { "backups": "found", "replicas": "replicas", "master": master, "preview": true } });
     let page = async || run_check(&world, kind.clone(), &known).await.outputs["page"].clone();
     let first = page().await;
-    assert!(first.is_array());
+    assert!(first[0].is_string());
     // Another replay would need the backup.
     fs::remove_file(dir.path().join("scheduler-backup-1")).unwrap();
     assert_eq!(page().await, first);
     fs::remove_dir_all(dir.path().join("s3")).unwrap();
-    assert!(page().await.is_null());
+    assert_eq!(page().await, json!([]));
 }
 
 #[tokio::test]
 async fn the_replay_beats_a_log_with_holes_also_without_the_master() {
     let dir = tempfile::tempdir().unwrap();
     let (world, mut known) = diagnosed(dir.path()).await;
-    let mut kind = json!({ "replayed_backup": { "backups": "found", "replicas": "replicas", "rebuilt": "rebuilt", "master": silent_master(), "preview": true } });
+    let mut kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "rebuilt": "rebuilt", "master": silent_master() } });
     for (whole, best) in [("yes", "log"), ("no", "replay")] {
         known.insert(
             "rebuilt".into(),
-            [("local".into(), json!({ "whole": whole }))].into(),
+            [(
+                "local".into(),
+                json!({ "fit": "yes", "whole": whole, "end": 1000 }),
+            )]
+            .into(),
         );
         assert_eq!(
             run_check(&world, kind.clone(), &known).await.outputs["best"],
@@ -149,11 +166,60 @@ async fn the_replay_beats_a_log_with_holes_also_without_the_master() {
         );
     }
     // Nothing can be saved here, and that must not lead to the plain backup.
-    kind["replayed_backup"]["preview"] = false.into();
+    kind["recovery_plans"]["save"] = true.into();
     assert_eq!(
         run_check(&world, kind, &known).await.finding,
         session::Finding::Unknown
     );
+}
+
+#[tokio::test]
+async fn the_disasters_of_a_real_site_get_their_best_plan() {
+    for (name, replicas, best) in [
+        ("busy-cluster", 3, "replay"),
+        ("replay-with-holes", 1, "replay"),
+        ("recovered-log-runs-twice", 1, "replay"),
+        ("recovered-log-rolls-back", 3, "replay"),
+        ("power-cut", 3, "replay"),
+        ("adoption", 0, "backup"),
+    ] {
+        let (dir, disaster) = (tempfile::tempdir().unwrap(), format!("disasters/{name}"));
+        let (world, known) = diagnosed_as(dir.path(), &disaster, replicas).await;
+        let held = super::kinds::Shared::default();
+        held.lock().unwrap().state =
+            String::from_utf8(testing::replicas::directory(&disaster).files()["master"].clone())
+                .unwrap();
+        let kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "master": super::kinds::server(&held) } });
+        let plans = run_check(&world, kind, &known).await.outputs;
+        assert_eq!(plans["best"], best, "{name}: {plans}");
+        assert!(replicas > 0 || plans["adopt"]["kills"] == 1, "{plans}");
+    }
+}
+
+#[tokio::test]
+async fn the_log_of_a_returned_host_makes_a_better_plan() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed_as(dir.path(), DISASTER, 0).await;
+    write_recorded(&format!("{DISASTER}/undamaged"), &dir.path().join("s3"));
+    known.insert(
+        session::EXCLUDED_HOSTS_REGISTER.into(),
+        [("s3".into(), json!("dead"))].into(),
+    );
+    let kind = |back: &str| {
+        json!({ "recovery_plans": {
+    "backups": "found", "replicas": "replicas", "master": silent_master(), "chosen": "plan", "back": back, "path_var": "log_dir",
+} })
+    };
+    let before = run_check(&world, kind("none"), &known).await.outputs;
+    assert_eq!(before["best"], "backup");
+    let chosen = aurora_kinds::plans::Chosen::from_outputs(&before, "restore").unwrap();
+    known.insert("plan".into(), [("local".into(), chosen.outputs())].into());
+    assert_eq!(
+        run_check(&world, kind("none"), &known).await.outputs["stands"],
+        "yes"
+    );
+    let after = run_check(&world, kind("s3"), &known).await.outputs;
+    assert_eq!([&after["best"], &after["stands"]], ["replay", "no"]);
 }
 
 fn silent_master() -> String {

@@ -256,6 +256,49 @@ fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
     rig.verify();
 }
 
+#[test]
+#[ignore = "long"]
+fn an_answers_file_undoes_the_kill_of_every_job() {
+    let rig = Rig::up(Scenario::KilledJobs, 3);
+    rig.start_recovery(&answers(Scenario::KilledJobs))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    assert_eq!(outputs(&rig, "before")["tasks"], 0);
+    assert_eq!(outputs(&rig, "restored")["active"], 44);
+    assert_eq!(outputs(&rig, "after")["tasks"], 44);
+}
+
+#[test]
+#[ignore = "long"]
+fn updates_are_paused_in_the_restored_file() {
+    let rig = Rig::up(Scenario::WipedLog, 3);
+    let text =
+        answers_text(Scenario::WipedLog).replace("inputs:", "inputs:\n  pause_updates: \"yes\"");
+    rig.start_recovery(&rig.file("pause.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    assert_eq!(
+        outputs(&rig, "plan")["plan"]["updates"],
+        "media/prod/origin, search/prod/indexer"
+    );
+    assert_eq!(outputs(&rig, "doomed")["updates"], "");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_training_with_a_new_backup_ends_as_before() {
+    let rig = Rig::up(Scenario::Healthy, 3);
+    let before = Before::of(&rig);
+    let text = answers_text(Scenario::Healthy)
+        .replace("inputs:", "inputs:\n  new_backup: \"yes\"")
+        .replace("kill 6", "kill 0");
+    rig.start_recovery(&rig.file("new.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_nothing_lost(&rig);
+    assert_eq!(outputs(&rig, "trained")["same"], "yes");
+}
+
 /// The bytes of all entries that any replica has intact, without the code that replays them.
 fn readable_entries(rig: &Rig) -> String {
     let entries = ["s1", "s2", "s3"].into_iter().flat_map(|host| {
@@ -321,10 +364,13 @@ fn adopted_tasks_survive_a_restore_without_any_log() {
     let rig = Rig::up(Scenario::WipedLog, 3);
     let before = Before::of(&rig);
     recover_by_lines(&rig, |said| {
-        (said.contains("Adopt running tasks")
-            && said.ends_with("]\n")
-            && said.matches("== Choose the backup").count() == 1)
-            .then_some(":answer adopt_jobs search/prod/frontend,no/such/job")
+        match said.matches("Adopt running tasks").count() {
+            0 if said.ends_with("Type: yes\n") => Some(":back to adopt one job"),
+            1 if said.ends_with("]\n") => {
+                Some(":answer adopt_jobs search/prod/frontend,no/such/job")
+            }
+            _ => None,
+        }
     });
     let (adopted, others): (Vec<_>, Vec<_>) = before
         .newer_than_backup()
@@ -569,7 +615,7 @@ fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
         "\nAssess log damage\n",
         "\nRestore\n",
         "-replayed (recommended)\n",
-        "[x] Choose a backup",
+        "[x] Prepare the backup",
         "and kill 3 tasks",
         "\nClean up\n",
         "practice is UP",

@@ -81,7 +81,10 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
     }
     facts.extend(step.gates.iter().map(|gate| ("gate", gate_text(gate))));
     facts.extend(step.watch.iter().map(|watch| {
-        let (check, stops) = (kind_text(&watch.kind), &watch.stops);
+        let (check, stops) = (
+            kind_text(&watch.kind),
+            &watch.stops.as_deref().unwrap_or("nothing, but goes back"),
+        );
         (
             "watch",
             format!("{check}, or stops {stops}, until {}", watch.until),

@@ -21,10 +21,12 @@ use aurora::{
 use aurora_kinds::{
     LogGroup, Presence, Serverset, advertised_scheduler, backup_paths_in, backup_report_of,
     client::mesos::fetch_first_state,
+    plans::{backup_soundness, best_backup},
 };
 use logs::replog::group_size;
 use runbook::{model::HostName, text::Text};
 use session::Finding;
+use session::plans::Soundness;
 use text::{clean, words};
 
 /// Aurora's default interval between backups.
@@ -49,9 +51,10 @@ pub(super) async fn check(
     }
     let election = ensemble.zip(doctor.cluster_var("serverset_path"));
     rows.push(leader(doctor, names, schedulers, election).await);
-    let (backups, newest) = backups(doctor, names, schedulers).await;
+
     let (master, mut live) = master(doctor).await;
     live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
+    let (backups, newest) = backups(doctor, names, schedulers, &live).await;
     let impact = readiness::predict(doctor, newest.as_ref(), &live).await;
     rows.push(
         match impact.as_ref().ok().and_then(|impact| impact.stops.first()) {
@@ -257,13 +260,14 @@ async fn check_advertised(
         .with_advice(NOT_ADVERTISED)
 }
 
-/// Finds the newest backup on any host that is safe to restore. Each scheduler has only the backups that it wrote.
+/// Finds the backup that a session would recommend without a log. Each scheduler has only the backups that it wrote.
 async fn backups(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
+    live: &LiveSide,
 ) -> (CheckRow, Option<UsableBackup>) {
-    let (mut newest, mut age_ms) = (None::<UsableBackup>, None);
+    let (mut found, mut judged) = (Vec::new(), Vec::new());
     let mut problems = Vec::new();
     for name in names {
         let Some(dir) = doctor.inventory().host_text(name, "backup_dir") else {
@@ -283,13 +287,14 @@ async fn backups(
         for path in paths.into_iter().rev().take(BACKUPS_READ_MAX) {
             match backup_report_of(&*host, &path).await {
                 Ok(report) if report.fit => {
-                    let utc_ms = report.timestamp_ms;
-                    if newest.as_ref().is_none_or(|other| other.utc_ms < utc_ms) {
-                        let host = name.0.clone();
-                        newest = Some(UsableBackup { host, path, utc_ms });
-                        age_ms = report.age_ms;
+                    let (host, utc_ms) = (name.0.clone(), report.timestamp_ms);
+                    let soundness =
+                        backup_soundness(report.framework_id.as_deref(), report.counts.tasks, live);
+                    found.push((Some(UsableBackup { host, path, utc_ms }), report.age_ms));
+                    judged.push((soundness, utc_ms));
+                    if soundness == Soundness::Sound {
+                        break;
                     }
-                    break;
                 }
                 Ok(report) => problems.push(format!(
                     "; {name}: {path} is not safe to restore ({:?})",
@@ -299,6 +304,9 @@ async fn backups(
             }
         }
     }
+    // If the master refuses them all, the prediction says so.
+    let best = best_backup(&judged).or_else(|| (0..judged.len()).max_by_key(|at| judged.get(*at)));
+    let (newest, age_ms) = best.map(|at| found.swap_remove(at)).unwrap_or_default();
     let interval = schedulers
         .values()
         .find_map(|scheduler| {

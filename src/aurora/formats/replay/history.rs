@@ -70,6 +70,43 @@ pub(super) fn replay<'a>(
     Ok((backup, report))
 }
 
+/// Returns the state just before a position. It comes from the log alone, because the backup may have the mistake already.
+pub(super) fn rewind<'a>(
+    mut backup: Store<'a>,
+    log: &'a LogPayloads,
+    position: u64,
+) -> Result<(Store<'a>, ReplayReport), ReplayError> {
+    let entries = decode(log);
+    let until = Some(Until::Position(position.saturating_sub(1)));
+    let earlier = entries
+        .iter()
+        .take_while(|(at, _)| *at < position)
+        .enumerate();
+    let (start, start_ms) = match earlier
+        .filter_map(|(index, (_, entry))| Some((index, &entry.as_snapshot()?.store)))
+        .last()
+    {
+        Some((index, store)) if store.is_complete => (Start::Snapshot(index), store.timestamp_ms),
+        Some(_) => return replay(backup, std::slice::from_ref(log), until),
+        None if log.has_beginning => (
+            Start::Empty,
+            entries
+                .iter()
+                .find_map(|(_, entry)| entry.time_ms())
+                .unwrap_or(0),
+        ),
+        None => return Err(ReplayError::Truncated),
+    };
+    (backup.timestamp_ms, backup.rest.timestamp_ms) = (start_ms, start_ms);
+    apply(
+        backup,
+        log,
+        entries,
+        &Place::new(Base::Log(start), start.next()),
+        until,
+    )
+}
+
 fn apply<'a>(
     backup: Store<'a>,
     log: &LogPayloads,
@@ -80,6 +117,7 @@ fn apply<'a>(
     let backup_ms = backup.timestamp_ms;
     let mut report = ReplayReport {
         since_ms: Some(backup_ms),
+        is_log_behind: place.is_behind,
         ..ReplayReport::default()
     };
     let length = entries.len();

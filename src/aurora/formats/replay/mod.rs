@@ -8,6 +8,7 @@ mod entries;
 mod history;
 mod instances;
 mod locks;
+mod moments;
 mod place;
 mod repair;
 mod setbacks;
@@ -17,8 +18,9 @@ mod task;
 pub use adopt::UnknownJob;
 pub use entries::LogPayloads;
 pub use history::Until;
+pub use moments::{Deed, Moment, Moments};
 pub use place::HistoryAge;
-pub use setbacks::Setback;
+pub use setbacks::{Setback, Wanted};
 
 use crate::{
     consistency::Inconsistency,
@@ -26,7 +28,6 @@ use crate::{
     snapshot::read_and_check_backup,
     tbinary::TBinaryError,
 };
-use setbacks::Wanted;
 use store::Store;
 use text::words::{count, utc_time};
 
@@ -54,6 +55,8 @@ pub enum ReplayError {
         "the backup is newer than the point at which the replay should stop: use an older backup"
     )]
     BackupTooNew,
+    #[error("the log no longer reaches back to that change")]
+    Truncated,
     #[error("the master runs no task of {0} that could be adopted")]
     NothingToAdopt(String),
     #[error("the result would be inconsistent: {0}")]
@@ -107,6 +110,9 @@ pub struct ReplayReport {
     pub unknown_jobs: Vec<UnknownJob>,
     /// The time of the result: that of its newest event.
     pub timestamp_ms: i64,
+    /// True if the backup has changes from after the end of the log.
+    #[serde(skip)]
+    pub is_log_behind: bool,
     /// The time of the state to which a log was applied; `None` without a log.
     #[serde(skip)]
     since_ms: Option<i64>,
@@ -154,8 +160,35 @@ pub fn amend(
     histories: &[LogPayloads],
     options: &ReplayOptions<'_>,
 ) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
-    let (store, report) = apply_log(Store::read(backup)?, histories, options.until)?;
+    let (store, report) = checked(history::replay(
+        Store::read(backup)?,
+        histories,
+        options.until,
+    )?)?;
     complete(store, report, options.master, options.adopt)
+}
+
+/// As [`amend`], for the state just before a position of the log.
+pub fn rewind(
+    backup: &[u8],
+    log: &LogPayloads,
+    position: u64,
+    master: Option<&MasterState>,
+) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
+    let (store, report) = checked(history::rewind(Store::read(backup)?, log, position)?)?;
+    complete(store, report, master, &[])
+}
+
+/// Returns a backup with its rolling updates paused, and adds them to the report.
+pub fn pause_updates(backup: &[u8], report: &mut ReplayReport) -> Result<Vec<u8>, ReplayError> {
+    let mut store = Store::read(backup)?;
+    if !store.is_complete {
+        return Err(ReplayError::OnlyInSql);
+    }
+    // The time identifies a snapshot.
+    store.timestamp_ms = store.timestamp_ms.saturating_add(1);
+    repair::pause_updates(&mut store, report, "paused for a restore");
+    Ok(store.encode())
 }
 
 /// The part of [`amend`] that depends only on files. It can be completed again whenever the master's tasks change.
@@ -163,6 +196,8 @@ pub struct AppliedLog {
     state: Vec<u8>,
     /// What the backup alone loses, the worst first.
     pub setbacks: Vec<Setback>,
+    /// The newest known state.
+    pub wanted: Wanted,
     report: ReplayReport,
 }
 
@@ -170,12 +205,14 @@ impl AppliedLog {
     pub fn new(backup: &[u8], histories: &[LogPayloads]) -> Result<Self, ReplayError> {
         let backup = Store::read(backup)?;
         let before = Wanted::of(&backup)?;
-        let (store, report) = apply_log(backup, histories, None)?;
-        let setbacks = before.setbacks(&Wanted::of(&store)?).into_iter().collect();
+        let (store, report) = checked(history::replay(backup, histories, None)?)?;
+        let wanted = Wanted::of(&store)?;
+        let setbacks = before.setbacks(&wanted).into_iter().collect();
         let state = store.encode();
         Ok(Self {
             state,
             setbacks,
+            wanted,
             report,
         })
     }
@@ -194,12 +231,9 @@ impl AppliedLog {
     }
 }
 
-fn apply_log<'a>(
-    backup: Store<'a>,
-    histories: &'a [LogPayloads],
-    until: Option<Until>,
-) -> Result<(Store<'a>, ReplayReport), ReplayError> {
-    let (store, mut report) = history::replay(backup, histories, until)?;
+fn checked(
+    (store, mut report): (Store<'_>, ReplayReport),
+) -> Result<(Store<'_>, ReplayReport), ReplayError> {
     if !store.is_complete {
         return Err(ReplayError::OnlyInSql);
     }

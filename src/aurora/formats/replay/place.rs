@@ -56,14 +56,17 @@ pub(super) struct Place {
     pub after: usize,
     /// True if the log ends with entries that may as well be older than the backup.
     pub is_in_doubt: bool,
+    /// True if the log ends before the backup.
+    pub is_behind: bool,
 }
 
 impl Place {
-    const fn new(base: Base, after: usize) -> Self {
+    pub const fn new(base: Base, after: usize) -> Self {
         Self {
             base,
             after,
             is_in_doubt: false,
+            is_behind: false,
         }
     }
 }
@@ -162,7 +165,10 @@ pub(super) fn place(
             None if newer.is_empty()
                 && (is_cut || restore.is_none() || restore < last_task_entry(older)) =>
             {
-                Ok(Place::new(Base::Backup, entries.len()))
+                Ok(Place {
+                    is_behind: true,
+                    ..Place::new(Base::Backup, entries.len())
+                })
             }
             None => Err(ReplayError::OtherHistory),
         };
@@ -283,6 +289,7 @@ fn narrow(
     Place {
         base: Base::Backup,
         after: if is_newer == Some(true) { lost } else { after },
+        is_behind: false,
         is_in_doubt: is_newer.is_none() && hole.is_none() && after < lost,
     }
 }
@@ -316,7 +323,7 @@ fn had_settings(
 }
 
 /// Quotas and cron jobs, in a form that no release changes when it loads them.
-#[derive(Default, PartialEq)]
+#[derive(Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub(super) struct Settings {
     pub quotas: BTreeMap<String, FlatAmounts>,
     pub cron_jobs: BTreeMap<String, (String, i32, Option<String>)>,

@@ -18,6 +18,8 @@ use crate::{
     },
 };
 
+const LOST_ENTRIES: &str = "entries of the replicated log were lost";
+
 fn find(store: &Store<'_>) -> Vec<Inconsistency> {
     let mut check = ConsistencyCheck::default();
     store
@@ -52,7 +54,7 @@ pub(super) fn repair(
             Inconsistency::SeveralUpdates { mut updates, .. } => {
                 updates.pop();
                 for name in updates {
-                    set_update_status(store, &name, JobUpdateStatus::Aborted);
+                    set_update_status(store, &name, JobUpdateStatus::Aborted, LOST_ENTRIES);
                     report.repairs.push(format!(
                         "aborted the update {name}: its job has a newer one"
                     ));
@@ -76,8 +78,9 @@ pub(super) fn repair(
         }
     }
     keep_one_task(store, live, crowded, report)?;
+    // A missing entry may have been the abort or the pause of an update.
     if report.has_holes() {
-        pause_updates(store, report);
+        pause_updates(store, report, LOST_ENTRIES);
     }
     locks::repair(store, dropped_tokens, report);
     Ok(())
@@ -218,8 +221,7 @@ fn follow_master(
     Ok(())
 }
 
-/// A missing entry may have been the abort or the pause of an update.
-fn pause_updates(store: &mut Store<'_>, report: &mut ReplayReport) {
+pub(super) fn pause_updates(store: &mut Store<'_>, report: &mut ReplayReport, why: &str) {
     use JobUpdateStatus as Status;
     let rolling = store
         .updates
@@ -234,7 +236,7 @@ fn pause_updates(store: &mut Store<'_>, report: &mut ReplayReport) {
             _ => None,
         });
     for (name, paused) in rolling.collect::<Vec<_>>() {
-        set_update_status(store, &name, paused);
+        set_update_status(store, &name, paused, why);
         report.paused_updates.push(name.clone());
         report.repairs.push(format!(
             "paused the update {name}: its owner continues it with `aurora update resume`"
@@ -242,7 +244,7 @@ fn pause_updates(store: &mut Store<'_>, report: &mut ReplayReport) {
     }
 }
 
-fn set_update_status(store: &mut Store<'_>, name: &str, status: JobUpdateStatus) {
+fn set_update_status(store: &mut Store<'_>, name: &str, status: JobUpdateStatus, why: &str) {
     let last = store
         .updates
         .get(name)
@@ -250,7 +252,7 @@ fn set_update_status(store: &mut Store<'_>, name: &str, status: JobUpdateStatus)
     let timestamp_ms = last
         .map_or(0, |event| event.timestamp_ms.saturating_add(1))
         .max(store.timestamp_ms);
-    let message = Some("Firstlight: entries of the replicated log were lost".to_owned());
+    let message = Some(format!("Firstlight: {why}"));
     store.add_update_event(
         name,
         JobUpdateEvent {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{place::Settings, store::Store, task::RawTask};
-use crate::{tbinary::TBinaryError, types::ScheduleStatus};
+use crate::tbinary::TBinaryError;
 use text::digest::sha256_hex;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,17 +32,45 @@ impl std::fmt::Display for Setback {
 }
 
 /// The parts of a state that its users have set.
-pub(super) struct Wanted {
+#[derive(serde::Serialize, serde::Deserialize)]
+pub struct Wanted {
+    /// The ids of the tasks of services. Others end by themselves.
+    tasks: BTreeSet<String>,
     /// The number of instances of each job, and a digest of the command of its newest task.
     jobs: BTreeMap<String, (usize, String)>,
     settings: Settings,
 }
 
 impl Wanted {
-    pub fn of(store: &Store<'_>) -> Result<Self, TBinaryError> {
+    pub fn read(backup: &[u8]) -> Result<Self, super::ReplayError> {
+        let store = Store::read(backup)?;
+        if store.is_complete {
+            Ok(Self::of(&store)?)
+        } else {
+            Err(super::ReplayError::OnlyInSql)
+        }
+    }
+
+    pub fn tasks_missing_in(&self, later: &Self) -> u64 {
+        self.tasks.difference(&later.tasks).count() as u64
+    }
+
+    pub fn describe(&self) -> String {
+        let tasks = self.jobs.values().map(|(instances, _)| instances).sum();
+        let [jobs, tasks, quotas, cron_jobs] = [
+            (self.jobs.len(), "job"),
+            (tasks, "task"),
+            (self.settings.quotas.len(), "quota"),
+            (self.settings.cron_jobs.len(), "cron job"),
+        ]
+        .map(|(number, noun)| text::words::count(number as u64, noun));
+        format!("{jobs}, {tasks}, {quotas} and {cron_jobs}")
+    }
+
+    pub(super) fn of(store: &Store<'_>) -> Result<Self, TBinaryError> {
         let mut active: BTreeMap<&str, (BTreeSet<i32>, &RawTask<'_>)> = BTreeMap::new();
         for task in store.tasks.values() {
-            if task.status.is_active() && task.status != ScheduleStatus::Killing {
+            if task.is_wanted() {
                 let (instances, newest) =
                     active.entry(&task.job).or_insert((BTreeSet::new(), task));
                 instances.insert(task.instance);
@@ -61,6 +89,12 @@ impl Wanted {
             );
         }
         Ok(Self {
+            tasks: store
+                .tasks
+                .values()
+                .filter(|task| task.is_wanted() && task.is_service)
+                .map(|task| task.id.clone())
+                .collect(),
             jobs,
             settings: Settings::of(store),
         })

@@ -168,6 +168,14 @@ impl<'a> Store<'a> {
         Ok(())
     }
 
+    pub fn has_cron_job(&self, job: &str) -> bool {
+        self.rest
+            .cron_jobs
+            .iter()
+            .flat_map(|all| all.iter())
+            .any(|cron| cron_name(cron).as_deref() == Some(job))
+    }
+
     fn save_cron_job(&mut self, job: JobConfiguration, manager: Option<&str>) {
         let cron = StoredCronJob {
             job_manager_id: manager.map(str::to_owned),

@@ -56,6 +56,11 @@ fn text<'a>(cursor: &mut ThriftCursor<'a>) -> Result<Cow<'a, str>, TBinaryError>
 }
 
 impl<'a> RawTask<'a> {
+    /// True if it runs or waits, and nobody has killed it.
+    pub fn is_wanted(&self) -> bool {
+        self.status.is_active() && self.status != ScheduleStatus::Killing
+    }
+
     pub fn read(source: &'a [u8], cursor: &mut ThriftCursor<'a>) -> Result<Self, TBinaryError> {
         let (mut task, start) = (Self::default(), cursor.consumed());
         each_field(cursor, |cursor, id, ttype| {

@@ -577,3 +577,22 @@ fn the_losses_of_the_plain_backup_have_names() {
     );
     assert_eq!(setbacks("final"), []);
 }
+
+#[test]
+fn the_kill_of_every_job_is_one_change_and_can_be_undone() {
+    use aurora::replay::{Moments, Wanted, rewind};
+    let log = payloads(&[directory("disasters/every-job-killed/log")]);
+    let moments = Moments::of(&log).unwrap();
+    let (_, position) = moments.suspect().unwrap();
+    let (bytes, _) = rewind(
+        &recorded("every-job-killed", "backup"),
+        &log,
+        position,
+        None,
+    )
+    .unwrap();
+    let [restored, truth] =
+        [bytes, recorded("every-job-killed", "final")].map(|bytes| Wanted::read(&bytes).unwrap());
+    assert_eq!(restored.setbacks(&truth), [].into(), "{moments:?}");
+    assert_eq!(truth.tasks_missing_in(&restored), 0);
+}

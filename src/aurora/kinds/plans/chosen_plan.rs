@@ -1,0 +1,161 @@
+//! `chosen_plan`: records the engineer's choice with its costs, so that a later comparison can tell what has changed.
+
+use super::{
+    Chosen, Way,
+    file::add_known,
+    sources::{Sources, best_listed_backup, listed_backups, saved_logs},
+};
+use crate::{
+    fetched_logs::{WhichLog, fetch_logs},
+    impact::fetch_live_side,
+};
+use actions::prelude::*;
+
+fields! {
+    /// Records one plan for `recovery_plans: chosen`. It takes one of `plan`, `backup` and `moment`.
+    ///
+    /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared.
+    pub struct ChosenPlan {
+        /// The register of `recovery_plans`.
+        pub plans: String,
+        /// The register of `backups`.
+        pub backups: String,
+        /// The register of `replica`.
+        pub replicas: String,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// `restore` for the output `first` of `plans`, or `adopt`, `log` or `backup`.
+        pub plan: Option<Text> = default,
+        /// The SHA-256 of a listed backup.
+        pub backup: Option<Text> = default,
+        /// The `position` of an entry of `moments`.
+        pub moment: Option<Text> = default,
+    }
+}
+
+impl Spec for ChosenPlan {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(
+            ["plan", "was_best", "backup", "position", "logs", "page"]
+                .map(str::to_owned)
+                .into(),
+        )
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "record the costs of {}{}{}",
+            phrase("the plan `", &self.plan, "`"),
+            phrase("the backup ", &self.backup, ""),
+            phrase("the state before position ", &self.moment, "")
+        )
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        vec![&self.plans, &self.backups, &self.replicas]
+    }
+}
+
+#[async_trait]
+impl Probe for ChosenPlan {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let plans = context.first_result(&self.plans).unwrap_or(&Value::Null);
+        let (chosen, page) = match self
+            .plan
+            .as_ref()
+            .map(|member| Chosen::from_outputs(plans, member.as_str()))
+        {
+            Some(Some(chosen)) => (chosen, None),
+            Some(None) => {
+                return Ok(
+                    Report::passes("none yet: you choose after the stop").with_outputs(json!({}))
+                );
+            }
+            None => self
+                .build(context, plans)
+                .await
+                .map(|(chosen, page)| (chosen, Some(page)))?,
+        };
+        let mut outputs = chosen.outputs();
+        add_known(
+            &mut outputs,
+            &json!({ "logs": plans["logs"], "page": page.map_or(plans["page"].clone(), Value::from) }),
+        );
+        Ok(Report::passes(chosen.plan.describe()).with_outputs(outputs))
+    }
+}
+
+impl ChosenPlan {
+    async fn build(
+        &self,
+        context: &Context<'_>,
+        plans: &Value,
+    ) -> Result<(Chosen, Vec<String>), String> {
+        let mut logs = saved_logs(context, plans, |_| true).await;
+        if logs.is_empty() {
+            (logs, _) = fetch_logs(context, &self.replicas, WhichLog::Original).await;
+        }
+        let mut sources = Sources::new(
+            context,
+            &self.replicas,
+            logs,
+            fetch_live_side(context, self.master.as_str()).await,
+        );
+        let base = best_listed_backup(context, &self.backups, &sources.live)
+            .ok_or("no backup is usable")?;
+        let unknown = sources
+            .apply_logs(context, base)
+            .await
+            .err()
+            .map(|why| format!("what else it loses is unknown: {why}"));
+        let backup = self.backup.as_ref().map(ToString::to_string);
+        let position = self
+            .moment
+            .as_ref()
+            .map(|text| parse_number::<u64>(text.as_str(), "a position"))
+            .transpose()?;
+        let costs = match position {
+            Some(position) => {
+                let moment = plans["moments"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .find(|moment| moment["position"] == position);
+                let what = phrase(
+                    "to before “",
+                    moment.and_then(|moment| moment["change"].as_str()),
+                    "”",
+                );
+                sources
+                    .rewind(context, base, position, what)
+                    .await
+                    .map(|file| file.costs)
+            }
+            None => {
+                let entry = listed_backups(context, &self.backups)
+                    .into_iter()
+                    .find(|entry| entry["sha256"] == json!(backup));
+                sources
+                    .plain(
+                        context,
+                        Way::OtherBackup,
+                        entry.ok_or(
+                            "that backup is not usable: go back (b), and choose another one",
+                        )?,
+                    )
+                    .await
+            }
+        }
+        .map_err(error_text)?;
+        let page = costs.lines().chain(unknown).collect();
+        Ok((
+            Chosen {
+                plan: costs.offer,
+                was_best: false,
+                backup,
+                position,
+            },
+            page,
+        ))
+    }
+}

@@ -1,0 +1,174 @@
+//! A backup that Firstlight has made for a plan. It is saved with the session's evidence, so no host changes.
+
+use super::costs::Costs;
+use crate::backups::{output_entry, read_report};
+use actions::prelude::*;
+use aurora::replay::{self, ReplayReport};
+use text::{
+    digest::sha256_hex,
+    table::{self, Column, ColumnKind, Table},
+};
+
+/// The journal keeps these lines; a saved file has all of them.
+const LINES_MAX: usize = 200;
+const ADOPT_WARNING: &str = "Adopted tasks get the last known configuration. If the job was updated since, a task that \
+                             restarts runs the old release until you deploy the job again.";
+
+pub(super) struct PlanFile {
+    pub bytes: Vec<u8>,
+    pub report: ReplayReport,
+    pub costs: Costs,
+    /// What was asked for, but not done.
+    pub problems: Vec<String>,
+}
+
+impl PlanFile {
+    pub fn has_later_changes(&self) -> bool {
+        !self.report.applied.is_empty()
+            || self.report.snapshot.is_some()
+            || self.report.is_other_history
+    }
+
+    pub fn pause_updates(&mut self) -> Result<(), String> {
+        if std::mem::take(&mut self.costs.offer.updates).is_empty() {
+            return Ok(());
+        }
+        self.bytes = replay::pause_updates(&self.bytes, &mut self.report).map_err(error_text)?;
+        self.costs.offer.what += ", with its updates paused";
+        Ok(())
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let mut lines = self.report.describe();
+        // Only the updates of a plain backup are changed.
+        if matches!(
+            self.costs.offer.way,
+            super::Way::Backup | super::Way::OtherBackup
+        ) {
+            lines = self
+                .report
+                .repairs
+                .iter()
+                .map(|text| ("change", text.clone()))
+                .collect();
+        }
+        let lines = lines
+            .into_iter()
+            .map(|(label, text)| clean::line(format!("{label}: {text}")));
+        self.problems.iter().cloned().chain(lines).collect()
+    }
+
+    /// Returns the lines for the journal.
+    pub fn page(&self) -> Vec<String> {
+        let mut lines = self.lines();
+        if let more @ 1.. = lines.len().saturating_sub(LINES_MAX) {
+            lines.truncate(LINES_MAX);
+            lines.push(format!(
+                "and {more} more, in the file replay.txt of the session's evidence"
+            ));
+        }
+        lines
+    }
+
+    /// Returns the table of the jobs that a person can adopt, in the saved format.
+    pub fn adoptable_jobs(&self) -> Result<Option<Vec<u8>>, table::TableError> {
+        let columns = vec![
+            Column::groupable("key", "Job"),
+            Column::with_kind("tasks", "Tasks", ColumnKind::Number),
+            Column::groupable("configuration", "Configuration"),
+        ];
+        let mut jobs = Table::new("running tasks that no log knows", columns)?;
+        for job in self.report.unknown_jobs.iter().filter(|job| job.can_adopt) {
+            let name = clean::line(&job.job);
+            let doubt = if job.is_in_doubt {
+                "IN DOUBT: may be updated"
+            } else {
+                "no sign of an update"
+            };
+            jobs.push(
+                &name,
+                [name.as_str(), &job.tasks.to_string(), doubt],
+                [ADOPT_WARNING],
+            )?;
+        }
+        let mut bytes = Vec::new();
+        table::write(&jobs, &mut bytes)?;
+        Ok((!jobs.is_empty()).then_some(bytes))
+    }
+
+    /// Saves the file, and returns its entry for the list of backups. `base` is the entry of its backup, and `plain` the costs of
+    /// the newest one.
+    pub async fn save(
+        mut self,
+        context: &Context<'_>,
+        base: &Value,
+        plain: &Costs,
+        details: &mut Vec<String>,
+    ) -> Result<Value, String> {
+        let mark = format!("{:.4}", sha256_hex(&self.bytes));
+        context
+            .save_as_output(
+                &format!("{mark}-replay.txt"),
+                self.lines().join("\n").into(),
+                details,
+            )
+            .await;
+        let saved = context
+            .save_as_output(
+                &format!("{mark}-replayed-backup.bin"),
+                std::mem::take(&mut self.bytes),
+                details,
+            )
+            .await;
+        let Some(path) = saved.get("path").and_then(Value::as_str) else {
+            return Err(format!(
+                "the backup of the plan is not saved{}",
+                phrase(": ", details.last(), "")
+            ));
+        };
+        let checked = read_report(&*context.host, path).await?;
+        if let Some(problem) = checked.problems.first() {
+            return Err(format!(
+                "the backup of the plan cannot be restored: {}",
+                problem.message
+            ));
+        }
+        let Costs {
+            offer,
+            impact,
+            counts,
+            killed,
+            ..
+        } = &self.costs;
+        let kills_no_other = killed
+            .as_ref()
+            .zip(plain.killed.as_ref())
+            .is_some_and(|(own, theirs)| own.is_subset(theirs));
+        let deploy_again: Vec<_> = offer.adopts.iter().map(clean::line).collect();
+        let members = json!({
+            "name": format!("{}-{mark}-replayed", base["name"].as_str().unwrap_or_default()),
+            "replayed": offer.what.clone() + &text_if(offer.has_holes, " (some changes may be lost)"),
+            "saves": self.costs.saves(plain),
+            "amended": { "changes": self.page(), "deploy_again": deploy_again },
+            "impact": impact, "kills": offer.kills, "problems": self.problems,
+            "counts": kills_no_other.then(|| json!({ "own": counts, "plain": plain.counts })),
+            // Right after its backup, which stays the first entry for answers files.
+            "rank": base["rank"].as_i64().unwrap_or(0).saturating_add(1),
+        });
+        let mut entry = output_entry(context, &checked, "");
+        add_known(&mut entry, &members);
+        Ok(entry)
+    }
+}
+
+/// Adds the members that are not null.
+pub(super) fn add_known(to: &mut Value, members: &Value) {
+    for (name, value) in members
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(_, value)| !value.is_null())
+    {
+        add_member(to, name, value.clone());
+    }
+}

@@ -1,0 +1,18 @@
+//! Aurora's ways to recover. `comparison` decides without I/O; the other modules read and write the files.
+
+mod chosen_plan;
+mod comparison;
+mod costs;
+mod file;
+mod moments;
+mod new_facts;
+mod recovery_plans;
+mod sources;
+
+pub use chosen_plan::ChosenPlan;
+pub use comparison::{Chosen, Comparison, LogPlace, Offer, Way, best_backup};
+pub use costs::backup_soundness;
+pub use new_facts::NoNewFacts;
+pub(crate) use new_facts::lists_every_task;
+pub use recovery_plans::RecoveryPlans;
+pub(crate) use sources::{best_listed_backup, read_backup};

@@ -1,0 +1,72 @@
+//! `no_new_facts`: notices that a comparison or a prediction would be better now.
+
+use crate::impact::fetch_live_side;
+use actions::prelude::*;
+use aurora::impact::{LiveSide, MasterAnswer};
+
+fields! {
+    /// Fails if the Mesos master or an excluded host is back that an earlier step had to do without. It is meant for `watch`.
+    pub struct NoNewFacts {
+        /// The register of `recovery_plans` or `impact`.
+        pub since: String,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// The excluded hosts that are back: `{{ session.back }}`.
+        pub back: Option<Text> = default,
+    }
+}
+
+impl Spec for NoNewFacts {
+    fn describe(&self) -> String {
+        format!(
+            "no host and no master is back that `{}` had to do without",
+            self.since
+        )
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        vec![&self.since]
+    }
+}
+
+#[async_trait]
+impl Probe for NoNewFacts {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let then = context
+            .first_result(&self.since)
+            .ok_or("that step has no result")?;
+        let was_back = |host: &HostName| {
+            then["back"]
+                .as_array()
+                .is_some_and(|hosts| hosts.contains(&json!(host)))
+        };
+        if let Some(host) = returned_hosts(context, self.back.as_ref())
+            .into_iter()
+            .find(|host| !was_back(host))
+        {
+            return Ok(Report::fails(format!(
+                "{host} is back, so its log can be read"
+            )));
+        }
+        if then["master_lists"] == "no"
+            && lists_every_task(&fetch_live_side(context, self.master.as_str()).await)
+        {
+            return Ok(Report::fails(
+                "the Mesos master lists the running tasks again",
+            ));
+        }
+        Ok(Report::passes("nothing is new"))
+    }
+}
+
+pub(super) fn returned_hosts(context: &Context<'_>, back: Option<&Text>) -> Vec<HostName> {
+    let names = back
+        .into_iter()
+        .flat_map(|names| names.as_str().split(' '))
+        .map(HostName::from);
+    names.filter(|host| context.is_excluded(host)).collect()
+}
+
+pub(crate) fn lists_every_task(live: &LiveSide) -> bool {
+    matches!(&live.master, MasterAnswer::Answered(state) if state.unlisted_tasks_reason().is_none())
+}

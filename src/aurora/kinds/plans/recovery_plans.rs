@@ -1,0 +1,555 @@
+//! `recovery_plans`: builds every plan that the files allow, and compares them.
+
+use serde::Deserialize as _;
+
+use super::{
+    Chosen, Comparison, LogPlace, Way,
+    costs::{self, Costs},
+    file::{PlanFile, add_known},
+    lists_every_task, moments,
+    new_facts::returned_hosts,
+    sources::{Obstacle, Sources, best_listed_backup, listed_backups, read_backup, saved_logs},
+};
+use crate::{
+    fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
+    impact::fetch_live_side,
+    roster::required_var,
+};
+use actions::{declare::register_names, prelude::*};
+use aurora::replay::{Moments, ReplayError, ReplayReport};
+use text::table;
+
+fields! {
+    /// Compares the ways to recover: a rebuilt log, the newest backup, and that backup with the log's later changes. It also
+    /// finds logs that this session has renamed. It changes nothing on a host.
+    ///
+    /// Outputs:
+    /// - `best`: `log`, `replay`, `backup` or `none`. `no_recommendation` says what to find out then
+    /// - `first`: the best plan, or else the likeliest. `adopt`, `log` and `backup` are the others, if they exist. Each has
+    ///   `name`, `what`, `costs`, `kills`, `loses_nothing`, and in `updates` the jobs whose updates go on
+    /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
+    /// - `master_lists`: `no` if the master does not list every running task
+    /// - `file_on`: the hosts with the backup that the plan needs. A session recommends waiting for the last of them
+    /// - `back`, `also_read`: the excluded hosts that were back, and those whose logs are part of the replay
+    /// - `logs`: copies of the entries, in case a host dies or Aurora truncates its log
+    /// - with `undo`: `moments`, a list of the changes that people have made. `suspect` is the one that killed the most,
+    ///   and `reach` says how far back they go
+    /// - with `chosen`: `stands` is `yes` if that plan needs no new decision, and otherwise `differs` says why.
+    ///   `survivor` is `copy`, `repair` or `restore`
+    /// - with `save`: `backups`, a list as that of `backups` with the files that were made, on the host `local`. `file` is
+    ///   the path of the last one, or `none`. `path` is the file of the chosen plan, and `state` the newest known state.
+    ///   `adoptable` is a table of the jobs for `adopt`. An entry that kills no other task than the newest backup has
+    ///   `counts`: `own` and `plain`, each with `total` and `kills` as for `impact`
+    #[derive(Default)]
+    pub struct RecoveryPlans {
+        /// The register of `backups`.
+        pub backups: String,
+        /// The register of `replica`.
+        pub replicas: String,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// The register of `rebuilt_log`, if that log may be another way to recover.
+        pub rebuilt: Option<String> = default,
+        /// The register of `newest_backup`. Its warning is passed on if the first plan depends on the backup's age.
+        pub newest: Option<String> = default,
+        /// The register of `chosen_plan`.
+        pub chosen: Option<String> = default,
+        /// True if the log is healthy, and an earlier state is wanted. Its later changes are no plan then.
+        pub undo: bool = default,
+        /// True if it saves the files of the plans in the session's directory.
+        pub save: bool = default,
+        /// Jobs as `ROLE/ENV/NAME`, separated by commas. Their running tasks are added if no log knows them, perhaps with
+        /// an outdated configuration.
+        pub adopt: Option<Text> = default,
+        /// `yes` pauses the rolling updates in the file of the chosen plan.
+        pub pause: Option<Text> = default,
+        /// The excluded hosts whose logs are read, too: `{{ session.back }}`.
+        pub back: Option<Text> = default,
+        /// The host variable with their log directory.
+        pub path_var: Option<String> = default,
+    }
+}
+
+impl Spec for RecoveryPlans {
+    fn outputs(&self) -> Option<Vec<String>> {
+        let names = "best no_recommendation first adopt log backup warning page master_lists file_on back also_read logs \
+             moments suspect reach stands differs survivor backups file path state adoptable";
+        Some(names.split(' ').map(str::to_owned).collect())
+    }
+
+    fn describe(&self) -> String {
+        let jobs = self.adopt.as_ref().filter(|jobs| !jobs.0.is_empty());
+        let plans = if self.undo {
+            "the log's earlier states"
+        } else {
+            "the log's later changes"
+        };
+        format!(
+            "compare the newest backup with {plans}{}{}",
+            text_if(self.save, ", and save the result"),
+            phrase("; adopt the running tasks of ", jobs, "")
+        )
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        let mut names = register_names(&self.backups, &[&self.rebuilt, &self.newest, &self.chosen]);
+        names.push(&self.replicas);
+        names
+    }
+
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        checker.check_http_url(&self.master, &path.key("master"));
+    }
+}
+
+/// The plans, while they are built.
+#[derive(Default)]
+struct Built<'a> {
+    /// Backups as they are, with their entries. The newest comes first.
+    plain: Vec<(&'a Value, Costs)>,
+    /// The newest known state. It is a plan if it has later changes.
+    replay: Option<PlanFile>,
+    others: Vec<PlanFile>,
+    /// Why there is no replay.
+    obstacle: Option<Obstacle>,
+    warnings: Vec<String>,
+}
+
+fn outputs_of<'a>(context: &Context<'a>, register: Option<&String>) -> &'a Value {
+    register
+        .and_then(|register| context.first_result(register))
+        .unwrap_or(&Value::Null)
+}
+
+#[async_trait]
+impl Probe for RecoveryPlans {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let chosen = Chosen::deserialize(outputs_of(context, self.chosen.as_ref())).ok();
+        let (logs, mut details) = self.read_logs(context, chosen.as_ref()).await;
+        // It may have the best data.
+        for (host, _) in context
+            .results(&self.replicas)
+            .filter(|(host, _)| !context.is_excluded(host))
+        {
+            if context.env.host(host)?.is_silent() {
+                return Ok(Report::unknown(format!("{host} does not answer"))
+                    .with_cause(Cause::HostUnreachable { host: host.clone() }));
+            }
+        }
+        let mut sources = Sources::new(
+            context,
+            &self.replicas,
+            logs,
+            fetch_live_side(context, self.master.as_str()).await,
+        );
+        let mut built = Built {
+            warnings: details
+                .iter()
+                .map(|unread| text::words::capitalized(unread) + ".")
+                .collect(),
+            ..Built::default()
+        };
+        if let Some(base) = best_listed_backup(context, &self.backups, &sources.live) {
+            self.build(context, &mut sources, base, chosen.as_ref(), &mut built)
+                .await;
+        }
+        let comparison = self.compare(
+            outputs_of(context, self.rebuilt.as_ref()),
+            &mut built,
+            !sources.logs.is_empty(),
+        );
+        let mut outputs = comparison.outputs(chosen.as_ref());
+        let way = chosen
+            .as_ref()
+            .map_or(comparison.first(), |chosen| comparison.revisit(chosen).0)
+            .map(|offer| offer.way);
+        let page = self.page(&comparison, &built);
+        let also_read: Vec<_> = sources
+            .logs
+            .iter()
+            .map(|log| log.host.as_str())
+            .filter(|host| built.replay.is_some() && context.is_excluded(&(*host).into()))
+            .collect();
+        add_known(
+            &mut outputs,
+            &json!({
+                "page": page, "backups": [], "file": "none", "master_lists": yes_no(lists_every_task(&sources.live)),
+                "back": returned_hosts(context, self.back.as_ref()), "also_read": also_read, "file_on": self.file_on(context, &built, way),
+            }),
+        );
+        if self.save {
+            let saved = self
+                .save_files(context, &mut built, &comparison, way, &mut details)
+                .await?;
+            add_known(&mut outputs, &saved);
+        } else if self.chosen.is_none() {
+            add_known(
+                &mut outputs,
+                &self
+                    .keep_entries(context, &sources, &mut built, &mut details)
+                    .await,
+            );
+        }
+        let needs_backup = comparison.first().is_none_or(|first| {
+            first.way == Way::Backup || first.way != Way::Log && first.has_holes
+        });
+        let age = outputs_of(context, self.newest.as_ref())
+            .get("warning")
+            .filter(|_| needs_backup);
+        let texts = [
+            outputs.get("differs"),
+            outputs.get("no_recommendation"),
+            age,
+        ]
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str);
+        let warning = clean::line(
+            texts
+                .chain(built.warnings.iter().map(String::as_str))
+                .joined(" "),
+        );
+        add_known(
+            &mut outputs,
+            &json!({ "warning": (!warning.is_empty()).then_some(warning) }),
+        );
+        details.extend(page);
+        let summary = way
+            .and_then(|way| comparison.offer(way))
+            .or(comparison.first())
+            .map(super::Offer::describe);
+        Ok(
+            Report::passes(summary.unwrap_or_else(|| "no backup is usable".to_owned()))
+                .with_details(details)
+                .with_outputs(outputs),
+        )
+    }
+}
+
+impl RecoveryPlans {
+    /// Returns the logs, and a line for each one that cannot be read.
+    async fn read_logs(
+        &self,
+        context: &Context<'_>,
+        chosen: Option<&Chosen>,
+    ) -> (Vec<FetchedLog>, Vec<String>) {
+        let earlier = outputs_of(context, self.chosen.as_ref());
+        // Aurora may have truncated its log since.
+        if chosen.is_some_and(|chosen| chosen.position.is_some()) {
+            let saved = saved_logs(context, earlier, |_| true).await;
+            if !saved.is_empty() {
+                return (saved, Vec::new());
+            }
+        }
+        let (mut logs, mut unread) = fetch_logs(context, &self.replicas, WhichLog::Original).await;
+        for host in returned_hosts(context, self.back.as_ref()) {
+            let read = async {
+                let path = required_var(
+                    context.env,
+                    &host,
+                    self.path_var.as_deref().unwrap_or_default(),
+                )?;
+                fetch_readable_entries(context, &host, &path, WhichLog::Original).await
+            };
+            match read.await {
+                Ok(log) => logs.extend(log),
+                Err(why) => unread.push(format!("the log of {host} could not be read: {why}")),
+            }
+        }
+        let saved = saved_logs(context, earlier, |host| {
+            logs.iter().all(|log| log.host != host.0)
+        })
+        .await;
+        logs.extend(saved);
+        (logs, unread)
+    }
+
+    async fn build<'a>(
+        &self,
+        context: &Context<'a>,
+        sources: &mut Sources,
+        base: &'a Value,
+        chosen: Option<&Chosen>,
+        built: &mut Built<'a>,
+    ) {
+        let replay = async {
+            sources.apply_logs(context, base).await?;
+            sources
+                .compute(context, |sources| sources.replay(Vec::new()))
+                .await
+        };
+        match replay.await {
+            Ok(file) => built.replay = Some(file),
+            Err(why) => built.obstacle = Some(why),
+        }
+        let named = chosen.and_then(|chosen| chosen.backup.as_deref());
+        let other = listed_backups(context, &self.backups)
+            .into_iter()
+            .find(|entry| entry["sha256"].as_str() == named);
+        for (way, entry) in [(Way::Backup, base)]
+            .into_iter()
+            .chain(other.map(|entry| (Way::OtherBackup, entry)))
+        {
+            match sources.plain(context, way, entry).await {
+                Ok(costs) => built.plain.push((entry, costs)),
+                Err(why) => built
+                    .warnings
+                    .push(format!("A backup cannot be read: {why}.")),
+            }
+        }
+        let jobs = self.jobs_to_adopt(built, chosen);
+        let file =
+            match chosen.and_then(|chosen| Some((chosen.position?, chosen.plan.what.clone()))) {
+                Some((position, what)) => sources.rewind(context, base, position, what).await,
+                None if jobs.is_empty() => return,
+                None => {
+                    sources
+                        .compute(context, |sources| sources.replay(jobs))
+                        .await
+                }
+            };
+        match file {
+            Ok(file) => {
+                built
+                    .warnings
+                    .extend(file.problems.iter().map(|problem| format!("{problem}.")));
+                built
+                    .others
+                    .extend((file.costs.offer.way != Way::Replay).then_some(file));
+            }
+            Err(why) => built
+                .warnings
+                .push(format!("A plan could not be built: {why}.")),
+        }
+    }
+
+    fn named_jobs(&self) -> Vec<String> {
+        self.adopt
+            .iter()
+            .flat_map(|jobs| jobs.0.split([',', ' ']))
+            .filter(|job| !job.is_empty())
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// Before a choice, every job is adopted that can be, to show what that saves.
+    fn jobs_to_adopt(&self, built: &Built<'_>, chosen: Option<&Chosen>) -> Vec<String> {
+        match (self.named_jobs(), chosen) {
+            (named, _) if !named.is_empty() => named,
+            (_, Some(chosen)) => chosen.plan.adopts.clone(),
+            _ if self.save || self.undo => Vec::new(),
+            _ => built
+                .replay
+                .iter()
+                .flat_map(|file| &file.report.unknown_jobs)
+                .filter(|job| job.can_adopt)
+                .map(|job| job.job.clone())
+                .collect(),
+        }
+    }
+
+    fn costs<'b>(&self, built: &'b Built<'_>) -> impl Iterator<Item = &'b Costs> {
+        let replay = built
+            .replay
+            .as_ref()
+            .filter(|file| !self.undo && file.has_later_changes());
+        replay
+            .into_iter()
+            .chain(&built.others)
+            .map(|file| &file.costs)
+            .chain(built.plain.iter().map(|(_, costs)| costs))
+    }
+
+    fn compare(&self, rebuilt: &Value, built: &mut Built<'_>, has_logs: bool) -> Comparison {
+        let log = costs::of_log(rebuilt);
+        let mut comparison = Comparison::default();
+        match (
+            built.replay.as_ref().map(|file| &file.report),
+            &built.obstacle,
+        ) {
+            _ if self.undo || !has_logs => {}
+            (Some(report), _) if report.is_log_behind => {
+                comparison.log_place = LogPlace::BehindBackup;
+            }
+            (Some(report), _)
+                if report.applied.last().copied().max(report.snapshot)
+                    > rebuilt["end"].as_u64() =>
+            {
+                comparison.log_place = LogPlace::BehindReplay;
+            }
+            (
+                _,
+                Some(Obstacle::Files(
+                    ReplayError::OtherHistory | ReplayError::OtherFramework { .. },
+                )),
+            ) if log.is_some() => comparison.log_place = LogPlace::Apart,
+            (_, Some(Obstacle::Files(why))) if log.is_none() => built
+                .warnings
+                .push(format!("The log's later changes cannot be added: {why}.")),
+            (_, why) => comparison.unbuilt = why.as_ref().map(ToString::to_string),
+        }
+        comparison.offers = log
+            .into_iter()
+            .chain(self.costs(built).map(|costs| costs.offer.clone()))
+            .collect();
+        comparison
+    }
+
+    fn page(&self, comparison: &Comparison, built: &Built<'_>) -> Vec<String> {
+        let log = comparison.offer(Way::Log).map(super::Offer::describe);
+        let replay = built
+            .replay
+            .iter()
+            .filter(|_| comparison.offer(Way::Replay).is_some())
+            .flat_map(PlanFile::page);
+        log.into_iter()
+            .chain(self.costs(built).flat_map(Costs::lines))
+            .chain(replay)
+            .collect()
+    }
+
+    fn file_on<'a>(
+        &self,
+        context: &Context<'a>,
+        built: &Built<'_>,
+        way: Option<Way>,
+    ) -> Vec<&'a Value> {
+        let needed = built.plain.last().filter(|(_, costs)| {
+            if self.save {
+                way == Some(costs.offer.way)
+            } else {
+                way != Some(Way::Log)
+            }
+        });
+        let copies = listed_backups(context, &self.backups)
+            .into_iter()
+            .filter(|entry| needed.is_some_and(|(needed, _)| needed["sha256"] == entry["sha256"]));
+        copies.map(|entry| &entry["host"]).collect()
+    }
+
+    async fn keep_entries(
+        &self,
+        context: &Context<'_>,
+        sources: &Sources,
+        built: &mut Built<'_>,
+        details: &mut Vec<String>,
+    ) -> Value {
+        let mut logs = Vec::new();
+        for log in sources.logs.iter() {
+            logs.extend(log.save(context, details).await);
+        }
+        let mut outputs = json!({ "logs": logs });
+        if self.undo {
+            let found = sources.compute(context, |sources| {
+                Ok(sources
+                    .histories()?
+                    .first()
+                    .map(Moments::of)
+                    .transpose()?
+                    .unwrap_or_default())
+            });
+            match found.await {
+                Ok(found) => add_known(&mut outputs, &moments::outputs(&found)),
+                Err(why) => built
+                    .warnings
+                    .push(format!("The recent changes cannot be listed: {why}.")),
+            }
+        }
+        outputs
+    }
+
+    /// Returns the outputs of `save`. `way` is the plan to go on with.
+    async fn save_files(
+        &self,
+        context: &Context<'_>,
+        built: &mut Built<'_>,
+        comparison: &Comparison,
+        way: Option<Way>,
+        details: &mut Vec<String>,
+    ) -> Result<Value, String> {
+        let Some((base, plain)) = built.plain.first().cloned() else {
+            return Ok(Value::Null);
+        };
+        let way = comparison.offer(Way::Adopt).map(|_| Way::Adopt).or(way);
+        let as_it_is = built
+            .plain
+            .iter()
+            .find(|(_, costs)| Some(costs.offer.way) == way);
+        let mut outputs = json!({ "path": as_it_is.map(|(entry, _)| &entry["path"]) });
+        let mut files = Vec::new();
+        if let Some(replay) = built.replay.take().filter(|_| !self.undo) {
+            if let Some(jobs) = replay.adoptable_jobs().map_err(error_text)? {
+                add_member(
+                    &mut outputs,
+                    "adoptable",
+                    context
+                        .save_as_output(&format!("adoptable{}", table::FILE_SUFFIX), jobs, details)
+                        .await,
+                );
+            }
+            let state = serde_json::to_vec(
+                &aurora::replay::Wanted::read(&replay.bytes).map_err(error_text)?,
+            )
+            .map_err(error_text)?;
+            add_member(
+                &mut outputs,
+                "state",
+                context.save_as_output("state.json", state, details).await,
+            );
+            files.extend(comparison.offer(Way::Replay).map(|_| (base, replay)));
+        }
+        files.extend(built.others.drain(..).map(|file| (base, file)));
+        if self
+            .pause
+            .as_ref()
+            .is_some_and(|pause| pause.as_str() == "yes")
+            && let Err(why) = pause_updates(context, as_it_is, &mut files).await
+        {
+            built
+                .warnings
+                .push(format!("The updates are NOT paused: {why}."));
+            add_member(&mut outputs, "stands", "no".into());
+        }
+        // `recommended` means the best plan, unless someone has asked for an adoption or a moment.
+        let advised = way
+            .filter(|way| matches!(way, Way::Adopt | Way::Moment))
+            .or(comparison.best().map(|best| best.way));
+        let mut entries = Vec::new();
+        for (base, file) in files {
+            let own = Some(file.costs.offer.way);
+            let mut entry = file
+                .save(context, base, &plain, details)
+                .await
+                .map_err(clean::line)?;
+            add_member(&mut entry, "advised", (own == advised).into());
+            add_known(
+                &mut outputs,
+                &json!({ "file": entry.get("path"), "path": entry.get("path").filter(|_| own == way) }),
+            );
+            entries.push(entry);
+        }
+        add_member(&mut outputs, "backups", entries.into());
+        Ok(outputs)
+    }
+}
+
+/// Pauses the updates in each file. A plain backup gets a copy for that.
+async fn pause_updates<'a>(
+    context: &Context<'_>,
+    plain: Option<&(&'a Value, Costs)>,
+    files: &mut Vec<(&'a Value, PlanFile)>,
+) -> Result<(), String> {
+    if let Some((entry, costs)) = plain {
+        let mut copy = PlanFile {
+            bytes: read_backup(context, entry).await?,
+            report: ReplayReport::default(),
+            costs: costs.clone(),
+            problems: Vec::new(),
+        };
+        copy.pause_updates()?;
+        files.push((entry, copy));
+    }
+    files
+        .iter_mut()
+        .try_for_each(|(_, file)| file.pause_updates())
+}

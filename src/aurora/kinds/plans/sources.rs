@@ -1,0 +1,382 @@
+//! Reads the backups and the logs, and builds the state of each plan from them.
+
+use std::{
+    collections::BTreeSet,
+    io::Read as _,
+    sync::{Arc, Mutex},
+};
+
+use super::{Way, backup_soundness, best_backup, costs::Costs, file::PlanFile};
+use crate::{
+    backups::decode_file,
+    fetched_logs::{FetchedLog, read_together},
+    impact::read_backup_side,
+};
+use actions::prelude::*;
+use aurora::{
+    impact::{BackupSide, LiveSide, MasterAnswer},
+    mesos::state::MasterState,
+    replay::{self, AppliedLog, LogPayloads, ReplayError, ReplayReport, Setback, Wanted},
+};
+use hosts::lock;
+use logs::replog::Losses;
+use text::{
+    digest::sha256_hex,
+    words::{count, utc_time},
+};
+
+/// A larger backup is not read into memory.
+const BACKUP_BYTES_MAX: u64 = 512 << 20;
+
+/// Why there is no replay.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Obstacle {
+    /// The files allow none.
+    #[error(transparent)]
+    Files(#[from] ReplayError),
+    /// It may work at another time or on another machine.
+    #[error("{0}")]
+    Here(String),
+}
+
+/// A backup with the log's transactions, before the repairs. These depend on the running tasks.
+pub(super) struct Applied {
+    /// The digest of the backup, the quorum, and the identity of each log.
+    inputs: (Value, usize, Vec<(String, String, Losses)>),
+    log: AppliedLog,
+    plain: BackupSide,
+}
+
+/// A session compares before the stop and after it, mostly with the same files.
+type LastApplied = Mutex<Option<Arc<Applied>>>;
+
+#[derive(Clone)]
+pub(super) struct Sources {
+    pub live: Arc<LiveSide>,
+    pub logs: Arc<Vec<FetchedLog>>,
+    quorum: usize,
+    applied: Option<Arc<Applied>>,
+}
+
+impl Sources {
+    pub fn new(
+        context: &Context<'_>,
+        replicas: &str,
+        mut logs: Vec<FetchedLog>,
+        live: LiveSide,
+    ) -> Self {
+        let included = context
+            .results(replicas)
+            .filter(|(host, _)| !context.is_excluded(host));
+        logs.sort_by(|one, other| one.host.cmp(&other.host));
+        let group = included.count() + context.excluded_hosts().len();
+        Self {
+            live: live.into(),
+            logs: logs.into(),
+            quorum: group / 2 + 1,
+            applied: None,
+        }
+    }
+
+    /// Does long work without blocking other tasks, and leaves time to report that it takes too long.
+    pub async fn compute<T: Send + 'static>(
+        &self,
+        context: &Context<'_>,
+        work: impl FnOnce(Self) -> Result<T, Obstacle> + Send + 'static,
+    ) -> Result<T, Obstacle> {
+        let sources = self.clone();
+        let done = tokio::time::timeout(
+            context.time_left().mul_f32(0.8),
+            tokio::task::spawn_blocking(move || work(sources)),
+        )
+        .await;
+        let done = done.map_err(|_| {
+            Obstacle::Here("it takes too long. `firstlight backup replay` has no limit".to_owned())
+        })?;
+        done.map_err(|error| Obstacle::Here(error.to_string()))?
+    }
+
+    /// The current history comes first.
+    pub fn histories(&self) -> Result<Vec<LogPayloads>, Obstacle> {
+        read_together(&self.logs, self.quorum)
+            .and_then(|mut reading| reading.payloads().map_err(error_text))
+            .map_err(Obstacle::Here)
+    }
+
+    fn master(&self) -> Option<&MasterState> {
+        match &self.live.master {
+            MasterAnswer::Answered(state) => Some(state),
+            MasterAnswer::NoAnswer(_) => None,
+        }
+    }
+
+    /// Applies the logs to the backup of this entry. From then on, the costs of a plan include its setbacks.
+    pub async fn apply_logs(
+        &mut self,
+        context: &Context<'_>,
+        base: &Value,
+    ) -> Result<(), Obstacle> {
+        let inputs = (
+            base["sha256"].clone(),
+            self.quorum,
+            self.logs.iter().map(FetchedLog::identity).collect(),
+        );
+        let cache = context.env.caches.of::<LastApplied>();
+        self.applied = lock(&cache).take().filter(|last| last.inputs == inputs);
+        if self.applied.is_none() {
+            let backup = read_backup(context, base).await.map_err(Obstacle::Here)?;
+            let applied = self.compute(context, move |sources| {
+                Ok(Applied {
+                    inputs,
+                    log: AppliedLog::new(&backup, &sources.histories()?)?,
+                    plain: side_of(&backup)?,
+                })
+            });
+            self.applied = Some(applied.await?.into());
+        }
+        lock(&cache).clone_from(&self.applied);
+        Ok(())
+    }
+
+    fn setbacks_of(&self, backup: &[u8]) -> BTreeSet<Setback> {
+        let both = Wanted::read(backup).ok().zip(self.applied.as_ref());
+        both.map(|(own, newest)| own.setbacks(&newest.log.wanted))
+            .unwrap_or_default()
+    }
+
+    /// The costs of a listed backup as it is.
+    pub async fn plain(
+        &self,
+        context: &Context<'_>,
+        way: Way,
+        entry: &Value,
+    ) -> Result<Costs, Obstacle> {
+        let what = phrase("of ", entry["timestamp_ms"].as_i64().map(short_time), "");
+        if let Some(applied) = self
+            .applied
+            .clone()
+            .filter(|applied| applied.inputs.0 == entry["sha256"])
+        {
+            let setbacks = applied.log.setbacks.iter().cloned().collect();
+            return self
+                .compute(context, move |sources| {
+                    Ok(Costs::of(
+                        way,
+                        what,
+                        &applied.plain,
+                        setbacks,
+                        &sources.live,
+                    ))
+                })
+                .await;
+        }
+        let name = host_of(entry);
+        let there = context.for_host(&name, context.env.host(&name).map_err(Obstacle::Here)?);
+        let side = read_backup_side(
+            &there,
+            entry["path"].as_str().unwrap_or_default(),
+            entry["sha256"].as_str(),
+        )
+        .await
+        .map_err(Obstacle::Here)?;
+        let bytes = if self.applied.is_some() {
+            read_backup(context, entry).await.ok()
+        } else {
+            None
+        };
+        self.compute(context, move |sources| {
+            let setbacks = bytes
+                .map(|bytes| sources.setbacks_of(&bytes))
+                .unwrap_or_default();
+            Ok(Costs::of(way, what, &side, setbacks, &sources.live))
+        })
+        .await
+    }
+
+    pub fn replay(&self, mut adopt: Vec<String>) -> Result<PlanFile, Obstacle> {
+        let applied = self
+            .applied
+            .as_ref()
+            .ok_or_else(|| Obstacle::Here("no backup was read".to_owned()))?;
+        let mut problems = Vec::new();
+        // A job whose tasks have ended since must not cost the whole replay.
+        let (bytes, report) = loop {
+            match applied.log.complete(self.master(), &adopt) {
+                Err(ReplayError::NothingToAdopt(job)) => {
+                    adopt.retain(|other| *other != job);
+                    let why = self.master().map_or(
+                        "does not answer",
+                        |_| "shows no task of it that can be adopted",
+                    );
+                    problems.push(clean::line(format!(
+                        "{job} is NOT adopted: the master {why}"
+                    )));
+                }
+                result => break result?,
+            }
+        };
+        let way = if adopt.is_empty() {
+            Way::Replay
+        } else {
+            Way::Adopt
+        };
+        let mut costs = Costs::of(
+            way,
+            describe_replay(&report, adopt.len()),
+            &side_of(&bytes)?,
+            BTreeSet::new(),
+            &self.live,
+        );
+        (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
+        Ok(PlanFile {
+            bytes,
+            report,
+            costs,
+            problems,
+        })
+    }
+
+    /// The state just before a position of the log.
+    pub async fn rewind(
+        &self,
+        context: &Context<'_>,
+        base: &Value,
+        position: u64,
+        what: String,
+    ) -> Result<PlanFile, Obstacle> {
+        let backup = read_backup(context, base).await.map_err(Obstacle::Here)?;
+        self.compute(context, move |sources| {
+            let histories = sources.histories()?;
+            let (bytes, report) = replay::rewind(
+                &backup,
+                histories.first().ok_or(ReplayError::Truncated)?,
+                position,
+                sources.master(),
+            )?;
+            let costs = Costs::of(
+                Way::Moment,
+                what,
+                &side_of(&bytes)?,
+                sources.setbacks_of(&bytes),
+                &sources.live,
+            );
+            Ok(PlanFile {
+                bytes,
+                report,
+                costs,
+                problems: Vec::new(),
+            })
+        })
+        .await
+    }
+}
+
+fn side_of(backup: &[u8]) -> Result<BackupSide, Obstacle> {
+    BackupSide::read(backup).map_err(|error| Obstacle::Here(error.to_string()))
+}
+
+/// Leaves out today's date.
+pub(super) fn short_time(at_ms: i64) -> String {
+    let (then, now) = (
+        utc_time(at_ms),
+        utc_time(jiff::Timestamp::now().as_millisecond()),
+    );
+    then.split_once(' ')
+        .filter(|(date, _)| now.starts_with(date))
+        .map_or(then.as_str(), |(_, time)| time)
+        .to_owned()
+}
+
+fn describe_replay(report: &ReplayReport, adopted: usize) -> String {
+    let start = (report.snapshot.is_some() || report.is_other_history)
+        .then(|| "the log's own state".to_owned());
+    let numbers = [
+        (report.applied.len(), "later change"),
+        (adopted, "adopted job"),
+    ];
+    let numbers = numbers
+        .into_iter()
+        .filter(|(number, _)| *number > 0)
+        .map(|(number, noun)| count(number as u64, noun));
+    format!(
+        "with {}",
+        start
+            .into_iter()
+            .chain(numbers)
+            .joined_or(", ", "no later change")
+    )
+}
+
+/// The usable backups of the included hosts, from a register of `backups`.
+pub(super) fn listed_backups<'a>(context: &Context<'a>, register: &str) -> Vec<&'a Value> {
+    let lists = context
+        .results(register)
+        .filter(|(host, _)| !context.is_excluded(host));
+    lists
+        .filter_map(|(_, outputs)| outputs["backups"].as_array())
+        .flatten()
+        .filter(|entry| entry["fit"] == "yes")
+        .collect()
+}
+
+pub(crate) fn best_listed_backup<'a>(
+    context: &Context<'a>,
+    register: &str,
+    live: &LiveSide,
+) -> Option<&'a Value> {
+    let entries = listed_backups(context, register);
+    let judged: Vec<_> = entries
+        .iter()
+        .map(|entry| {
+            (
+                backup_soundness(
+                    entry["framework_id"].as_str(),
+                    entry["tasks"].as_u64(),
+                    live,
+                ),
+                entry["timestamp_ms"].as_i64(),
+            )
+        })
+        .collect();
+    entries.get(best_backup(&judged)?).copied()
+}
+
+/// The logs that an earlier comparison has saved, of these hosts.
+pub(super) async fn saved_logs(
+    context: &Context<'_>,
+    earlier: &Value,
+    is_wanted: impl Fn(&HostName) -> bool,
+) -> Vec<FetchedLog> {
+    let mut logs = Vec::new();
+    for saved in earlier["logs"].as_array().into_iter().flatten() {
+        if is_wanted(&host_of(saved)) {
+            logs.extend(FetchedLog::load(context, saved).await);
+        }
+    }
+    logs
+}
+
+fn host_of(entry: &Value) -> HostName {
+    entry["host"].as_str().unwrap_or_default().into()
+}
+
+pub(crate) async fn read_backup(context: &Context<'_>, entry: &Value) -> Result<Vec<u8>, String> {
+    if entry["bytes"]
+        .as_u64()
+        .is_none_or(|bytes| bytes > BACKUP_BYTES_MAX)
+    {
+        return Err("the backup has more than 512 MiB. Use `firstlight backup replay`".to_owned());
+    }
+    let host = context.env.host(&host_of(entry))?;
+    let read = decode_file(&*host, entry["path"].as_str().unwrap_or_default(), |file| {
+        let mut bytes = Vec::new();
+        file.take(BACKUP_BYTES_MAX)
+            .read_to_end(&mut bytes)
+            .map(|_| bytes)
+    });
+    let bytes = read.await?.map_err(error_text)?;
+    if entry["sha256"] != sha256_hex(&bytes) {
+        return Err("the backup has changed since it was listed".to_owned());
+    }
+    Ok(bytes)
+}

@@ -1,0 +1,99 @@
+//! `same_state`: shows whether a training has left the cluster as it was.
+
+use crate::plans::{best_listed_backup, read_backup};
+use actions::prelude::*;
+use aurora::{impact::LiveSide, replay::Wanted};
+use text::words::count;
+
+/// The sentence names this many differences; the details have all.
+const NAMED_MAX: usize = 3;
+
+fields! {
+    /// Compares the jobs, tasks, quotas and cron jobs of the newest backup with those at the stop. It always passes,
+    /// because users may have changed them since.
+    ///
+    /// Outputs `same`: `yes`, `no` or `unknown`, and the result in words as `text`.
+    pub struct SameState {
+        /// The register of `recovery_plans` with `save`.
+        pub before: String,
+        /// The register of `backups`, listed after the leader has written a new one.
+        pub backups: String,
+    }
+}
+
+impl Spec for SameState {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(["same", "text"].map(str::to_owned).into())
+    }
+
+    fn describe(&self) -> String {
+        "compare jobs, tasks, quotas and cron jobs with those at the stop".to_owned()
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        vec![&self.before, &self.backups]
+    }
+}
+
+#[async_trait]
+impl Probe for SameState {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let (same, text, differences) = match self.read(context).await {
+            Err(why) => (
+                "unknown",
+                format!("the state was NOT COMPARED with that before: {why}."),
+                Vec::new(),
+            ),
+            Ok((before, after)) => {
+                let gone = before.tasks_missing_in(&after);
+                let tasks = (gone > 0).then(|| format!("{} no longer active", count(gone, "task")));
+                let all: Vec<_> = tasks
+                    .into_iter()
+                    .chain(
+                        after
+                            .setbacks(&before)
+                            .iter()
+                            .map(|one| clean::line(one.to_string())),
+                    )
+                    .collect();
+                let more = all.len().saturating_sub(NAMED_MAX);
+                let text = if all.is_empty() {
+                    format!("as before the training: {}.", after.describe())
+                } else {
+                    format!(
+                        "NOT as before the training: {}{}.",
+                        all.iter().take(NAMED_MAX).joined(", "),
+                        text_if(more > 0, format!(", and {more} more"))
+                    )
+                };
+                (yes_no(all.is_empty()), text, all)
+            }
+        };
+        Ok(Report::passes(&text)
+            .with_details(differences)
+            .with_outputs(json!({ "same": same, "text": text })))
+    }
+}
+
+impl SameState {
+    async fn read(&self, context: &Context<'_>) -> Result<(Wanted, Wanted), String> {
+        let saved = context
+            .first_result(&self.before)
+            .and_then(|outputs| outputs.get("state"))
+            .ok_or("the old log was not replayed")?;
+        let before =
+            serde_json::from_slice(&context.read_evidence(saved).await.map_err(error_text)?)
+                .map_err(error_text)?;
+        let newest = best_listed_backup(
+            context,
+            &self.backups,
+            &LiveSide::without_answers("not asked"),
+        )
+        .ok_or("no backup is usable")?;
+        let bytes = read_backup(context, newest).await?;
+        let after = tokio::task::spawn_blocking(move || Wanted::read(&bytes))
+            .await
+            .map_err(error_text)?;
+        Ok((before, after.map_err(error_text)?))
+    }
+}

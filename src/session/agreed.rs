@@ -1,0 +1,65 @@
+//! Answers that follow from an earlier decision, so that the engineer chooses only once.
+
+use super::{Command, GivenAnswer, RecordedAnswer, RenderContext, State, picks};
+use runbook::model::{Input, InputKind, Step};
+
+impl State {
+    /// Returns the agreed answer, if the question offers it now.
+    pub(super) fn agreed_answer(&self, input: &Input) -> Option<RecordedAnswer> {
+        let context = RenderContext::local(self);
+        let text = context.render(&input.agreed.as_ref()?.answer).ok()?;
+        if let InputKind::Pick { .. } = input.kind {
+            let mut entries = context.pick_entries(input);
+            entries.retain(super::is_usable);
+            return picks::choose(input, &entries, &text).ok();
+        }
+        let is_offered = context
+            .offered_choices(input)
+            .iter()
+            .any(|choice| choice.value == text);
+        is_offered.then_some(RecordedAnswer::Text(text))
+    }
+
+    /// Returns the command that gives the agreed answer, if that still stands.
+    pub fn agreed_command(&self, input: &Input) -> Option<Command> {
+        let stands =
+            RenderContext::local(self).applies_if_known(input.agreed.as_ref()?.when.as_ref())?;
+        let given = match self.agreed_answer(input).filter(|_| stands)? {
+            RecordedAnswer::Text(text) => GivenAnswer::Text(text),
+            RecordedAnswer::Picked { value, .. } => GivenAnswer::Pick(value),
+            RecordedAnswer::Secret => return None,
+        };
+        Some(Command::Answer {
+            input: input.id.clone(),
+            given,
+        })
+    }
+
+    /// True if an answers file without an answer of its own has to take the agreed one.
+    pub fn is_agreed_unattended(&self, input: &Input) -> bool {
+        let condition = input
+            .agreed
+            .as_ref()
+            .and_then(|agreed| agreed.unattended.as_ref());
+        condition.is_some_and(|condition| RenderContext::local(self).is_true(condition))
+    }
+
+    /// True if the step's answer is a decision of its own, although the runbook may carry one over.
+    pub fn is_decided_anew(&self, model: &Step) -> bool {
+        let mut agreed = model.inputs.iter().filter(|input| input.agreed.is_some());
+        model.decision.is_some()
+            && (self.must_ask_again(model)
+                || agreed.any(|input| {
+                    RenderContext::local(self).answer(input) != self.agreed_answer(input)
+                }))
+    }
+
+    /// True if an earlier decision does not answer the step after all. After going back, the engineer may want another answer.
+    pub(super) fn must_ask_again(&self, model: &Step) -> bool {
+        model
+            .inputs
+            .iter()
+            .filter(|input| input.agreed.is_some())
+            .any(|input| self.revisited.contains(&model.id) || self.agreed_command(input).is_none())
+    }
+}

@@ -1,0 +1,72 @@
+//! The plans that the model's logs and its backup allow. The product's own code compares them.
+
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+
+use super::{
+    cluster::{Cluster, Listing, TASKS_IN_BACKUP},
+    looks::BACKUP,
+};
+use aurora_kinds::{
+    ChosenPlan, RecoveryPlans,
+    plans::{Chosen, Comparison, Offer, Way},
+};
+use session::{EarlierOutputs, Report, plans::Soundness};
+
+fn outputs_of<'a>(known: &'a EarlierOutputs, register: Option<&str>) -> &'a Value {
+    register
+        .and_then(|name| known.get(&name.into())?.values().next())
+        .unwrap_or(&Value::Null)
+}
+
+pub fn compare(
+    cluster: &Cluster,
+    listing: Listing,
+    kind: &RecoveryPlans,
+    known: &EarlierOutputs,
+) -> Report {
+    let lists = listing == Listing::Complete;
+    let offer = |way, what: &str, kills: u32| Offer {
+        way,
+        what: what.to_owned(),
+        costs: format!("kills {kills} tasks"),
+        kills: lists.then_some(kills.into()),
+        soundness: Soundness::Sound,
+        ..Offer::default()
+    };
+    let mut comparison = Comparison::default();
+    comparison.offers.push(offer(
+        Way::Backup,
+        "of 03:00:00 UTC",
+        cluster.tasks.saturating_sub(TASKS_IN_BACKUP),
+    ));
+    if outputs_of(known, kind.rebuilt.as_deref())["fit"] == "yes" {
+        comparison.offers.push(offer(Way::Log, "from s1", 0));
+    }
+    let chosen = Chosen::deserialize(outputs_of(known, kind.chosen.as_deref())).ok();
+    let mut outputs = comparison.outputs(chosen.as_ref());
+    outputs["file"] = json!("none");
+    outputs["path"] = json!(format!("/backups/{BACKUP}"));
+    outputs["master_lists"] = json!(actions::wording::yes_no(lists));
+    Report::passes(comparison.first().unwrap().describe()).with_outputs(outputs)
+}
+
+pub fn choose(kind: &ChosenPlan, known: &EarlierOutputs) -> Report {
+    let plans = outputs_of(known, Some(&kind.plans));
+    match kind
+        .plan
+        .as_ref()
+        .and_then(|member| Chosen::from_outputs(plans, member.as_str()))
+    {
+        Some(chosen) => Report::passes(chosen.plan.describe()).with_outputs(chosen.outputs()),
+        None => Report::passes("none yet"),
+    }
+}
+
+pub fn no_new_facts(since: &str, listing: Listing, known: &EarlierOutputs) -> Report {
+    if listing == Listing::Complete && outputs_of(known, Some(since))["master_lists"] == "no" {
+        Report::fails("the master is back")
+    } else {
+        Report::passes("nothing is new")
+    }
+}
