@@ -180,6 +180,7 @@
         when: { text: "{{ outputs.repaired.stands }}", is: ["yes"] }
         unattended: names_a_plan
   confirm: key
+  with: stop-schedulers
   ends:
     when: { text: "{{ inputs.survivor }}", is: [stop here] }
     outcome: >-

@@ -246,6 +246,7 @@
     costs: "{{ outputs.replayed.warning }}"
   danger: reads
   confirm: key
+  with: [move-aside, stop-schedulers]
   holds_until: commit
   again_from: list-backups
   watch:

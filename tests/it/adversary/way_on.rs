@@ -253,3 +253,68 @@ fn way_past(page: &str) -> Result<(&str, &'static str), String> {
     });
     found.ok_or_else(|| format!("no way on is offered: {page}"))
 }
+
+/// Answers in the wizard up to the commit, and returns the steps on whose pages a key was needed.
+fn pages_before_the_commit(
+    walk: &mut Simulation<'_>,
+    wizard: &mut ScriptedWizard,
+    mut on_page: impl FnMut(&mut Simulation<'_>, &str),
+) -> Vec<String> {
+    let mut pages = Vec::new();
+    for _ in 0..ANSWERS_MAX {
+        walk.run_until_user_needed().unwrap();
+        let seq = walk.sim.state.seq;
+        wizard.screen(walk);
+        if walk.sim.state.seq == seq {
+            let step = walk.sim.current().unwrap_or_default();
+            if step == "commit" {
+                break;
+            }
+            on_page(walk, &step);
+            pages.push(step);
+            walk.answer_in_wizard(wizard).unwrap();
+        }
+    }
+    pages
+}
+
+#[test]
+fn the_backup_is_chosen_again_only_if_it_costs_more() {
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
+    for more_tasks in [0, 1] {
+        let mut walk = Simulation::troubled(&start, LOGS[0], &[]);
+        let pages =
+            pages_before_the_commit(&mut walk, &mut ScriptedWizard::default(), |walk, step| {
+                if step == "move-aside" {
+                    walk.sim.world.tasks += more_tasks;
+                }
+            });
+        assert_eq!(
+            pages.contains(&"choose-backup".to_owned()),
+            more_tasks > 0,
+            "{pages:?}"
+        );
+    }
+}
+
+#[test]
+fn the_commit_gets_a_number_when_the_master_returns() {
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
+    let mut walk = Simulation::troubled(&start, LOGS[0], &[Trouble::Master(Listing::Silent)]);
+    let mut wizard = ScriptedWizard::default();
+    let total = |walk: &Simulation<'_>| {
+        walk.sim.state.outputs[&"doomed".into()]
+            .values()
+            .next()
+            .unwrap()["total"]
+            .clone()
+    };
+    pages_before_the_commit(&mut walk, &mut wizard, |_, _| ());
+    assert_eq!(total(&walk), "an unknown number of tasks");
+    walk.sim.world.listing = Listing::Complete;
+    for _ in 0..50 {
+        walk.run_next();
+    }
+    pages_before_the_commit(&mut walk, &mut wizard, |_, _| ());
+    assert_eq!(total(&walk), "4 tasks");
+}

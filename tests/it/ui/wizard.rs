@@ -135,6 +135,7 @@ pub fn shows_decision(text: &str, headline: &str) -> bool {
 fn is_moved(text: &str) -> bool {
     text.contains("✓ Rename the log")
         || shows_decision(text, "The cluster goes back to the moment of a backup")
+        || shows_decision(text, "Overwrite the log")
 }
 
 pub fn begin(terminal: &mut Terminal) {
@@ -243,6 +244,9 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
         .collect();
     assert!(damaged.iter().any(|(_, tables)| !tables.is_empty()));
     terminal.follow_until(is_moved);
+    if terminal.text().contains("type to confirm: ") {
+        terminal.leave_field();
+    }
     // A pause starts nothing new. An abort then continues the session.
     terminal.press("p");
     assert!(
@@ -335,7 +339,7 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
     // The first page only starts the session.
     let decisions = pages.len() - 1;
     println!("{all}\n{decisions} decisions, {keys} keys outside of phrases, {words} words");
-    assert!(decisions <= 6 && keys <= 12 && words <= WORDS_MAX);
+    assert!(decisions <= 5 && keys <= 12 && words <= WORDS_MAX);
     terminal.press("q");
     assert_eq!(terminal.code(), 0);
 }
