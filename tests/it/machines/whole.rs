@@ -86,9 +86,7 @@ fn a_recovery_in_the_wizard_survives_a_reboot_of_a_host() {
     // Here the network namespace survives a reboot, but a real machine loses its rules.
     site.machine("s2").shell("nft flush ruleset");
     terminal.until("s2 answers", |text| !text.contains("Continue without s2"));
-    terminal.follow_until(|text| {
-        shows_decision(text, "The cluster goes back to the moment of a backup")
-    });
+    terminal.follow_until(|text| shows_decision(text, "Overwrite the log"));
     assert!(rules(&mut site).contains("table inet firstlight_"));
     let last = terminal.follow_until(|text| text.contains("The session is over"));
     assert!(last.contains("nothing is left to undo"), "{last}");
