@@ -125,7 +125,11 @@ conditions:
   log_is_lost: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
   kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
   writes_recovered_log: { text: "{{ inputs.survivor }}", is: [copy] }
-  plans_with_log: { any: [writes_recovered_log, { text: "{{ outputs.plan.plan.way }}", is: [log] }] }
+  plans_with_log:
+    any:
+      - writes_recovered_log
+      - { text: "{{ inputs.course }}", is: [log] }
+      - all: [{ text: "{{ inputs.course }}", is: [restore] }, { text: "{{ outputs.plans.first.way }}", is: [log] }]
   checks_copies: { text: "{{ inputs.survivor }}", is: [copy, copied] }
   ends_recovered:
     all: [{ text: "{{ session.ending }}", is: [early] }, { any: [checks_copies, { text: "{{ inputs.other_restore }}", is: [keep it] }] }]
