@@ -35,7 +35,7 @@ impl State {
         })
     }
 
-    /// True if an answers file without an answer of its own has to take the agreed one.
+    /// True if the agreed answer replaces the default for an answers file.
     pub fn is_agreed_unattended(&self, input: &Input) -> bool {
         let condition = input
             .agreed
@@ -44,7 +44,7 @@ impl State {
         condition.is_some_and(|condition| RenderContext::local(self).is_true(condition))
     }
 
-    /// True if the step's answer is a decision of its own, although the runbook may carry one over.
+    /// True if the engineer was asked again, or has given another answer than the agreed one.
     pub fn is_decided_anew(&self, model: &Step) -> bool {
         let mut agreed = model.inputs.iter().filter(|input| input.agreed.is_some());
         model.decision.is_some()

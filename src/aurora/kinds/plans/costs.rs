@@ -1,4 +1,4 @@
-//! What a state costs, compared with the running tasks and with the newest state that a log knows.
+//! Compares a state with the running tasks and with the newest state that a log knows.
 
 use std::collections::BTreeSet;
 
