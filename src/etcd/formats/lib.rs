@@ -10,5 +10,4 @@ pub mod member;
 pub mod origin;
 mod protobuf;
 pub mod replacement;
-pub mod sources;
 pub mod wal;

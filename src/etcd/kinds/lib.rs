@@ -10,6 +10,7 @@ mod limits;
 mod member;
 mod member_host;
 mod observe;
+pub mod ranking;
 mod replace;
 mod restore;
 mod sources;

@@ -4,13 +4,13 @@ use crate::{
     SourceSurvey, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
+    ranking::JudgedSource,
     survey::data_name,
 };
 use actions::{declare::register_names, prelude::*};
 use etcd_formats::{
     diff::{KeyChange, KeyDifferences},
     origin::Origin,
-    sources::JudgedSource,
 };
 use text::words;
 

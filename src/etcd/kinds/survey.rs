@@ -5,13 +5,17 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use crate::{files::ReadDatabase, member_host::MemberHost, observe};
+use crate::{
+    files::ReadDatabase,
+    member_host::MemberHost,
+    observe,
+    ranking::{RestoreSource, SourceKind, SourceRanking, rank},
+};
 use actions::prelude::*;
 use etcd_formats::{
     database::ReadError,
     diagnosis::ComparedMembers,
     member::{EtcdMemberFacts, ListedMember, MemberData, MemberState},
-    sources::{RestoreSource, SourceKind, SourceRanking, rank},
 };
 use text::words::count;
 

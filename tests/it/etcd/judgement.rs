@@ -7,8 +7,8 @@ use etcd_formats::{
     member::{DataHash, EtcdMemberFacts, ListedMember, MemberState, Obstacle},
     origin::Origin,
     replacement,
-    sources::{RestoreSource, SourceKind, rank},
 };
+use etcd_kinds::ranking::{RestoreSource, SourceKind, rank};
 
 fn listed(id: u64) -> ListedMember {
     ListedMember {

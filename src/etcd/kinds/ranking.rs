@@ -4,7 +4,7 @@ use std::{cmp::Reverse, sync::Arc};
 
 use text::words::grouped;
 
-use crate::{
+use etcd_formats::{
     database::Database,
     diagnosis::ComparedMembers,
     diff::{KeyChange, KeyDifferences},
