@@ -49,6 +49,13 @@ impl Drop for Terminal {
     }
 }
 
+/// Returns the length of the output before a frame that is still arriving. Half a frame would mix two pages.
+fn whole_frames(output: &[u8]) -> usize {
+    let last = |code: &[u8]| output.windows(code.len()).rposition(|bytes| bytes == code);
+    let (begin, end) = (last(b"\x1b[?2026h"), last(b"\x1b[?2026l"));
+    begin.filter(|_| begin > end).unwrap_or(output.len())
+}
+
 fn parser((rows, cols): (u16, u16)) -> vt100::Parser {
     vt100::Parser::new(rows.try_into().unwrap(), cols.try_into().unwrap(), 0)
 }
@@ -109,9 +116,14 @@ impl Terminal {
         let (to_screen, to_written) = (Arc::clone(&screen), Arc::clone(&written));
         let mut reader = pair.master.try_clone_reader().unwrap();
         std::thread::spawn(move || {
-            let mut bytes = [0; 8192];
+            let (mut bytes, mut unshown) = ([0; 8192], Vec::new());
             while let Ok(read @ 1..) = reader.read(&mut bytes) {
-                to_screen.lock().unwrap().process(&bytes[..read]);
+                unshown.extend_from_slice(&bytes[..read]);
+                let whole = whole_frames(&unshown);
+                to_screen
+                    .lock()
+                    .unwrap()
+                    .process(unshown.drain(..whole).as_slice());
                 to_written.lock().unwrap().extend_from_slice(&bytes[..read]);
             }
         });

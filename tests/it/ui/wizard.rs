@@ -339,7 +339,14 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
     // The first page only starts the session.
     let decisions = pages.len() - 1;
     println!("{all}\n{decisions} decisions, {keys} keys outside of phrases, {words} words");
-    assert!(decisions <= 5 && keys <= 12 && words <= WORDS_MAX);
+    let headlines: Vec<_> = pages
+        .iter()
+        .filter_map(|page| page.trim().lines().next())
+        .collect();
+    assert!(
+        decisions <= 5 && keys <= 12 && words <= WORDS_MAX,
+        "{headlines:#?}"
+    );
     terminal.press("q");
     assert_eq!(terminal.code(), 0);
 }
