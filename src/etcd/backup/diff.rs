@@ -76,17 +76,22 @@ pub fn diff(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<
         .for_each(|warning| page.paragraph(warning));
     let mut parts = vec![page.text().to_owned()];
     for change in KeyChange::ALL {
-        let keys = diff
-            .differences
-            .0
-            .iter()
-            .filter(|one| one.change == change && (all || !one.key.routine));
+        let keys =
+            diff.differences.0.iter().filter(|one| {
+                one.change == change && !one.data_is_gone && (all || !one.key.routine)
+            });
         parts.push(list_keys(
             &format!("A restore of the first {}", change.restore_verb()),
             keys.map(|one| &one.key).collect(),
             all,
         ));
     }
+    let volumes = diff.differences.0.iter().filter(|one| one.data_is_gone);
+    parts.push(list_keys(
+        "It brings back NO DATA of volumes with the policy Delete, only",
+        volumes.map(|one| &one.key).collect(),
+        all,
+    ));
     match diff.differences.routine_count() {
         _ if exit == Exit::Done => parts.push("They have the same keys, at the same revisions.\n".to_owned()),
         _ if all => {}

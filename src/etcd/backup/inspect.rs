@@ -133,11 +133,15 @@ pub fn verify(file: &str) -> anyhow::Result<Exit> {
 pub fn inspect(file: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
     let read = open::read(file);
     let mut summary = SnapshotSummary::new(file, read.as_ref());
-    let is_kubernetes = read.as_ref().is_ok_and(Database::is_kubernetes);
+    let prefix = read.as_ref().ok().and_then(Database::kubernetes_prefix);
     let mut keys: Vec<_> = read
         .iter()
-        .flat_map(|database| database.keys.keys())
-        .map(|key| NamedKey::new(key, is_kubernetes))
+        .flat_map(|database| {
+            database
+                .keys
+                .keys()
+                .map(move |key| NamedKey::new(key, prefix, &[database]))
+        })
         .collect();
     keys.sort();
     if json {

@@ -19,7 +19,7 @@ use driver::{
     page::TextPage,
 };
 use etcd_formats::{
-    database::Database,
+    database::{Database, ReadError},
     diff::{KeyChange, KeyDifferences},
     origin::Origin,
 };
@@ -56,6 +56,10 @@ struct ListedSnapshot {
     encryption_keys: BTreeSet<String>,
     /// What a restore brings back, removes and sets back, in a few words each.
     effect: Option<[String; 3]>,
+    /// The same as numbers of objects or keys.
+    brings_back: Option<usize>,
+    removes: Option<usize>,
+    sets_back: Option<usize>,
 }
 
 impl ListedSnapshot {
@@ -65,8 +69,13 @@ impl ListedSnapshot {
         origin: Option<Origin>,
         differences: Option<&KeyDifferences>,
     ) -> Self {
+        let [brings_back, removes, sets_back] =
+            KeyChange::ALL.map(|change| differences.map(|all| all.notable(change).count()));
         Self {
             file,
+            brings_back,
+            removes,
+            sets_back,
             revision: database.revision,
             keys: Some(database.keys.len()),
             origin: origin.map(Origin::as_str),
@@ -104,7 +113,13 @@ pub fn list(places: &[String], cluster: Option<&str>, json: bool) -> Option<anyh
     if files.iter().any(|file| file.contains(BACKUP_NAME_PREFIX)) {
         return None;
     }
-    files.retain(|file| open::is_etcd(file));
+    let (files, others): (BTreeSet<_>, BTreeSet<_>) =
+        files.into_iter().partition(|file| open::is_etcd(file));
+    for file in others.iter().take_while(|_| !files.is_empty()) {
+        if let Err(error @ ReadError::Packed(_)) = open::read(file) {
+            list.problems.push(format!("{file} {error}"));
+        }
+    }
     files.first()?;
     add_files(&mut list, files);
     Some(show(&list, "the newest file of the same cluster", json))

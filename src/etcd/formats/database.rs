@@ -2,21 +2,28 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io::{ErrorKind, Read},
+    io::{self, ErrorKind, Read, Write},
 };
 
+use flate2::write::MultiGzDecoder;
 use serde::{Deserialize, Serialize};
 use text::digest::{Sha256, hex};
 use thiserror::Error;
 
 pub use crate::bolt::is_bolt as is_database;
-use crate::{bolt::BoltReader, kubernetes, member::ListedMember, protobuf::Message};
+use crate::{
+    bolt::BoltReader,
+    kubernetes::{self, DEFAULT_PREFIX, IDENTITY_PATH, Mark},
+    member::ListedMember,
+    protobuf::Message,
+};
 
 /// A good size for the pieces of a file.
 pub const PIECE_BYTES: usize = 128 << 10;
 /// A snapshot is a database and its SHA-256. The size of a database is a multiple of the sector.
 const CHECKSUM_BYTES: usize = 32;
 const SECTOR_BYTES: u64 = 512;
+const GZIP_FIRST_BYTE: u8 = 0x1f;
 
 /// Each message follows the name of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Error, Serialize, Deserialize)]
@@ -27,6 +34,8 @@ pub enum ReadError {
     Packed(String),
     #[error("is DAMAGED: it is cut off after {has} of {needs} pages")]
     CutOff { has: u64, needs: u64 },
+    #[error("is DAMAGED: it cannot be unpacked to its end")]
+    Unpacking,
     #[error("is DAMAGED: its checksum is wrong or incomplete")]
     Checksum,
     #[error("is DAMAGED: page {0} cannot be read")]
@@ -73,10 +82,11 @@ pub struct Database {
     pub kubernetes_uid: Option<String>,
     /// The names of the keys that the API server needs to decrypt its objects.
     pub encryption_keys: BTreeSet<String>,
-    /// Namespaces that were being deleted. After a restore, Kubernetes goes on to delete all that is in them.
+    /// By key. A running member lists its keys without them.
     #[serde(default)]
-    pub terminating: BTreeSet<String>,
+    pub marks: BTreeMap<String, Mark>,
     pub bytes: u64,
+    /// Of the file as it is, also if it is compressed.
     pub sha256: String,
     pub has_checksum: bool,
 }
@@ -94,8 +104,46 @@ impl Database {
         }
     }
 
-    pub fn is_kubernetes(&self) -> bool {
-        self.keys.contains_key(kubernetes::IDENTITY_KEY)
+    /// The API server's `--etcd-prefix`. Of several clusters in one etcd, only that with the default counts.
+    pub fn kubernetes_prefix(&self) -> Option<&str> {
+        if self
+            .keys
+            .contains_key(&[DEFAULT_PREFIX, IDENTITY_PATH].concat())
+        {
+            return Some(DEFAULT_PREFIX);
+        }
+        let mut prefixes = self
+            .keys
+            .keys()
+            .filter_map(|key| key.strip_suffix(IDENTITY_PATH));
+        prefixes.next().filter(|_| prefixes.next().is_none())
+    }
+
+    /// The key of the namespace `kube-system`.
+    pub fn identity_key(&self) -> Option<String> {
+        Some([self.kubernetes_prefix()?, IDENTITY_PATH].concat())
+    }
+
+    /// The namespaces that were being deleted.
+    pub fn terminating(&self) -> BTreeSet<&str> {
+        let marked = self
+            .marks
+            .iter()
+            .filter(|(_, mark)| **mark == Mark::Terminating);
+        marked
+            .filter_map(|(key, _)| key.rsplit('/').next())
+            .collect()
+    }
+
+    /// True if no controller creates this object again, although it does so for others of its kind.
+    pub fn is_hand_made(&self, key: &str) -> bool {
+        match key.split_once("/services/endpoints/") {
+            Some((prefix, name)) => {
+                self.marks.get(&format!("{prefix}/services/specs/{name}"))
+                    == Some(&Mark::NoSelector)
+            }
+            None => self.marks.get(key) == Some(&Mark::NoOwner),
+        }
     }
 
     /// True if the later data can have come from this by changes alone.
@@ -139,7 +187,7 @@ struct Change {
     value_crc: Option<u32>,
     encryption_key: Option<Box<str>>,
     kubernetes_uid: Option<Box<str>>,
-    is_terminating_namespace: bool,
+    mark: Option<Mark>,
 }
 
 fn summarize(key: &[u8], value: &[u8]) -> Pair {
@@ -162,10 +210,9 @@ fn parse_change(row: &[u8], message: &[u8]) -> Option<Change> {
     };
     let message = Message::parse(message)?;
     let (key, value) = (key_name(message.bytes(1)), message.bytes(5));
-    let uid = (key == kubernetes::IDENTITY_KEY).then(|| kubernetes::uid(value));
+    let uid = key.ends_with(IDENTITY_PATH).then(|| kubernetes::uid(value));
     Some(Change {
-        is_terminating_namespace: key.starts_with(kubernetes::NAMESPACE_PREFIX)
-            && kubernetes::is_terminating(value),
+        mark: Mark::of(&key, value),
         at: (big_endian(row)?, big_endian(sub)?),
         key,
         value_crc: (!is_deletion).then(|| crc32c::crc32c(value)),
@@ -179,8 +226,59 @@ fn big_endian(bytes: &[u8]) -> Option<u64> {
     i64::from_be_bytes(*bytes.first_chunk()?).try_into().ok()
 }
 
-/// Reads a file that arrives in pieces of any size.
+/// Reads a file that arrives in pieces of any size, also one that gzip has compressed.
+#[derive(Default)]
 pub struct DatabaseReader {
+    plain: PlainReader,
+    /// With the digest of the compressed bytes.
+    packed: Option<(MultiGzDecoder<PlainReader>, Sha256)>,
+}
+
+impl DatabaseReader {
+    pub fn is_packed(&self) -> bool {
+        self.packed.is_some()
+    }
+
+    pub fn feed(&mut self, piece: &[u8]) -> Result<(), ReadError> {
+        // A database begins with 0.
+        if self.plain.bytes == 0 && !self.is_packed() && piece.first() == Some(&GZIP_FIRST_BYTE) {
+            self.packed = Some((MultiGzDecoder::new(PlainReader::default()), Sha256::new()));
+        }
+        let Some((decoder, digest)) = &mut self.packed else {
+            return self.plain.feed(piece);
+        };
+        digest.update(piece);
+        decoder.write_all(piece).map_err(unpacking_error)
+    }
+
+    pub fn finish(self) -> Result<Database, ReadError> {
+        let Some((decoder, digest)) = self.packed else {
+            return self.plain.finish();
+        };
+        Ok(Database {
+            sha256: digest.hex(),
+            ..decoder.finish().map_err(unpacking_error)?.finish()?
+        })
+    }
+}
+
+fn unpacking_error(error: io::Error) -> ReadError {
+    error.downcast().unwrap_or(ReadError::Unpacking)
+}
+
+impl Write for PlainReader {
+    fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
+        self.feed(piece)
+            .map(|()| piece.len())
+            .map_err(io::Error::other)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+struct PlainReader {
     pages: BoltReader<Pair>,
     bytes: u64,
     digest: Sha256,
@@ -188,7 +286,7 @@ pub struct DatabaseReader {
     tail: Vec<u8>,
 }
 
-impl Default for DatabaseReader {
+impl Default for PlainReader {
     fn default() -> Self {
         Self {
             pages: BoltReader::new(summarize),
@@ -199,8 +297,8 @@ impl Default for DatabaseReader {
     }
 }
 
-impl DatabaseReader {
-    pub fn feed(&mut self, piece: &[u8]) -> Result<(), ReadError> {
+impl PlainReader {
+    fn feed(&mut self, piece: &[u8]) -> Result<(), ReadError> {
         self.bytes += piece.len() as u64;
         self.tail.extend_from_slice(piece);
         let before_tail = self.tail.len().saturating_sub(CHECKSUM_BYTES);
@@ -209,7 +307,7 @@ impl DatabaseReader {
         self.pages.feed(piece)
     }
 
-    pub fn finish(mut self) -> Result<Database, ReadError> {
+    fn finish(mut self) -> Result<Database, ReadError> {
         let mut buckets = self.pages.finish()?;
         let has_checksum = !self.bytes.is_multiple_of(SECTOR_BYTES);
         if has_checksum && self.digest.hex() != hex(&self.tail) {
@@ -263,17 +361,18 @@ fn apply(database: &mut Database, rows: Vec<Pair>) -> Result<(), ReadError> {
     changes.dedup_by(|older, newer| older.key == newer.key);
     // `--bump-revision` leaves a change without a key.
     changes.retain(|change| change.value_crc.is_some() && !change.key.is_empty());
-    database.kubernetes_uid = changes
-        .iter()
-        .find_map(|change| change.kubernetes_uid.as_deref())
-        .map(Into::into);
-    let terminating = changes
-        .iter()
-        .filter(|change| change.is_terminating_namespace);
-    database.terminating = terminating
-        .filter_map(|change| change.key.strip_prefix(kubernetes::NAMESPACE_PREFIX))
-        .map(Into::into)
-        .collect();
+    let mut uids = BTreeMap::new();
+    for change in &mut changes {
+        uids.extend(
+            change
+                .kubernetes_uid
+                .take()
+                .map(|uid| (change.key.clone(), uid)),
+        );
+        database
+            .marks
+            .extend(change.mark.map(|mark| (change.key.clone(), mark)));
+    }
     database.encryption_keys = changes
         .iter_mut()
         .filter_map(|change| change.encryption_key.take())
@@ -289,5 +388,9 @@ fn apply(database: &mut Database, rows: Vec<Pair>) -> Result<(), ReadError> {
         )
     });
     database.keys = versions.collect();
+    database.kubernetes_uid = database
+        .identity_key()
+        .and_then(|key| uids.remove(&key))
+        .map(Into::into);
     Ok(())
 }

@@ -261,8 +261,30 @@ impl<'a> ComparedMembers<'a> {
         Diagnosis {
             course,
             headline,
-            advice: reasons.chain([advice]).collect(),
+            advice: reasons.chain([advice]).chain(self.uncompared()).collect(),
         }
+    }
+
+    /// Names the members that serve, but whose hash could be compared with no other one.
+    fn uncompared(&self) -> Option<String> {
+        let serving = || {
+            self.members.iter().filter(|member| {
+                matches!(member.state, MemberState::Leader | MemberState::Follower)
+            })
+        };
+        let compacted = |member: &EtcdMemberFacts| member.hash.map(|hash| hash.compacted);
+        let newest = serving().filter_map(compacted).max();
+        let has_hash = |member: &&EtcdMemberFacts| newest.is_some() && compacted(member) == newest;
+        let has_pair = serving().filter(has_hash).count() > 1;
+        let left_out = hosts_of(serving().filter(|member| !(has_pair && has_hash(member))));
+        let releases: BTreeSet<_> = serving().map(|member| &member.version).collect();
+        let why = if releases.len() > 1 {
+            ", because the releases of etcd differ"
+        } else {
+            ""
+        };
+        (serving().count() > 1 && !left_out.is_empty())
+            .then(|| format!(" The data of {left_out} was NOT COMPARED{why}."))
     }
 
     fn headline_or(&self, usual: String) -> String {

@@ -8,7 +8,7 @@ use text::words::{count, grouped};
 
 use crate::{
     database::Database,
-    kubernetes::{self, NAMESPACES, Object},
+    kubernetes::{self, Mark, NAMESPACES, Object},
 };
 
 /// A sentence names this many namespaces or prefixes, and this many kinds in each.
@@ -54,10 +54,11 @@ pub struct NamedKey {
 }
 
 impl NamedKey {
-    pub fn new(key: &str, is_kubernetes: bool) -> Self {
-        match Object::from_key(key).filter(|_| is_kubernetes) {
+    /// `prefix` is that of Kubernetes, and `states` are those that may have the key.
+    pub fn new(key: &str, prefix: Option<&str>, states: &[&Database]) -> Self {
+        match prefix.and_then(|prefix| Object::from_key(key, prefix)) {
             Some(object) => Self {
-                routine: object.is_routine(),
+                routine: object.is_routine() && !states.iter().any(|state| state.is_hand_made(key)),
                 namespace: object.namespace.map(Into::into),
                 name: object.name.into(),
                 resource: Some(object.resource),
@@ -66,7 +67,7 @@ impl NamedKey {
                 namespace: None,
                 resource: None,
                 name: key.into(),
-                routine: is_kubernetes && kubernetes::is_internal(key),
+                routine: prefix.is_some_and(|prefix| kubernetes::is_internal(key, prefix)),
             },
         }
     }
@@ -175,7 +176,12 @@ pub fn count_keys(keys: Vec<&NamedKey>) -> String {
 }
 
 fn singular(plural: &str) -> String {
-    let endings = [("sses", "ss"), ("ies", "y"), ("s", "")];
+    let endings = [
+        ("sses", "ss"),
+        ("ies", "y"),
+        ("endpoints", "endpoints"),
+        ("s", ""),
+    ];
     let found = endings
         .iter()
         .find_map(|(many, one)| Some(format!("{}{one}", plural.strip_suffix(many)?)));
@@ -187,6 +193,8 @@ pub struct KeyDifference {
     pub change: KeyChange,
     #[serde(flatten)]
     pub key: NamedKey,
+    /// True for a deleted volume with the policy Delete. A restore brings back only its object.
+    pub data_is_gone: bool,
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -194,7 +202,8 @@ pub struct KeyDifferences(pub Vec<KeyDifference>);
 
 impl KeyDifferences {
     pub fn between(first: &Database, second: &Database) -> Self {
-        let is_kubernetes = first.is_kubernetes() || second.is_kubernetes();
+        let prefix = first.kubernetes_prefix().or(second.kubernetes_prefix());
+        let terminating = first.terminating();
         let old = first
             .keys
             .iter()
@@ -210,15 +219,16 @@ impl KeyDifferences {
         let mut all: Vec<_> = all
             .map(|(change, key)| KeyDifference {
                 change,
-                key: NamedKey::new(key, is_kubernetes),
+                key: NamedKey::new(key, prefix, &[first, second]),
+                data_is_gone: change == KeyChange::Deleted
+                    && first.marks.get(key) == Some(&Mark::DeletesData),
             })
             .collect();
         for one in all
             .iter_mut()
             .filter(|one| one.change == KeyChange::Deleted)
         {
-            one.key.routine |=
-                one.key.resource.is_some() && first.terminating.contains(one.key.place());
+            one.key.routine |= one.key.resource.is_some() && terminating.contains(one.key.place());
         }
         all.sort_by(|one, other| one.key.cmp(&other.key));
         Self(all)
@@ -228,8 +238,21 @@ impl KeyDifferences {
     pub fn notable(&self, change: KeyChange) -> impl Iterator<Item = &NamedKey> {
         self.0
             .iter()
-            .filter(move |one| one.change == change && !one.key.routine)
+            .filter(move |one| one.change == change && !one.key.routine && !one.data_is_gone)
             .map(|one| &one.key)
+    }
+
+    /// Warns of the volumes that come back without their data.
+    pub fn volume_warning(&self) -> Option<String> {
+        let mut volumes = self.0.iter().filter(|one| one.data_is_gone);
+        let first = &volumes.next()?.key.name;
+        let named = match volumes.count() as u64 {
+            0 => format!("the volume {first}"),
+            more => format!("{first} and {}", count(more, "other volume")),
+        };
+        Some(format!(
+            "NO DATA comes back for {named}: it was deleted with the policy Delete"
+        ))
     }
 
     pub fn routine_count(&self) -> u64 {

@@ -1,10 +1,14 @@
 //! How Kubernetes stores its objects in etcd. The names come from the keys, because values can be encrypted.
 
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
 use crate::{database::key_name, protobuf::Message};
 
-/// Every Kubernetes cluster has this namespace, and never creates it again.
-pub const IDENTITY_KEY: &str = "/registry/namespaces/kube-system";
-pub const NAMESPACE_PREFIX: &str = "/registry/namespaces/";
+/// The default of the API server's `--etcd-prefix`.
+pub const DEFAULT_PREFIX: &str = "/registry";
+/// Follows the prefix. Every Kubernetes cluster has this namespace, and never creates it again.
+pub const IDENTITY_PATH: &str = "/namespaces/kube-system";
 pub const NAMESPACES: &str = "namespaces";
 
 /// The API groups of built-in resources, which their keys do not have.
@@ -65,13 +69,8 @@ const ROUTINE: [&str; 9] = [
     "replicasets.apps",
 ];
 
-/// The API server's own keys, which are no objects.
-const INTERNAL: [&str; 4] = [
-    "/registry/masterleases/",
-    "/registry/peerserverleases/",
-    "/registry/ranges/",
-    "compact_rev_key",
-];
+/// The directories of the API server's own keys, which are no objects.
+const INTERNAL: [&str; 3] = ["/masterleases/", "/peerserverleases/", "/ranges/"];
 
 pub struct Object<'a> {
     /// As `kubectl api-resources -o name` prints it.
@@ -81,10 +80,11 @@ pub struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
-    pub fn from_key(key: &'a str) -> Option<Self> {
+    pub fn from_key(key: &'a str, prefix: &str) -> Option<Self> {
         let path = key
-            .strip_prefix("/registry/")
-            .filter(|_| !is_internal(key))?;
+            .strip_prefix(prefix)?
+            .strip_prefix('/')
+            .filter(|_| !is_internal(key, prefix))?;
         let (first, rest) = path.split_once('/')?;
         let (resource, rest) = match (first, rest.split_once('/')) {
             ("services", Some(("specs", rest))) => (built_in("services"), rest),
@@ -113,8 +113,9 @@ impl<'a> Object<'a> {
     }
 }
 
-pub fn is_internal(key: &str) -> bool {
-    INTERNAL.iter().any(|prefix| key.starts_with(prefix))
+pub fn is_internal(key: &str, prefix: &str) -> bool {
+    let path = key.strip_prefix(prefix).unwrap_or_default();
+    key == "compact_rev_key" || INTERNAL.iter().any(|directory| path.starts_with(directory))
 }
 
 fn built_in(directory: &str) -> String {
@@ -136,32 +137,67 @@ fn built_in(directory: &str) -> String {
     }
 }
 
-/// Returns whether Kubernetes had begun to delete an object. An encrypted one does not show it.
-pub fn is_terminating(value: &[u8]) -> bool {
-    match value.strip_prefix(b"k8s\0") {
-        Some(wrapper) => metadata(wrapper).is_some_and(|metadata| !metadata.bytes(9).is_empty()),
-        None => serde_json::from_slice::<serde_json::Value>(value).is_ok_and(|object| {
-            object
-                .pointer("/metadata/deletionTimestamp")
-                .is_some_and(serde_json::Value::is_string)
-        }),
+/// What the value of an object says about a restore. An encrypted one says nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mark {
+    /// A namespace that was being deleted. After a restore, Kubernetes goes on to delete all that is in it.
+    Terminating,
+    /// Controllers usually create objects of its kind, but none creates this one again.
+    NoOwner,
+    /// A service whose endpoints someone has written by hand.
+    NoSelector,
+    /// A volume with the policy Delete: its data is deleted with it.
+    DeletesData,
+}
+
+impl Mark {
+    /// The prefix is not known while a file is read, so the key is read from its end.
+    pub fn of(key: &str, value: &[u8]) -> Option<Self> {
+        let mut parts = key.rsplit('/');
+        let has = |path, pointer| field(value, path, pointer).map(|bytes| !bytes.is_empty());
+        let (mark, applies) = match (parts.next()?, parts.next()?, parts.next()?) {
+            // The API server keeps these itself.
+            ("kubernetes", "default", _) => return None,
+            (_, _, "pods" | "replicasets" | "endpointslices") => {
+                (Self::NoOwner, !has([1, 13], "/metadata/ownerReferences")?)
+            }
+            (_, _, "specs") => (Self::NoSelector, !has([2, 2], "/spec/selector")?),
+            (_, NAMESPACES, _) => (
+                Self::Terminating,
+                has([1, 9], "/metadata/deletionTimestamp")?,
+            ),
+            (_, "persistentvolumes", _) => (
+                Self::DeletesData,
+                field(value, [2, 5], "/spec/persistentVolumeReclaimPolicy")? == b"Delete",
+            ),
+            _ => return None,
+        };
+        applies.then_some(mark)
     }
 }
 
-fn metadata(wrapper: &[u8]) -> Option<Message<'_>> {
-    let object = Message::parse(Message::parse(wrapper)?.bytes(2))?;
-    Message::parse(object.bytes(1))
+/// Reads a field by its numbers in protobuf, or by its place in JSON. A missing one is empty.
+fn field(value: &[u8], [part, number]: [usize; 2], pointer: &str) -> Option<Vec<u8>> {
+    if let Some(wrapper) = value.strip_prefix(b"k8s\0") {
+        let object = Message::parse(Message::parse(wrapper)?.bytes(2))?;
+        return Some(Message::parse(object.bytes(part))?.bytes(number).to_vec());
+    }
+    Some(
+        match serde_json::from_slice::<Value>(value)
+            .ok()?
+            .pointer(pointer)
+        {
+            None | Some(Value::Null) => Vec::new(),
+            Some(Value::String(text)) => text.clone().into(),
+            Some(other) => other.to_string().into(),
+        },
+    )
 }
 
 /// Returns the uid of an object, unless it is encrypted.
 pub fn uid(value: &[u8]) -> Option<String> {
-    let uid = match value.strip_prefix(b"k8s\0") {
-        Some(wrapper) => key_name(metadata(wrapper)?.bytes(5)),
-        None => {
-            let object: serde_json::Value = serde_json::from_slice(value).ok()?;
-            key_name(object.pointer("/metadata/uid")?.as_str()?.as_bytes())
-        }
-    };
+    let uid = key_name(&field(value, [1, 5], "/metadata/uid")?);
     (!uid.is_empty()).then_some(uid)
 }
 

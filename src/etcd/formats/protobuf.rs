@@ -1,7 +1,7 @@
 //! Reads the first fields of a protobuf message without copying them.
 
 /// The messages that Firstlight needs have no field with a higher number.
-const FIELDS: usize = 10;
+const FIELDS: usize = 14;
 
 #[derive(Default)]
 pub struct Message<'a> {

@@ -3,10 +3,97 @@
 use crate::protobuf::Message;
 
 const METADATA: u64 = 1;
+const ENTRY: u64 = 2;
+const STATE: u64 = 3;
 /// The first record of a file. It has the checksum of the files before.
 const CHECKSUM: u64 = 4;
+const SNAPSHOT: u64 = 5;
 const RECORD_BYTES_MAX: usize = 256 << 20;
 const SECTOR_BYTES: usize = 512;
+
+/// What a file has before its end, or before its first zeros.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct WalFile {
+    pub cluster_id: Option<u64>,
+    /// The highest index of an entry or a snapshot.
+    pub last_index: u64,
+    pub committed: u64,
+    /// The indexes of the raft snapshots that it records.
+    pub snapshots: Vec<u64>,
+}
+
+impl WalFile {
+    fn add(&mut self, kind: u64, record: &Message<'_>) {
+        match kind {
+            METADATA => self.cluster_id = Some(record.number(2)),
+            ENTRY => self.last_index = self.last_index.max(record.number(3)),
+            STATE => self.committed = record.number(3),
+            SNAPSHOT => {
+                self.snapshots.push(record.number(1));
+                self.last_index = self.last_index.max(record.number(1));
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The files of a member, with indexes of the raft log.
+#[derive(Debug, Default)]
+pub struct RaftFiles {
+    /// The last entry in its database.
+    pub applied: Option<u64>,
+    /// Those of its files `.snap`, and of its files `.snap.db`.
+    pub snapshots: Vec<u64>,
+    pub databases: Vec<u64>,
+    /// The last files of its log in order, each with its first index.
+    pub log: Vec<(u64, WalFile)>,
+}
+
+impl RaftFiles {
+    /// The snapshot from which etcd starts. One that the log does not record is left over from a crash.
+    pub fn start_index(&self) -> u64 {
+        let files = || self.log.iter().map(|(_, file)| file);
+        let committed = files().map(|file| file.committed).max();
+        let recorded = files().flat_map(|file| &file.snapshots);
+        recorded
+            .filter(|index| Some(**index) <= committed && self.snapshots.contains(index))
+            .max()
+            .copied()
+            .unwrap_or(0)
+    }
+
+    /// True if etcd needs no earlier file of the log.
+    pub fn reaches_start(&self) -> bool {
+        self.log
+            .first()
+            .is_some_and(|(first, _)| *first <= self.start_index())
+    }
+
+    /// Returns why the member cannot work with these files.
+    pub fn damage(&self) -> Option<&'static str> {
+        let start = self.start_index();
+        let end = self
+            .log
+            .iter()
+            .try_fold(None, |end: Option<u64>, (first, file)| {
+                let before = first.saturating_sub(1);
+                end.is_none_or(|end| end >= before)
+                    .then_some(end.max(Some(before.max(file.last_index))))
+            });
+        // etcd takes zeros for the end, and cuts its log there. It then starts, but skips new writes as already applied.
+        if !self.log.is_empty() && end.is_none_or(|end| end < self.applied) {
+            Some("its write-ahead log has lost entries")
+        } else if !self.reaches_start() {
+            Some("its write-ahead log is missing")
+        } else if self.applied.is_some_and(|applied| applied < start)
+            && !self.databases.contains(&start)
+        {
+            Some("its database is older than its last raft snapshot")
+        } else {
+            None
+        }
+    }
+}
 
 /// Reads a file that arrives in pieces of any size.
 #[derive(Default)]
@@ -15,7 +102,7 @@ pub struct WalReader {
     window: Vec<u8>,
     offset: usize,
     crc: u32,
-    cluster_id: Option<u64>,
+    file: WalFile,
     is_damaged: bool,
 }
 
@@ -45,9 +132,8 @@ impl WalReader {
                 return false;
             };
             self.crc = record.number(2) as u32;
-            if record.number(1) == METADATA {
-                self.cluster_id =
-                    Message::parse(record.bytes(3)).map(|metadata| metadata.number(2));
+            if let Some(contents) = Message::parse(record.bytes(3)) {
+                self.file.add(record.number(1), &contents);
             }
             self.offset += 8 + padded.len();
             rest = after;
@@ -57,10 +143,10 @@ impl WalReader {
         true
     }
 
-    /// Returns the id of the cluster, or else the offset of the damage.
-    pub fn finish(self) -> Result<u64, usize> {
-        self.cluster_id
-            .filter(|_| !self.is_damaged)
+    /// The error is the offset of the damage.
+    pub fn finish(self) -> Result<WalFile, usize> {
+        Some(self.file)
+            .filter(|file| file.cluster_id.is_some() && !self.is_damaged)
             .ok_or(self.offset)
     }
 }

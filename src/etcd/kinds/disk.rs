@@ -4,7 +4,7 @@ use crate::member_host::{MemberHost, Printed};
 use etcd_formats::{
     database::ReadError,
     member::{EtcdMemberFacts, MemberData},
-    wal::{WalReader, index_in_name},
+    wal::{RaftFiles, WalReader, index_in_name},
 };
 
 const AS_THE_HOST: &str = "as this host sees it, not as its container does";
@@ -87,28 +87,25 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
     if member.data == MemberData::None {
         return;
     }
-    let snapshot = facts
-        .all("snap")
-        .filter_map(|file| index_in_name(file, ".snap"))
-        .max();
-    let has_newer_database = facts
-        .all("snap")
-        .any(|file| index_in_name(file, ".snap.db") == snapshot);
-    if database.applied_index.is_some() && database.applied_index < snapshot && !has_newer_database
-    {
-        return member.set_damage("its database is older than its last raft snapshot".to_owned());
-    }
-    let logs = logs(facts, "wal");
-    let Some(first) = logs
-        .iter()
-        .rposition(|(index, _)| *index <= snapshot.unwrap_or(0))
-    else {
-        return member.set_damage("its write-ahead log is missing".to_owned());
+    let indexes = |ending| {
+        facts
+            .all("snap")
+            .filter_map(|file| index_in_name(file, ending))
+            .collect()
+    };
+    let mut files = RaftFiles {
+        applied: database.applied_index,
+        snapshots: indexes(".snap"),
+        databases: indexes(".snap.db"),
+        log: Vec::new(),
     };
     let directory = Some(host.var("wal_dir"))
         .filter(|dir| !dir.is_empty())
         .unwrap_or_else(|| host.var("data_dir") + "/member/wal");
-    for (_, file) in logs.into_iter().skip(first) {
+    for (first, file) in logs(facts, "wal").into_iter().rev() {
+        if files.reaches_start() {
+            break;
+        }
         let mut reader = WalReader::default();
         if let Err(why) = host
             .stream(&format!("{directory}/{file}"), |piece| reader.feed(piece))
@@ -119,7 +116,10 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
                 .push(format!("its write-ahead log was not checked: {why}"));
         }
         match reader.finish() {
-            Ok(cluster_id) => member.cluster_id = Some(cluster_id),
+            Ok(read) => {
+                member.cluster_id = read.cluster_id;
+                files.log.insert(0, (first, read));
+            }
             Err(offset) => {
                 member
                     .notes
@@ -127,5 +127,8 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
                 return member.set_damage("its write-ahead log is damaged".to_owned());
             }
         }
+    }
+    if let Some(why) = files.damage() {
+        member.set_damage(why.to_owned());
     }
 }

@@ -306,16 +306,12 @@ impl MemberHost<'_> {
 
     /// Lists the keys of a member that serves. Its file changes too fast to be read.
     pub async fn list_keys(&self) -> Result<Database, String> {
-        let identity: Reply = self
-            .read(QUICK_SECONDS, &["get", kubernetes::IDENTITY_KEY])
+        let now: Reply = self
+            .read(QUICK_SECONDS, &["get", "--keys-only", "/"])
             .await?;
         let decode = |text: &str| BASE64_STANDARD.decode(text).unwrap_or_default();
         let mut database = Database {
-            revision: identity.header.revision,
-            kubernetes_uid: identity
-                .kvs
-                .first()
-                .and_then(|pair| kubernetes::uid(&decode(&pair.value))),
+            revision: now.header.revision,
             ..Database::default()
         };
         let (revision, mut from) = (format!("--rev={}", database.revision), String::new());
@@ -345,7 +341,7 @@ impl MemberHost<'_> {
             });
             database.keys.extend(versions);
             if !page.more {
-                return Ok(database);
+                break;
             }
             let mut arguments = page
                 .kvs
@@ -356,5 +352,13 @@ impl MemberHost<'_> {
                 .find(|key| *key > from && !key.contains('\0'))
                 .ok_or("etcdctl cannot list that many binary keys")?;
         }
+        if let Some(key) = database.identity_key() {
+            let identity: Reply = self.read(QUICK_SECONDS, &["get", "--", &key]).await?;
+            database.kubernetes_uid = identity
+                .kvs
+                .first()
+                .and_then(|pair| kubernetes::uid(&decode(&pair.value)));
+        }
+        Ok(database)
     }
 }

@@ -159,7 +159,11 @@ impl MemberHost<'_> {
         };
         self.stream(path, take).await.map_err(ReadError::Access)?;
         fed?;
-        if is_slow {
+        if is_slow && reader.is_packed() {
+            Err(ReadError::Packed(
+                text::ArchiveFormat::Gzip.unpack_command().to_owned(),
+            ))
+        } else if is_slow {
             Ok(None)
         } else {
             reader.finish().map(Some)

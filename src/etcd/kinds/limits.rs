@@ -86,3 +86,20 @@ pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> 
          to the directory manifests, with the other manifests that were moved"
     ))
 }
+
+/// Recognizes the stop command that an earlier `discover` wrote for a static pod.
+pub fn flattening_stop(host: &MemberHost<'_>) -> Option<&'static str> {
+    let stop = host
+        .context
+        .env
+        .inventory
+        .services
+        .get("etcd")?
+        .stop
+        .iter()
+        .joined(" ");
+    (stop.contains("find manifests ") && !stop.contains("-maxdepth")).then_some(
+        "the stop command also moves OLD MANIFESTS out of subdirectories, and kubelet then runs them: add `-maxdepth 1` \
+         after `find manifests` in the inventory",
+    )
+}

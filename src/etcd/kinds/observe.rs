@@ -118,6 +118,9 @@ pub async fn observe(
             }
         }
     }
+    member
+        .notes
+        .extend(limits::flattening_stop(host).map(str::to_owned));
     if facts.has("v2-keys") {
         if member.data == MemberData::None {
             member.data = MemberData::Yes;
@@ -312,7 +315,11 @@ pub async fn add_hashes(context: &Context<'_>, members: &mut [EtcdMemberFacts]) 
         .filter(|member| matches!(member.state, MemberState::Leader | MemberState::Follower))
         .collect();
     // Releases differ in which deletions they count.
-    let version = serving.first().and_then(|member| member.version.clone());
+    let versions = || serving.iter().map(|member| &member.version);
+    let version = versions()
+        .max_by_key(|one| versions().filter(|other| other == one).count())
+        .cloned()
+        .flatten();
     serving.retain(|member| member.version == version);
     let Some(revision) = serving
         .iter()

@@ -298,7 +298,12 @@ impl Baseline<'_> {
                 grouped(newer.database.revision - database.revision)
             ));
         }
-        warnings.extend(database.terminating.first().filter(|_| source.is_snapshot()).map(|name| format!("The namespace {name} was being deleted then: only an older snapshot brings it back")));
+        warnings.extend(database.terminating().first().filter(|_| source.is_snapshot()).map(|name| format!("The namespace {name} was being deleted then: only an older snapshot brings it back")));
+        warnings.extend(
+            differences
+                .as_ref()
+                .and_then(KeyDifferences::volume_warning),
+        );
         if !source.has_keys {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }

@@ -59,7 +59,8 @@ fields! {
         /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory. `old` is
         /// the directory to rename: only `member`, if other files are next to it. `old_log` is `yes` if the log is outside that.
         SaveData {
-            /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data.
+            /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data. If it is `damaged`, only the
+            /// database is used.
             had: Text,
         },
         /// List the members of the new cluster: the hosts that are not excluded. Outputs: `cluster` for
@@ -281,7 +282,7 @@ impl ActionImpl for EtcdRestore {
                     printed.all("copied").joined_or(", ", "nothing")
                 ))))
             }
-            Self::SaveData { had } => save_data(context, &host, had.as_str() == "yes").await,
+            Self::SaveData { had } => save_data(context, &host, had.as_str()).await,
             Self::Load {
                 file,
                 cluster,
@@ -359,9 +360,10 @@ fn fits(members: &[EtcdMemberFacts], file: &FileNeeds) -> Report {
     }
 }
 
-async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had_data: bool) -> ActionResult {
+async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> ActionResult {
+    let had_data = had == "yes";
     let printed = host
-        .change(context, include_str!("scripts/save-data.sh"), &[])
+        .change(context, include_str!("scripts/save-data.sh"), &[had])
         .await?;
     let read = if printed.has("saved") {
         Some(host.read_database(&host.saved_path()).await)

@@ -455,24 +455,8 @@ fn members_that_a_restore_left_in_the_list_are_no_voters() {
 }
 
 #[test]
-fn a_namespace_that_was_being_deleted_does_not_come_back() {
-    use etcd_formats::{
-        diff::{KeyChange::Deleted, KeyDifferences},
-        kubernetes::is_terminating,
-    };
-    // The metadata has a time in field 9, or in field 8.
-    assert!(
-        is_terminating(b"k8s\0\x12\x06\x0a\x04\x4a\x02\x08\x01")
-            && !is_terminating(b"k8s\0\x12\x06\x0a\x04\x42\x02\x08\x01")
-    );
-    let (mut before, now) = (hourly(1), hourly(3));
-    let back = |before: &Database| {
-        KeyDifferences::between(before, &now)
-            .namespaces(Deleted)
-            .into_iter()
-            .map(str::to_owned)
-            .collect::<Vec<_>>()
-    };
-    before.terminating = back(&before).into_iter().collect();
-    assert!(!before.terminating.is_empty() && back(&before).is_empty());
+fn members_whose_hashes_were_not_compared_are_named() {
+    let advice = |state| ComparedMembers::new(&members(state)).diagnose(None).advice;
+    assert!(advice("up 9, up 9 a, up 9 a").ends_with("The data of m1 was NOT COMPARED."));
+    assert!(!advice("up 9 a, up 9 a, stopped 9").contains("COMPARED"));
 }

@@ -3,6 +3,7 @@
 
 mod before_the_stop;
 mod clusters;
+mod contents;
 mod identity;
 mod judgement;
 mod snapshots;

@@ -75,7 +75,7 @@ fn the_objects_are_those_of_the_api_server() {
             listed.insert(cells.join(" "));
         }
         let read = database.keys.iter().filter_map(|(key, version)| {
-            let object = Object::from_key(key)?;
+            let object = Object::from_key(key, "/registry")?;
             Some(format!(
                 "{} {} {} {}",
                 object.resource,
@@ -229,14 +229,76 @@ fn a_torn_last_write_is_no_damage_of_the_log() {
 }
 
 #[test]
-fn a_compressed_snapshot_is_recognized_by_its_contents() {
-    let rig = Rig::bare();
-    let path = rig.path("nightly");
-    fs::copy("tests/data/kubernetes/hourly-1.db.gz", &path).unwrap();
-    let run = rig.run(&["backup", "verify", path.to_str().unwrap()]);
-    let text = format!("{}{}", run.out, run.err);
-    assert!(
-        text.contains("is compressed: unpack") && !text.contains("Aurora"),
-        "{text}"
+fn a_compressed_snapshot_is_read_whatever_its_name() {
+    let packed = fs::read("tests/data/kubernetes/hourly-1.db.gz").unwrap();
+    let sha256 = text::digest::sha256_hex(&packed);
+    assert_eq!(
+        Database::read(&packed[..]),
+        Ok(Database {
+            sha256,
+            ..hourly(1)
+        })
     );
+    assert_eq!(
+        Database::read(&packed[..packed.len() - 3]),
+        Err(ReadError::Unpacking)
+    );
+    let rig = Rig::bare();
+    hourly_file(&rig, 3);
+    fs::write(rig.path("snapshots/nightly"), packed).unwrap();
+    fs::write(rig.path("snapshots/weekly"), b"\xfd7zXZ\0 and more").unwrap();
+    let list = rig
+        .run(&[
+            "backup",
+            "list",
+            rig.path("snapshots").to_str().unwrap(),
+            "--json",
+        ])
+        .out;
+    let list: Value = serde_json::from_str(&list).unwrap();
+    assert_eq!(list["snapshots"][1]["revision"], 435);
+    assert_eq!(list["snapshots"][1]["brings_back"], 14);
+    assert!(
+        list["problems"]
+            .to_string()
+            .contains("weekly is compressed")
+    );
+}
+
+#[test]
+fn a_member_needs_a_log_from_a_recorded_snapshot_up_to_its_database() {
+    use etcd_formats::wal::{RaftFiles, WalFile};
+    // Each file has its first index, its last one, and a snapshot.
+    for (log, applied, damage) in [
+        (&[(0, 70, 50)][..], 70, "none"),
+        (&[(0, 45, 0)], 45, "none"),
+        (&[(0, 70, 50)], 45, "database is older"),
+        (&[(0, 60, 50)], 70, "lost entries"),
+        (&[(40, 55, 50), (61, 70, 0)], 70, "lost entries"),
+        (&[(40, 60, 50), (61, 0, 0)], 60, "none"),
+        (&[(61, 70, 0)], 70, "missing"),
+        (&[], 70, "missing"),
+    ] {
+        let log = log.iter().map(|&(first, last_index, snapshot)| {
+            (
+                first,
+                WalFile {
+                    cluster_id: Some(1),
+                    last_index,
+                    committed: last_index,
+                    snapshots: vec![snapshot],
+                },
+            )
+        });
+        let files = RaftFiles {
+            applied: Some(applied),
+            snapshots: vec![50],
+            databases: Vec::new(),
+            log: log.collect(),
+        };
+        assert!(
+            files.damage().unwrap_or("none").contains(damage),
+            "{files:?}"
+        );
+    }
 }

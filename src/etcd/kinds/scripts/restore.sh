@@ -12,6 +12,11 @@ if [ ! -d "$DATA_DIR" ]; then
   user=$(systemctl show etcd -p User 2>/dev/null); user=${user#User=}
   [ -z "$user" ] || [ -z "$(usual_files)" ] || chown "$user:" "$DATA_DIR"
 fi
+if [ "$(od -An -N2 -tx1 "$file" | tr -d ' ')" = 1f8b ]; then
+  trap 'rm -f "$new.db"' EXIT
+  (umask 077 && gzip -dc <"$file" >"$new.db") || exit 1
+  file=$new.db
+fi
 # Only a snapshot ends with a checksum. Firstlight has compared the digest of the file.
 set -- --skip-hash-check=true
 [ $(($(stat -c %s "$file") % 512)) != 32 ] || set --

@@ -1,4 +1,5 @@
 #!/bin/sh
+# save-data.sh DATA: DATA is what the diagnosis said about it.
 # Writes the data of a stopped member to DATA_DIR.survived.db. The last writes are only in the write-ahead log, so etcd starts on a
 # copy, isolated from the other members, and replays that log. If it cannot, the database is used alone.
 . ./settings.sh
@@ -35,6 +36,7 @@ replay() {
 echo "copying the data …" >&2
 cp -a "$DATA_DIR/member" . || exit 1
 if ! ls "$logs"/*.wal >/dev/null 2>&1; then problem="it is gone"
+elif [ "${1:-}" = damaged ]; then problem="etcd cannot use it"
 elif ! command -v etcd >/dev/null; then problem="this host has no etcd to read it"
 elif ! replay; then problem="etcd cannot read it"
 else problem=''; fi
