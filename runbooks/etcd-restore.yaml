@@ -7,8 +7,8 @@ format: 1
 id: etcd-restore
 title: Restore etcd
 summary: >-
-  Checks every member, and changes nothing until you confirm. Then it stops them, lists the data and snapshots that are left,
-  restores the one that you choose to every member, and starts them again.
+  Checks every member, and changes nothing until you confirm. You choose from the data and snapshots that are left. Then it
+  stops the members, restores that file to each, and starts them again.
 
 consequences:
   - id: outage
@@ -35,17 +35,23 @@ conditions:
   has-api-servers:
     all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }]
   goes-back: { text: "{{ inputs.not_ready }}", is: put the old data back }
+  a-host-is-excluded: { not: { text: "{{ session.left_out }}", is: none } }
+  a-host-is-back: { not: { text: "{{ session.back }}", is: none } }
+  newer-is-back: { not: { text: "{{ outputs.returned.newer }}", is: "" } }
+  replaces: { text: "{{ inputs.course }}", is: replace }
+  hands-over: { any: [replaces, { text: "{{ inputs.newer_data }}", is: start again }] }
+  can-choose: { text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 outline:
   - title: Prepare
     items:
       - { title: Look at the cluster, from: members }
-      - { title: Decide what to do, from: decide }
+      - { title: Choose how to recover, from: decide }
       - { title: Stop the members, from: stop }
   - title: Assess the damage
     items:
       - { title: Read what is left, from: survivors }
-      - { title: Choose what to restore, from: choose }
+      - { title: Compare again, from: found }
   - title: Restore
     items:
       - { title: Copy it to each member, from: copy }
@@ -61,6 +67,11 @@ outline:
 branches:
   - { when: in-a-container, say: etcd runs in a container }
   - { when: has-api-servers, say: the hosts have API servers of Kubernetes }
+  - { when: can-choose, say: the files can be compared before the stop }
+  - { when: replaces, say: you replace one member }
+  - { when: hands-over, say: another session follows }
+  - { when: a-host-is-excluded, say: a host is excluded }
+  - { when: newer-is-back, say: it is back with newer data }
   - { when: goes-back, say: you chose the old data }
   - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
   - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
@@ -151,7 +162,7 @@ phases:
               - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "1" }
               - { text: "{{ outputs.some.with_snapshots }}", less_than: "1" }
           outcome: >-
-            nothing was changed: no member has its data, and no snapshot can be read. Copy an unpacked snapshot to the snapshot
+            nothing was changed: no member has its data, and no snapshot can be read. Copy a snapshot to the snapshot
             directory of any member, and start again
 
       - id: diagnosis
@@ -167,7 +178,7 @@ phases:
       - id: decide
         title: Decide whether to restore
         why: "{{ outputs.diagnosis.headline }}. {{ outputs.diagnosis.advice }}"
-        expect: The next page shows what each restore would lose. Nothing is changed until you type the phrase there.
+        expect: The next page shows what each restore would lose. Nothing is changed until you type a phrase.
         by_hand: decide, and write down why
         decision:
           headline: "{{ outputs.diagnosis.headline }}"
@@ -184,17 +195,63 @@ phases:
               - choice: restore
                 shown: stop and restore
                 means: first shows what each file would lose
-                advised: { any: [{ mode: training }, { text: "{{ outputs.diagnosis.course }}", is: restore }] }
+                advised: { all: [{ not: a-host-is-back }, { any: [{ mode: training }, { text: "{{ outputs.diagnosis.course }}", is: restore }] }] }
               - choice: leave it
                 shown: do not restore
                 means: "{{ outputs.diagnosis.instead }}"
-                advised: { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair, replace] }
+                advised: { all: [{ not: a-host-is-back }, { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair] }] }
+              - choice: replace
+                shown: replace a member
+                means: opens etcd-replace-member; no outage
+                when: { text: "{{ outputs.diagnosis.course }}", is: replace }
+                advised: { not: a-host-is-back }
+              - choice: look again
+                means: "{{ session.back }} is back: include it, and check all members again"
+                when: a-host-is-back
+                advised: a-host-is-back
+                takes_in: true
             default: restore
         ends:
           when: { text: "{{ inputs.course }}", is: leave it }
           outcome: >-
             stopped by you, nothing was changed: {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members with a leader,
             {{ outputs.seen.with_their_data }} with data
+
+      - id: replace
+        title: Go on with etcd-replace-member
+        why: The cluster has its quorum, so the member can copy the data from the others.
+        expect: The first page of that procedure.
+        by_hand: firstlight start etcd-replace-member --cluster {{ cluster.name }}
+        when: replaces
+        danger: reads
+        ends: { when: replaces, outcome: "nothing was changed: a member has to be replaced", then: etcd-replace-member }
+
+      - id: plan
+        title: Choose what to restore
+        why: Every member gets the same file. After the stop, Firstlight compares again, and asks only if the result differs.
+        expect: >-
+          The data of a member has every write that the cluster confirmed, except perhaps those of the last tenth of a second. A snapshot
+          lacks every change that was made after it.
+        by_hand: use the newest file that has what you need
+        when: can-choose
+        decision:
+          headline: What do you want to restore to {{ cluster.name }}?
+          means: The numbers count objects or keys. Nothing is changed yet.
+        danger: reads
+        confirm: key
+        inputs:
+          - id: planned
+            title: Restore from
+            type: pick
+            from: early
+            list: files
+            value: id
+            show: [file, age, brings_back, removes, sets_back]
+            # An answers file chooses with `source`.
+            optional: true
+        do:
+          - etcd_plan: { choose: { sources: early, file: "{{ inputs.planned }}" } }
+            register: plan
 
       - id: can-start
         title: Check that the members can start again
@@ -247,9 +304,9 @@ phases:
         on: members
         decision:
           headline: Stop every member of {{ cluster.name }}
-          means: Until the restore is finished, nobody can read or write. After the stop, you choose one of these.
+          means: Until the restore is finished, nobody can read or write. The old data is renamed and kept.
           costs: "{{ outputs.diagnosis.warning }}"
-          table: { from: early, list: files, show: [file, age, brings_back, removes, sets_back] }
+          evidence: [{ step: plan, as: plan }]
         danger: changes
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true
@@ -318,14 +375,14 @@ phases:
         danger: reads
         timeout: 20min
         do:
-          - etcd_sources: { among: members, members: seen, saved: survivor }
+          - etcd_sources: { among: members, members: seen, saved: survivor, chosen: plan }
             register: found
 
   - id: restore
     title: Restore
     steps:
       - id: choose
-        title: Choose what to restore
+        title: Confirm what to restore
         why: Every member gets the same file. The list begins with the newest data of this cluster.
         expect: >-
           The data of a member has every write that the cluster confirmed, except perhaps those of the last tenth of a second. A snapshot
@@ -334,8 +391,10 @@ phases:
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
           means: The numbers count objects or keys. The old data is renamed and kept.
+          costs: "{{ outputs.found.differs }}"
         danger: reads
         confirm: key
+        with: stop
         inputs:
           - id: source
             title: Restore from
@@ -346,6 +405,10 @@ phases:
             value: id
             show: [file, age, brings_back, removes, sets_back]
             default: first
+            agreed:
+              answer: "{{ outputs.found.agreed }}"
+              when: { text: "{{ outputs.found.stands }}", is: "yes" }
+              unattended: { not: { text: "{{ inputs.planned }}", is: "" } }
         gates:
           - etcd_restore:
               fits:
@@ -425,7 +488,7 @@ phases:
           --bump-revision {{ inputs.source.restore.bump }} --mark-compacted
           --initial-cluster-token {{ cluster.name }}-{{ session.id }} --data-dir {{ host.data_dir }}.new --name and
           --initial-advertise-peer-urls by {{ host.member }}, and --wal-dir as etcd has it; with etcd 3.4 it is etcdctl snapshot
-          restore
+          restore. Unpack a compressed file first
         on: members
         danger: changes
         confirm: key
@@ -464,6 +527,47 @@ phases:
         gates:
           - service: { free: { service: etcd, beside: "{{ host.data_dir }}" } }
             say: its start is not blocked
+
+      - id: returned
+        title: Read the data of hosts that are back
+        why: An excluded host may have changes that the restored file lacks. Until the start, going back loses nothing.
+        expect: No host is back with a higher revision than {{ inputs.source.revision }}.
+        by_hand: firstlight backup verify DATA_DIR/member/snap/db, on each host that is back
+        when: a-host-is-excluded
+        danger: reads
+        may_skip: true
+        timeout: 20min
+        do:
+          - etcd_plan: { returned: { back: "{{ session.back }}", revision: "{{ inputs.source.revision }}" } }
+            register: returned
+        watch: { etcd_plan: { no_new_host: { back: "{{ session.back }}", since: returned } }, until: start }
+
+      - id: newer-data
+        title: Start again, with the host that is back?
+        why: The host was not stopped and read with the others, so only a new diagnosis can include it.
+        expect: Firstlight puts the old data back, and opens this procedure again.
+        by_hand: decide; to use its data, undo the changes and begin again
+        when: newer-is-back
+        decision:
+          headline: "{{ outputs.returned.newer }}"
+          warns: true
+          means: You have restored revision {{ inputs.source.revision }}. No member has started with it yet.
+        danger: reads
+        confirm: key
+        inputs:
+          - id: newer_data
+            title: What now?
+            type: choice
+            choices:
+              - choice: start again
+                means: puts the old data back; compares all hosts
+                advised: { text: "{{ inputs.source.advised }}", is: "true" }
+              - { choice: go on, means: loses what only that host has }
+            default: go on
+        ends:
+          when: { text: "{{ inputs.newer_data }}", is: start again }
+          outcome: the old data is back, so that a new session can use the host that has returned
+          then: etcd-restore
 
       - id: start
         title: Start every member
@@ -627,7 +731,7 @@ phases:
         by_hand: open the list of changes (u), and undo them, the newest first
         danger: changes
         confirm: key
-        with: [begin, start, abandon]
+        with: [begin, start, newer-data, abandon]
         idempotent: true
         timeout: 20min
         undo: { unneeded: "this step undoes the others" }
@@ -649,7 +753,12 @@ phases:
         gates:
           - etcd_member: { up: { among: members } }
             say: it is up
+            when: { not: hands-over }
             within: 30s
+          - etcd_member: { up: { among: members } }
+            say: it is up
+            when: hands-over
+            within: 3s
 
       - id: kubernetes
         title: Check that Kubernetes is up
@@ -657,7 +766,7 @@ phases:
         expect: Every API server on these hosts is ready.
         by_hand: kubectl get --raw '/readyz?verbose'
         on: members
-        when: has-api-servers
+        when: { all: [has-api-servers, { not: hands-over }] }
         danger: reads
         may_skip: true
         gates:

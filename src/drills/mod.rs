@@ -352,6 +352,10 @@ pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option
     })
 }
 
+pub fn is_drill(session_dir: &std::path::Path) -> bool {
+    !matches!(DrillRecord::read(session_dir), Ok(None))
+}
+
 /// The debrief for the wizard. [`finish`] reports a record that cannot be read.
 pub fn debrief_of(id: &str) -> Option<String> {
     debrief_page(&locate::sessions().ok()?, id, false).ok()

@@ -233,6 +233,8 @@ impl OpenSession {
 pub enum Frontend {
     /// A person at the terminal.
     Wizard,
+    /// The same, but the caller opens the runbook that follows the session, instead of a last page.
+    ChainedWizard,
     Headless {
         answers: Box<AnswersFile>,
         format: crate::headless::EventFormat,
@@ -324,7 +326,7 @@ async fn run_engine(
     // Read the secrets before the first check that needs one.
     let secrets = match frontend {
         Frontend::Headless { answers, .. } => headless::read_secrets(answers)?,
-        Frontend::Wizard => Secrets::default(),
+        Frontend::Wizard | Frontend::ChainedWizard => Secrets::default(),
     };
     let locks = locks.map(|locks| (locks.journal_copies(&dir), locks));
     let (handle, executor, engine) = match journal {
@@ -361,7 +363,8 @@ async fn run_engine(
         hooks,
     };
     // The wizard would cover the warning. A resumed session must not continue before it is read.
-    let is_covered = matches!(frontend, Frontend::Wizard) && !plain::is_enabled() && has_terminal();
+    let is_covered =
+        !matches!(frontend, Frontend::Headless { .. }) && !plain::is_enabled() && has_terminal();
     let stops_here = running.warning.is_some() && is_covered && !confirm_warning().await;
     let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {
@@ -384,8 +387,11 @@ async fn run_engine(
                 .leave("left at the warning that someone else may be at work")
                 .await,
         ),
-        Frontend::Wizard if plain::is_enabled() => Some(plain::run(&running).await?),
-        Frontend::Wizard => wizard::run(&running).await?,
+        Frontend::Wizard | Frontend::ChainedWizard if plain::is_enabled() => {
+            Some(plain::run(&running).await?)
+        }
+        Frontend::Wizard => wizard::run(&running, false).await?,
+        Frontend::ChainedWizard => wizard::run(&running, true).await?,
         Frontend::Headless { answers, format } => {
             Some(headless::run(&running, answers, *format).await)
         }

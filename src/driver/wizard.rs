@@ -19,11 +19,14 @@ use ui::{TuiExit, TuiOptions};
 
 /// Runs the wizard until it is left, the session is over, or the terminal is gone. Returns `None` if this process has
 /// to resume the session with the corrected inventory.
-pub async fn run(running: &RunningSession) -> anyhow::Result<Option<Exit>> {
+pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<Option<Exit>> {
     let (remote, wakes) = ui::wakeup_channel();
     let watching = (running.hooks.watch_cluster)(running);
     let watching_hosts = crate::host_watch::spawn(running);
-    let options = wizard_options(running, wakes);
+    let options = TuiOptions {
+        is_chained,
+        ..wizard_options(running, wakes)
+    };
     let redrawing = tokio::spawn(redraw_after_stops(remote.clone()));
     let (ended, mut end) = oneshot::channel();
     let handle = running.handle.clone();

@@ -92,16 +92,22 @@ impl DrillRules for Etcd {
         }
         // Their own files are for practice with a known damage, and have another runbook or mode.
         let mut answers = PRACTICE.answers("lost-quorum")?;
-        answers
-            .inputs
-            .insert("course".into(), "leave it".to_owned());
+        answers.inputs.insert(
+            "course".into(),
+            if fault.is_false_alarm() {
+                "leave it"
+            } else {
+                "replace"
+            }
+            .to_owned(),
+        );
         Ok(answers)
     }
 
     fn surprise_names(&self) -> Option<SurpriseNames> {
         Some(SurpriseNames {
             hosts: ["m1", "m2", "m3"],
-            steps: ["stop", "hold", "choose", "choose"],
+            steps: ["stop", "hold", "choose", "stop"],
             can_fill_disks: false,
         })
     }

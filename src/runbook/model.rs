@@ -627,6 +627,9 @@ pub struct EarlyEnd {
     pub when: Condition,
     /// How the session ended.
     pub outcome: Text,
+    /// The name of a runbook. The wizard opens it next, for the same cluster, unless a change is left to undo.
+    #[serde(default)]
+    pub then: Option<String>,
 }
 
 /// A question to the engineer.

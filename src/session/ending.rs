@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::{EndReason, RenderContext, State};
 use runbook::model::HostName;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,5 +50,28 @@ impl OutcomeParts {
             return self.result.clone();
         }
         format!("{}; {} {status}", self.result, hosts.join(" and "))
+    }
+}
+
+impl State {
+    /// The runbook that follows a session that is over, if it has left nothing to undo.
+    pub fn next_runbook(&self) -> Option<&str> {
+        let Some(EndReason::Early { .. }) = self.end_reason() else {
+            return None;
+        };
+        let done = self.steps_with_models().filter(|(step, _)| step.is_done());
+        let mut ends = done.filter_map(|(_, model)| model.ends.as_ref());
+        let next = ends
+            .find(|end| RenderContext::local(self).is_true(&end.when))?
+            .then
+            .as_deref();
+        next.filter(|_| {
+            self.is_over()
+                && self
+                    .open_changes()
+                    .chain(self.changes_left_as_found())
+                    .next()
+                    .is_none()
+        })
     }
 }

@@ -68,13 +68,15 @@ pub(crate) struct DataLocations {
     pub best_on: Vec<HostName>,
     /// Their data was read: it cannot help, or is part of a plan already.
     pub useless: Vec<HostName>,
+    /// They have the data that is restored, so its source is no longer needed.
+    pub copied_to: Vec<HostName>,
 }
 
 impl DataLocations {
     pub fn of_plan(outputs: &serde_json::Value) -> Option<Self> {
         Some(Self {
             best_on: Vec::deserialize(outputs.get("file_on")?).ok()?,
-            useless: Vec::new(),
+            ..Self::default()
         })
     }
 
@@ -85,6 +87,7 @@ impl DataLocations {
         Self {
             best_on,
             useless: [hosts("useless"), hosts("also_read")].concat(),
+            copied_to: hosts("copied_to"),
         }
     }
 }

@@ -457,6 +457,9 @@ impl State {
         self.passed_point_of_no_return().is_none()
             && self
                 .data_locations()
+                .all(|found| found.copied_to.is_empty())
+            && self
+                .data_locations()
                 .chain(self.needed_by_plan())
                 .any(|found| {
                     let left = found

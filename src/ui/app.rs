@@ -104,6 +104,8 @@ pub struct TuiOptions {
     pub outage_note: Option<String>,
     /// Path of the report.
     pub report_path: Option<String>,
+    /// True if the wizard ends by itself when another runbook follows.
+    pub is_chained: bool,
     /// Returns the debrief of the session with this id, if it is a drill.
     pub debrief: fn(&str) -> Option<String>,
     /// Opens tables. Without it, tables cannot be shown.
@@ -135,6 +137,7 @@ impl TuiOptions {
             outage_note: None,
             report_path: None,
             debrief: |_| None,
+            is_chained: false,
             open_table: None,
             preview: None,
             reload_inventory: None,
@@ -444,6 +447,9 @@ impl App {
         self.snapshot = self.snapshots.borrow_and_update().clone();
         if self.snapshot.state.is_over() && self.ui.debrief.is_none() {
             self.ui.debrief = (self.options.debrief)(&self.snapshot.state.session.opened.session);
+        }
+        if self.options.is_chained && self.snapshot.state.next_runbook().is_some() {
+            self.finish();
         }
         self.with_ui(handlers::handle_state_change);
         self.ring_bell_if_needed();

@@ -121,9 +121,8 @@ impl Probe for EtcdDiagnosis {
         let outputs = Outputs {
             course: diagnosis.course.as_str(),
             instead: match diagnosis.course {
-                Course::Replace => "ends with the command that replaces the member",
                 Course::Repair | Course::Undecided => "changes nothing; you repair it by hand",
-                Course::Nothing | Course::Restore => "changes nothing",
+                Course::Nothing | Course::Replace | Course::Restore => "changes nothing",
             },
             next_runbook: match diagnosis.course {
                 Course::Replace => Some("etcd-replace-member"),

@@ -10,6 +10,7 @@ mod limits;
 mod member;
 mod member_host;
 mod observe;
+mod plan;
 pub mod ranking;
 mod replace;
 mod restore;
@@ -17,7 +18,9 @@ mod sources;
 mod survey;
 
 pub use files::serve_helper_request;
-pub use observe::observe_all;
+pub use observe::{facts_output, observe_all, recorded as recorded_members};
+pub use plan::Choice;
+pub use sources::report as compare_sources;
 pub use survey::SourceSurvey;
 
 actions::kinds! {
@@ -26,6 +29,7 @@ actions::kinds! {
     "etcd_member" = EtcdMember in member: "Check one member of etcd.",
     "etcd_diagnosis" = EtcdDiagnosis in diagnosis: "Compare the members of etcd, and say what the cluster needs.",
     "etcd_sources" = EtcdSources in sources: "List what can be restored to etcd, and what each restore loses.",
+    "etcd_plan" = EtcdPlan in plan: "Record what to restore to etcd, and notice if newer data comes back.",
     "etcd_restore" = EtcdRestore in restore: "Do one part of a restore of etcd.",
     "etcd_replace" = EtcdReplace in replace: "Do one part of replacing or adding a member of etcd.",
     "kubernetes_ready" = KubernetesReady in kubernetes_ready: "Ask the Kubernetes API server on a member's host whether it is ready.",

@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
+use session::plans::{Plan, Soundness, recommend};
 use text::words::grouped;
 
 use etcd_formats::{
@@ -42,11 +43,28 @@ impl RestoreSource {
     pub fn is_snapshot(&self) -> bool {
         self.kind == SourceKind::Snapshot
     }
+
+    /// True if it has the changes of the other one, or has replaced them. A higher revision alone may be of an earlier history.
+    fn follows(&self, other: &Self) -> bool {
+        let (own, theirs) = (&self.database, &other.database);
+        let is_later =
+            other.is_snapshot() && (!self.is_snapshot() || self.written_ms > other.written_ms);
+        let uids = own
+            .kubernetes_uid
+            .as_ref()
+            .zip(theirs.kubernetes_uid.as_ref());
+        let is_same_history = || {
+            uids.is_none_or(|(one, two)| one == two)
+                && (!(self.has_keys && other.has_keys) || theirs.leads_to(own))
+        };
+        own.revision >= theirs.revision && (is_later || is_same_history())
+    }
 }
 
 pub struct JudgedSource<'a> {
     pub source: &'a RestoreSource,
     pub origin: Origin,
+    pub soundness: Soundness,
     pub warnings: Vec<String>,
     /// Why the cluster would not work with it on these hosts.
     pub obstacles: Vec<String>,
@@ -65,6 +83,8 @@ pub struct JudgedSource<'a> {
 pub struct SourceRanking<'a> {
     /// The best first.
     pub sources: Vec<JudgedSource<'a>>,
+    /// True if the members disagree, and nothing shows which side is right.
+    pub is_split: bool,
     /// A snapshot that is newer than every member, although the cluster could go on.
     pub ahead: Option<&'a RestoreSource>,
     /// The same, of unknown origin.
@@ -117,7 +137,14 @@ pub fn rank<'a>(
         .iter()
         .map(|source| (source, origin_of(source)))
         .collect();
-    mark_replaced(&mut with_origin);
+    if current.is_none() {
+        mark_earlier_lives(&mut with_origin);
+    }
+    let with_data = members
+        .iter()
+        .filter(|member| member.data == MemberData::Yes);
+    let needs_no_restore = with_data.count() >= cluster.quorum();
+    mark_replaced(&mut with_origin, current.is_some() && !needs_no_restore);
     let regular = members.iter().filter(|member| !cluster.is_odd(member));
     let had = regular
         .filter_map(|member| member.revision)
@@ -183,14 +210,17 @@ pub fn rank<'a>(
     let mut judged: Vec<_> = with_origin.iter().map(judge).collect();
     judged.sort_by_key(|one| {
         let source = one.source;
-        let tier = if one.origin == Origin::EarlierLife && Some(source.database.revision) > had {
-            Origin::Own
-        } else {
-            one.origin
-        };
+        let tier = (one.soundness != Soundness::Sound).then_some(one.origin);
         (tier, Reverse(source.database.revision), source.kind)
     });
-    doubt_the_first(&mut judged);
+    // Members that could go on as they are have lost what a snapshot ahead of them has. Keeping their state needs no restore.
+    let given_up = had.filter(|_| newer_snapshot.is_some() && needs_no_restore);
+    if let Some(why) = why_first_is_not_best(&judged, given_up)
+        && let Some(first) = judged.first_mut()
+    {
+        first.may_be_default = false;
+        first.warnings.insert(0, why);
+    }
     let can_go_on = members
         .iter()
         .any(|member| member.has_leader() || member.data == MemberData::Yes);
@@ -210,6 +240,7 @@ pub fn rank<'a>(
             })
         });
     SourceRanking {
+        is_split: is_undecided,
         is_first_a_last_resort,
         perhaps_ahead: perhaps_ahead
             .map(|(source, _)| *source)
@@ -220,19 +251,39 @@ pub fn rank<'a>(
     }
 }
 
-/// Marks earlier installations as replaced once the snapshots of the current one span a week. A younger installation may
-/// be a cluster that was wiped by mistake.
-fn mark_replaced(sources: &mut [(&RestoreSource, Origin)]) {
+/// Without the data of a member, the snapshot that was written last shows which installation is the current one.
+fn mark_earlier_lives(sources: &mut [(&RestoreSource, Origin)]) {
+    let mut own: Vec<_> = sources
+        .iter_mut()
+        .filter(|(source, origin)| {
+            *origin == Origin::Own && source.database.kubernetes_uid.is_some()
+        })
+        .collect();
+    let last = own
+        .iter()
+        .map(|(source, _)| *source)
+        .max_by_key(|source| (source.written_ms, source.database.revision));
+    for (source, origin) in &mut own {
+        if last.is_some_and(|last| last.database.kubernetes_uid != source.database.kubernetes_uid) {
+            *origin = Origin::EarlierLife;
+        }
+    }
+}
+
+/// Marks earlier installations as replaced once the snapshots of the current one span a week, or if it is the current one
+/// that has lost its quorum. Otherwise it may be a cluster that was wiped by mistake.
+fn mark_replaced(sources: &mut [(&RestoreSource, Origin)], has_lost_quorum: bool) {
     const WEEK_MS: i64 = 7 * 24 * 3_600_000;
     let own = sources.iter().filter(|(source, origin)| {
         source.is_snapshot() && *origin == Origin::Own && source.database.kubernetes_uid.is_some()
     });
     let times = own.filter_map(|(source, _)| source.written_ms);
-    if times
-        .clone()
-        .min()
-        .zip(times.max())
-        .is_some_and(|(first, last)| last - first >= WEEK_MS)
+    if has_lost_quorum
+        || times
+            .clone()
+            .min()
+            .zip(times.max())
+            .is_some_and(|(first, last)| last - first >= WEEK_MS)
     {
         for (_, origin) in sources
             .iter_mut()
@@ -243,21 +294,46 @@ fn mark_replaced(sources: &mut [(&RestoreSource, Origin)]) {
     }
 }
 
-/// A newer file of unknown origin may be ours, so an older snapshot is not taken without a person.
-fn doubt_the_first(judged: &mut [JudgedSource<'_>]) {
-    if let [first, others @ ..] = judged
-        && first.source.is_snapshot()
-        && let Some(newer) = others.iter().find(|other| {
-            other.origin == Origin::Unknown
-                && other.source.database.revision > first.source.database.revision
+/// Only the first source can contain the others, because of their order. States up to the revision `given_up` do not compete.
+fn why_first_is_not_best(judged: &[JudgedSource<'_>], given_up: Option<u64>) -> Option<String> {
+    let first = judged.first().filter(|first| first.may_be_default)?;
+    let revision = |one: &JudgedSource<'_>| one.source.database.revision;
+    let (contained, rivals): (Vec<_>, Vec<_>) = judged
+        .iter()
+        .enumerate()
+        .partition(|(_, one)| Some(revision(one)) <= given_up || first.source.follows(one.source));
+    let plans: Vec<_> = judged
+        .iter()
+        .enumerate()
+        .map(|(id, one)| Plan {
+            id,
+            soundness: one.soundness,
+            loses: None,
+            contains: contained
+                .iter()
+                .filter(|_| id == 0)
+                .map(|(id, _)| *id)
+                .collect(),
         })
-    {
-        first.may_be_default = false;
-        first.warnings.push(format!(
-            "{} is newer, but its origin is unknown",
-            newer.source.name
+        .collect();
+    let mut rivals = rivals.into_iter().map(|(_, one)| one);
+    if recommend(&plans).is_none() {
+        let rival = rivals.find(|one| one.soundness == first.soundness)?;
+        return Some(format!(
+            "{} has ANOTHER HISTORY, so the revisions cannot be compared. Find out which one the clients used last",
+            rival.source.name
         ));
     }
+    // It may be ours, for example if it was too large to be read.
+    let newer = rivals.find(|one| {
+        first.source.is_snapshot()
+            && one.origin == Origin::Unknown
+            && revision(one) > revision(first)
+    })?;
+    Some(format!(
+        "{} is newer, but its origin is unknown",
+        newer.source.name
+    ))
 }
 
 impl Baseline<'_> {
@@ -323,9 +399,17 @@ impl Baseline<'_> {
                 database.revision
             ),
         };
+        let soundness = match origin {
+            Origin::Own => Soundness::Sound,
+            // The cluster may have been wiped by mistake.
+            Origin::EarlierLife if Some(database.revision) > self.had => Soundness::Sound,
+            Origin::EarlierLife | Origin::Unknown => Soundness::Unknown,
+            Origin::Replaced | Origin::OtherMembers | Origin::Foreign => Soundness::Unsound,
+        };
         JudgedSource {
             source,
             origin,
+            soundness,
             warnings,
             obstacles: Vec::new(),
             differences,
@@ -338,7 +422,7 @@ impl Baseline<'_> {
                 .max(database.revision)
                 .saturating_sub(database.last_change)
                 + REVISION_MARGIN,
-            may_be_default: origin < Origin::Replaced,
+            may_be_default: soundness != Soundness::Unsound,
         }
     }
 

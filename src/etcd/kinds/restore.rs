@@ -64,7 +64,8 @@ fields! {
             had: Text,
         },
         /// List the members of the new cluster: the hosts that are not excluded. Outputs: `cluster` for
-        /// `--initial-cluster`, and the warning `shrinks` if hosts are excluded.
+        /// `--initial-cluster`, and the warning `shrinks` if hosts are excluded. It comes after the copy, so
+        /// `copied_to` names the same hosts.
         Members {
             /// The group of the members.
             among: String,
@@ -132,7 +133,7 @@ impl Spec for EtcdRestore {
     fn outputs(&self) -> Option<Vec<String>> {
         let names: &[&str] = match self {
             Self::SaveData { .. } => &["revision", "replayed", "apart", "old", "old_log"],
-            Self::Members { .. } => &["cluster", "shrinks"],
+            Self::Members { .. } => &["cluster", "shrinks", "copied_to"],
             Self::Load { .. } => &["marked"],
             Self::WaitForKubernetes { .. } => &["ready", "seen"],
             Self::Lost { .. } => &["lost"],
@@ -255,7 +256,7 @@ impl ActionImpl for EtcdRestore {
                     .iter()
                     .filter_map(|host| context.env.inventory.host_text(host, "member"))
                     .joined(",");
-                let outputs = json!({ "cluster": cluster, "shrinks": shrink_warning(context, among).unwrap_or_default() });
+                let outputs = json!({ "cluster": cluster, "copied_to": hosts, "shrinks": shrink_warning(context, among).unwrap_or_default() });
                 Ok(Report::passes(hosts.iter().joined(", ")).with_outputs(outputs))
             }
             Self::WaitForKubernetes { among } => {

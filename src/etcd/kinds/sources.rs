@@ -4,6 +4,7 @@ use crate::{
     SourceSurvey, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
+    plan::Choice,
     ranking::JudgedSource,
     survey::data_name,
 };
@@ -30,6 +31,10 @@ fields! {
     /// - `some`: `yes` if there is a snapshot
     /// - `highest`: the highest revision that was seen
     /// - `ahead`: the name of a snapshot that is newer than every member, or `perhaps_ahead` if its origin is unknown
+    /// - `can_choose`: `no` if the list is empty, or if only the data of the stopped members can show the best entry
+    /// - `file_on`: the hosts that have the chosen file, or else the recommended one
+    /// - with `chosen`: `agreed` is the `id` to go on with. `stands` is `yes` if that needs no new decision, and
+    ///   otherwise `differs` says why
     pub struct EtcdSources {
         /// The group of the members.
         pub among: String,
@@ -37,6 +42,8 @@ fields! {
         pub members: String,
         /// The register of `etcd_restore: save_data`. Without it, a member is read as it is, and its entry cannot be restored.
         pub saved: Option<String> = default,
+        /// The register of `etcd_plan: choose`.
+        pub chosen: Option<String> = default,
     }
 }
 
@@ -46,6 +53,11 @@ outputs! {
         later: Vec<Value>,
         unfit: Option<String>,
         some: bool,
+        can_choose: bool,
+        file_on: Vec<String>,
+        agreed: Option<String>,
+        stands: bool,
+        differs: Option<String>,
         highest: u64,
         ahead: Option<String>,
         perhaps_ahead: Option<String>,
@@ -87,7 +99,7 @@ impl Spec for EtcdSources {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.members, &[&self.saved])
+        register_names(&self.members, &[&self.saved, &self.chosen])
     }
 }
 
@@ -116,7 +128,11 @@ impl Probe for EtcdSources {
                 later_entries(context, &survey)?
             }
         };
-        tokio::task::spawn_blocking(move || report(&survey, later))
+        let chosen = self
+            .chosen
+            .as_ref()
+            .and_then(|register| Choice::recorded(context, register));
+        tokio::task::spawn_blocking(move || report(&survey, later, chosen.as_ref()))
             .await
             .map_err(error_text)
     }
@@ -133,12 +149,25 @@ fn later_entries(context: &Context<'_>, survey: &SourceSurvey) -> Result<Vec<Val
     hosts.collect()
 }
 
-fn entry_id(host: &str, path: &str) -> String {
+pub fn entry_id(host: &str, path: &str) -> String {
     format!("{host}:{path}")
 }
 
-fn report(survey: &SourceSurvey, later: Vec<Value>) -> Report {
-    let ranking = survey.ranking();
+pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>) -> Report {
+    let mut ranking = survey.ranking();
+    if let Some(((at, problem), first)) = survey.packed.as_ref().zip(ranking.sources.first_mut())
+        && first.may_be_default
+        && first.source.written_ms.is_some_and(|own| own < *at)
+    {
+        first
+            .warnings
+            .insert(0, format!("The NEWER file {problem}"));
+        (first.may_be_default, ranking.is_first_a_last_resort) = (false, true);
+    }
+    let choices = Choice::all(&ranking);
+    let (agreed, differs) = chosen
+        .map(|chosen| chosen.revisit(&choices))
+        .unwrap_or_default();
     let snapshots = || {
         ranking
             .sources
@@ -187,11 +216,22 @@ fn report(survey: &SourceSurvey, later: Vec<Value>) -> Report {
     );
     let outputs = Outputs {
         unfit,
+        can_choose: !(choices.is_empty() || ranking.is_split),
+        file_on: agreed
+            .or(choices.iter().find(|one| one.is_best))
+            .map(|one| one.file_on.clone())
+            .unwrap_or_default(),
+        agreed: agreed.map(|one| one.id.clone()),
+        stands: agreed.is_some() && differs.is_none(),
+        differs,
         files: ranking
             .sources
             .iter()
+            .zip(&choices)
             .enumerate()
-            .map(|(rank, judged)| entry(rank, judged, ranking.is_first_a_last_resort))
+            .map(|(rank, (judged, choice))| {
+                entry(rank, judged, choice, ranking.is_first_a_last_resort)
+            })
             .collect(),
         later,
         some: snapshots().next().is_some(),
@@ -217,7 +257,7 @@ fn report(survey: &SourceSurvey, later: Vec<Value>) -> Report {
 }
 
 /// The wizard shows the first long texts below the selected entry.
-fn entry(rank: usize, judged: &JudgedSource<'_>, is_last_resort: bool) -> Value {
+fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort: bool) -> Value {
     let (source, database) = (judged.source, &judged.source.database);
     let differences = judged.differences.as_ref();
     let brief = |change| {
@@ -275,7 +315,9 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, is_last_resort: bool) -> Value 
         "written": source.written_ms.map(words::utc_time).unwrap_or_default(),
         "lacks": judged.lacks.iter().joined_or("", "unknown"),
         "what": what,
-        "id": entry_id(&source.host, &source.path),
+        "id": choice.id,
+        "advised": choice.is_best,
+        "choice": choice,
         "path": source.path,
         "sha256": database.sha256,
         "detail_members": ["loss", "you_get_back", "origin", "host", "revision", "written"],

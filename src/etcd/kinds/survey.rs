@@ -29,8 +29,10 @@ pub struct SourceSurvey {
     pub sources: Vec<RestoreSource>,
     /// Files that cannot be restored, and places that were not read.
     pub problems: Vec<String>,
-    members: Vec<EtcdMemberFacts>,
-    inventory: Vec<ListedMember>,
+    /// The newest file that is compressed in a way that Firstlight cannot read: its time, and its problem.
+    pub packed: Option<(i64, String)>,
+    pub members: Vec<EtcdMemberFacts>,
+    pub inventory: Vec<ListedMember>,
 }
 
 impl SourceSurvey {
@@ -67,6 +69,7 @@ impl SourceSurvey {
                 ..Self::default()
             });
             all.sources.extend(found.sources);
+            all.packed = all.packed.max(found.packed);
             all.problems.extend(
                 found
                     .problems
@@ -111,16 +114,16 @@ impl SourceSurvey {
                     .unwrap_or(path)
                     .trim_start_matches('/'),
             );
+            let written_ms = seconds
+                .parse::<f64>()
+                .ok()
+                .map(|seconds| (seconds * 1e3) as i64);
             match host.read_database(path).await {
                 Ok(read) if read.database.revision <= 1 => {
                     found.problems.push(format!("{short} is EMPTY"));
                 }
                 Ok(read) => {
                     keys += read.database.keys.len();
-                    let written_ms = seconds
-                        .parse::<f64>()
-                        .ok()
-                        .map(|seconds| (seconds * 1e3) as i64);
                     found.sources.push(RestoreSource {
                         name: short,
                         written_ms,
@@ -128,7 +131,13 @@ impl SourceSurvey {
                     });
                 }
                 Err(ReadError::NoDatabase) => others.push(short),
-                Err(error) => found.problems.push(format!("{short} {error}")),
+                Err(error) => {
+                    let problem = format!("{short} {error}");
+                    if let ReadError::Packed(_) = error {
+                        found.packed = found.packed.max(written_ms.map(|at| (at, problem.clone())));
+                    }
+                    found.problems.push(problem);
+                }
             }
         }
         found.problems.extend(match others.as_slice() {

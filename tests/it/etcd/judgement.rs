@@ -400,7 +400,11 @@ fn a_clone_that_still_lists_our_members_is_not_ours() {
 
 #[test]
 fn an_earlier_installation_is_ahead_only_of_a_young_one() {
-    for (days, best) in [(30, "data"), (1, "earlier")] {
+    let (up, down) = (
+        "up 585, up 585, up 585",
+        "leaderless 585, stopped 0, stopped 0",
+    );
+    for (days, state, best) in [(30, up, "data"), (1, up, "earlier"), (1, down, "data")] {
         let earlier = Database {
             revision: 9000,
             kubernetes_uid: Some("other".into()),
@@ -413,11 +417,7 @@ fn an_earlier_installation_is_ahead_only_of_a_young_one() {
             source("data", hourly(3)),
         ];
         (sources[0].written_ms, sources[1].written_ms) = (Some(0), Some(days * 86_400_000));
-        let ranking = rank(
-            &sources,
-            &members("leaderless 585, stopped 0, stopped 0"),
-            &hourly(3).members,
-        );
+        let ranking = rank(&sources, &members(state), &hourly(3).members);
         assert_eq!(
             (
                 ranking.sources[0].source.name.as_str(),
@@ -459,4 +459,25 @@ fn members_whose_hashes_were_not_compared_are_named() {
     let advice = |state| ComparedMembers::new(&members(state)).diagnose(None).advice;
     assert!(advice("up 9, up 9 a, up 9 a").ends_with("The data of m1 was NOT COMPARED."));
     assert!(!advice("up 9 a, up 9 a, stopped 9").contains("COMPARED"));
+}
+
+#[test]
+fn a_higher_revision_of_another_history_is_not_recommended() {
+    for uid in [None, Some("other".to_owned())] {
+        let mut earlier = Database {
+            revision: 9000,
+            kubernetes_uid: uid,
+            ..hourly(1)
+        };
+        earlier.keys.values_mut().for_each(|key| key.revision += 1);
+        let mut sources = [source("earlier", earlier), source("latest", hourly(3))];
+        (sources[0].written_ms, sources[1].written_ms) = (Some(1), Some(2));
+        let ranking = rank(
+            &sources,
+            &members("stopped 0, stopped 0, stopped 0"),
+            &hourly(3).members,
+        );
+        let first = &ranking.sources[0];
+        assert!(!first.may_be_default && first.warnings[0].contains("latest has ANOTHER HISTORY"));
+    }
 }

@@ -152,7 +152,7 @@ fn describe_setbacks(setbacks: &BTreeSet<Setback>) -> String {
 }
 
 /// Describes the outputs of `rebuilt_log`. Only a replay finds and repairs what lost entries leave behind.
-pub(super) fn of_log(rebuilt: &Value) -> Option<Offer> {
+pub fn of_log(rebuilt: &Value) -> Option<Offer> {
     let (kills, has_holes) = (rebuilt["kills"].as_u64(), rebuilt["whole"] != "yes");
     let total = kills
         .map_or(KillCount::Unknown, KillCount::Exact)

@@ -12,6 +12,7 @@ mod sources;
 pub use chosen_plan::ChosenPlan;
 pub use comparison::{Chosen, Comparison, LogPlace, Offer, Way, best_backup};
 pub use costs::backup_soundness;
+pub use costs::of_log as offer_of_log;
 pub use new_facts::NoNewFacts;
 pub(crate) use new_facts::lists_every_task;
 pub use recovery_plans::RecoveryPlans;

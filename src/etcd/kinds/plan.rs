@@ -1,0 +1,250 @@
+//! `etcd_plan`: records the engineer's choice, so that a later comparison can tell whether it still stands.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    member_host::{MemberHost, VARS},
+    ranking::{JudgedSource, SourceRanking},
+    sources::entry_id,
+};
+use actions::prelude::*;
+use etcd_formats::{database::ReadError, diff::KeyChange};
+
+fields! {
+    /// The plan of a restore.
+    pub enum EtcdPlan {
+        /// Record an entry for `etcd_sources: chosen`. Output: `file_on`, the hosts that have it.
+        Choose {
+            /// The register of `etcd_sources`.
+            sources: String,
+            /// The `id` of the entry. If it is empty, the choice comes after the stop.
+            file: Text,
+        },
+        /// Read the databases of excluded hosts that are back. Outputs: `back`, and the warning `newer` if one of them
+        /// may be ahead.
+        Returned {
+            /// These hosts: `{{ session.back }}`.
+            back: Text,
+            /// The revision that is restored.
+            revision: Text,
+        },
+        /// Check that no other host is back since then. It is meant for `watch`.
+        NoNewHost {
+            /// `{{ session.back }}`.
+            back: Text,
+            /// The register of `returned`.
+            since: String,
+        },
+    }
+}
+
+impl Spec for EtcdPlan {
+    fn outputs(&self) -> Option<Vec<String>> {
+        let names: &[&str] = match self {
+            Self::Choose { .. } => &["file_on"],
+            Self::Returned { .. } => &["back", "newer"],
+            Self::NoNewHost { .. } => &[],
+        };
+        Some(names.iter().map(ToString::to_string).collect())
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Self::Choose { .. } => "record the chosen file, and what it loses".to_owned(),
+            Self::Returned { revision, .. } => {
+                format!("compare the data of the hosts that are back with revision {revision}")
+            }
+            Self::NoNewHost { .. } => "no other excluded host is back".to_owned(),
+        }
+    }
+
+    fn host_vars(&self) -> &'static [&'static str] {
+        VARS
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        match self {
+            Self::Choose {
+                sources: register, ..
+            }
+            | Self::NoNewHost {
+                since: register, ..
+            } => vec![register],
+            Self::Returned { .. } => Vec::new(),
+        }
+    }
+}
+
+#[async_trait]
+impl Probe for EtcdPlan {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let returned = |back: &Text| {
+            back.as_str()
+                .split(' ')
+                .map(HostName::from)
+                .filter(|host| context.is_excluded(host))
+                .collect::<Vec<_>>()
+        };
+        let list = |register: &str, name: &str| {
+            context
+                .first_result(register)
+                .and_then(|outputs| outputs.get(name)?.as_array())
+                .into_iter()
+                .flatten()
+        };
+        match self {
+            Self::Choose { sources, file } => {
+                let mut choices = list(sources, "files")
+                    .filter_map(|entry| Choice::deserialize(entry.get("choice")?).ok());
+                Ok(
+                    match choices.find(|one| [&one.id, &one.name].contains(&&file.0)) {
+                        Some(one) => {
+                            Report::passes(format!("restore {}: you lose {}", one.name, one.loss))
+                                .with_outputs(json!(one))
+                        }
+                        None => Report::passes("none yet: you choose after the stop")
+                            .with_outputs(json!({})),
+                    },
+                )
+            }
+            Self::Returned { back, revision } => {
+                let (hosts, mut read) = (returned(back), Vec::new());
+                for name in hosts {
+                    let revision = revision_on(context, &name).await;
+                    read.push((name, revision));
+                }
+                Ok(Self::compare_returned(
+                    &read,
+                    parse_number(revision.as_str(), "revision")?,
+                ))
+            }
+            Self::NoNewHost { back, since } => {
+                let new = returned(back)
+                    .into_iter()
+                    .find(|host| list(since, "back").all(|known| known != host.as_str()));
+                Ok(new.map_or_else(
+                    || Report::passes("nothing is new"),
+                    |host| Report::fails(format!("{host} is back, so its data can be read")),
+                ))
+            }
+        }
+    }
+}
+
+/// A host without usable data has revision 0.
+async fn revision_on(context: &Context<'_>, name: &HostName) -> Result<u64, String> {
+    let host = MemberHost::named(context, name)?;
+    let path = host.database_path();
+    if host
+        .context
+        .host
+        .stat(&path)
+        .await
+        .map_err(error_text)?
+        .is_none()
+    {
+        return Ok(0);
+    }
+    match host.read_database(&path).await {
+        Err(ReadError::Access(why)) => Err(why),
+        read => Ok(read.map_or(0, |read| read.database.revision)),
+    }
+}
+
+impl EtcdPlan {
+    pub fn compare_returned(hosts: &[(HostName, Result<u64, String>)], restored: u64) -> Report {
+        let found = hosts.iter().filter_map(|(host, revision)| match revision {
+            Ok(revision) => (*revision > restored)
+                .then(|| format!("{host} is back with NEWER DATA: revision {revision}")),
+            Err(why) => Some(format!("{host} is back, and its data is unknown: {why}")),
+        });
+        let newer = clean::line(found.joined(". "));
+        let back: Vec<_> = hosts.iter().map(|(host, _)| host).collect();
+        if newer.is_empty() {
+            Report::passes("no host is back with newer data").with_outputs(json!({ "back": back }))
+        } else {
+            Report::passes(&newer).with_outputs(json!({ "back": back, "newer": newer }))
+        }
+    }
+}
+
+/// An entry of the list, with what decides whether it has to be chosen again.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Choice {
+    pub id: String,
+    pub is_best: bool,
+    pub file_on: Vec<String>,
+    name: String,
+    /// The digest of a snapshot. The data of a member changes until the stop.
+    snapshot: Option<String>,
+    revision: u64,
+    loss: String,
+    /// The number of objects or keys that it removes or sets back.
+    lost: Option<usize>,
+}
+
+impl Choice {
+    pub fn recorded(context: &Context<'_>, register: &str) -> Option<Self> {
+        Self::deserialize(context.first_result(register)?).ok()
+    }
+
+    pub(crate) fn all(ranking: &SourceRanking<'_>) -> Vec<Self> {
+        let digest = |one: &JudgedSource<'_>| {
+            one.source
+                .is_snapshot()
+                .then(|| one.source.database.sha256.clone())
+        };
+        let choice = |(rank, one): (usize, &JudgedSource<'_>)| {
+            let (source, snapshot) = (one.source, digest(one));
+            // The diagnosis names the members with the newest data.
+            let copies = ranking
+                .sources
+                .iter()
+                .filter(|other| snapshot.is_some() && digest(other) == snapshot);
+            Self {
+                id: entry_id(&source.host, &source.path),
+                is_best: rank == 0 && one.may_be_default,
+                file_on: copies
+                    .map(|copy| copy.source.host.clone())
+                    .collect::<std::collections::BTreeSet<_>>()
+                    .into_iter()
+                    .collect(),
+                name: source.name.clone(),
+                snapshot,
+                revision: source.database.revision,
+                loss: one.loss.clone(),
+                lost: one.differences.as_ref().map(|all| {
+                    all.notable(KeyChange::Created)
+                        .chain(all.notable(KeyChange::Changed))
+                        .count()
+                }),
+            }
+        };
+        ranking.sources.iter().enumerate().map(choice).collect()
+    }
+
+    /// Returns the entry to go on with, and why the engineer has to be asked again, if so.
+    pub(crate) fn revisit<'a>(&self, now: &'a [Self]) -> (Option<&'a Self>, Option<String>) {
+        let same = now.iter().find(|one| one.snapshot == self.snapshot);
+        let (next, why) = match (same, now.iter().find(|one| one.is_best)) {
+            (None, _) => (None, "It is gone, or can no longer be read".to_owned()),
+            (Some(same), Some(best)) if self.is_best && !same.is_best => {
+                (None, format!("Now {} is better", best.name))
+            }
+            (Some(_), None) if self.is_best => (None, "It may no longer be the best".to_owned()),
+            (Some(same), _) if same.revision < self.revision => (
+                Some(same),
+                format!(
+                    "Now the newest data of a member has only revision {}",
+                    same.revision
+                ),
+            ),
+            (Some(same), _) if same.lost.unwrap_or(0) > self.lost.unwrap_or(0) => (
+                Some(same),
+                "It loses more than was known before the stop".to_owned(),
+            ),
+            _ => return (same, None),
+        };
+        (next, Some(format!("You chose {}. {why}.", self.name)))
+    }
+}
