@@ -145,6 +145,7 @@
       value: path
       show: [age, host, fit, impact, name]
       default: first
+      agreed: { answer: "{{ outputs.plans.best_backup }}" }
   do:
     - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
       register: simulated_file

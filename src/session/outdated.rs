@@ -216,6 +216,13 @@ impl State {
 
     /// Returns the steps that run only on this excluded host, and then those that chose it for a later step.
     fn outdated_by_exclusion(&self, host: &HostName) -> Vec<OutdatedStep> {
+        let ask_again = |model: &Step| {
+            let inputs = model
+                .inputs
+                .iter()
+                .filter(|input| self.answer_names_host(input, host));
+            RedoScope::Questions(inputs.map(|input| input.id.clone()).collect())
+        };
         let mut outdated = Vec::new();
         for (step, model) in self.steps_with_models().rev() {
             if step.status == StepStatus::Active
@@ -223,7 +230,7 @@ impl State {
                 && matches!(model.on, Target::Host(_))
             {
                 outdated.push(
-                    RedoScope::ALL_HOSTS
+                    ask_again(model)
                         .for_step(&step.id, format!("it ran on {host}, which is excluded")),
                 );
             }
@@ -231,13 +238,9 @@ impl State {
         let choosers = self.steps_that_chose(host);
         for (step, model) in self.steps_with_models().rev() {
             if step.is_done() && choosers.contains(&&step.id) {
-                let inputs = model
-                    .inputs
-                    .iter()
-                    .filter(|input| self.answer_names_host(input, host));
-                let redo = RedoScope::Questions(inputs.map(|input| input.id.clone()).collect());
                 outdated.push(
-                    redo.for_step(&step.id, format!("it had chosen {host}, which is excluded")),
+                    ask_again(model)
+                        .for_step(&step.id, format!("it had chosen {host}, which is excluded")),
                 );
             }
         }

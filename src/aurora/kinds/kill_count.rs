@@ -72,7 +72,7 @@ pub(super) fn describe_unknowns(impact: &RestoreImpact) -> String {
     // The master's tasks are the only trace of newer jobs.
     if impact.live.running == Some(0) && impact.counts.get(TaskFate::Restarted) > 0 {
         sentences.push(
-            "Jobs that are newer than the backup are lost, if there are any. No task was running, so their names are unknown."
+            "No task was running, so the master cannot show whether this state lacks newer jobs."
                 .to_owned(),
         );
     }

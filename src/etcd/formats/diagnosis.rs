@@ -174,7 +174,11 @@ impl<'a> ComparedMembers<'a> {
     pub fn hosts_with_newest_data(&self) -> Vec<String> {
         let with_data = || {
             self.regular()
-                .filter(|member| member.data == MemberData::Yes && !self.has_quorum())
+                // A member that cannot start may still have the newest database.
+                .filter(|member| {
+                    (member.data == MemberData::Yes || member.revision > Some(1))
+                        && !self.has_quorum()
+                })
         };
         let newest = with_data().map(|member| member.revision).max();
         with_data()

@@ -104,7 +104,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
         ),
         Typed::Leader(leader) => who_leads(cluster, leader),
-        Typed::OtherRestore(check) => other_restore(cluster, check),
+        Typed::OtherRestore(check) => other_restore(cluster, check, known),
         Typed::LogGroup(group) => {
             let registered = cluster
                 .machines
@@ -366,8 +366,8 @@ fn committed(cluster: &Cluster, at: usize) -> Report {
     }
 }
 
-fn other_restore(cluster: &Cluster, check: &OtherRestore) -> Report {
-    let machines = cluster.machines.iter();
+fn other_restore(cluster: &Cluster, check: &OtherRestore, known: &EarlierOutputs) -> Report {
+    let machines = included(known).map(|at| &cluster.machines[at]);
     let read: Vec<_> = machines.filter(|one| one.on && one.answers).collect();
     let is_restored = |log: Log| {
         log.holds == ModelContent::Backup || check.kept.as_str() == "no" && log.is_good()
@@ -658,4 +658,9 @@ fn file(machine: &Machine, files: &Files) -> Report {
 pub fn silence(host: &str) -> Report {
     Report::unknown(format!("{host} does not answer"))
         .with_cause(Cause::HostUnreachable { host: host.into() })
+}
+
+pub fn included(known: &EarlierOutputs) -> impl Iterator<Item = usize> {
+    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
+    (0..3).filter(move |at| excluded.is_none_or(|hosts| !hosts.contains_key(&HOSTS[*at].into())))
 }

@@ -11,6 +11,7 @@
 //! A new kind, or a new use of one, fails these tests and is named: add it to `looks` or `acts`.
 
 mod acts;
+mod best_answer;
 mod by_hand;
 mod cluster;
 mod invariants;

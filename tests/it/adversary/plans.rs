@@ -13,7 +13,7 @@ use aurora_kinds::{
 };
 use session::{EarlierOutputs, Report, plans::Soundness};
 
-fn outputs_of<'a>(known: &'a EarlierOutputs, register: Option<&str>) -> &'a Value {
+pub fn outputs_of<'a>(known: &'a EarlierOutputs, register: Option<&str>) -> &'a Value {
     register
         .and_then(|name| known.get(&name.into())?.values().next())
         .unwrap_or(&Value::Null)

@@ -226,6 +226,14 @@ pub async fn run_check(world: &Environment, value: Value, known: &EarlierOutputs
 }
 
 async fn run(world: &Environment, value: Value) -> Outcome {
+    run_knowing(world, value, EarlierOutputs::new()).await
+}
+
+pub async fn run_knowing(
+    world: &Environment,
+    value: Value,
+    earlier_outputs: EarlierOutputs,
+) -> Outcome {
     let order = ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
@@ -233,7 +241,7 @@ async fn run(world: &Environment, value: Value) -> Outcome {
         kind: kind(value),
         guards: Vec::new(),
         waived_guards: Vec::new(),
-        earlier_outputs: EarlierOutputs::new(),
+        earlier_outputs,
         timeout_ms: 10_000,
     };
     attempt(world, &order, &Sink::none(), &StopSignal::never()).await

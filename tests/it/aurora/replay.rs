@@ -184,12 +184,20 @@ async fn the_disasters_of_a_real_site_get_their_best_plan() {
         ("adoption", 0, "backup"),
     ] {
         let (dir, disaster) = (tempfile::tempdir().unwrap(), format!("disasters/{name}"));
-        let (world, known) = diagnosed_as(dir.path(), &disaster, replicas).await;
+        let (world, mut known) = diagnosed_as(dir.path(), &disaster, replicas).await;
+        let world = world.with_evidence(actions::EvidenceStore::in_session(dir.path()));
         let held = super::kinds::Shared::default();
         held.lock().unwrap().state =
             String::from_utf8(testing::replicas::directory(&disaster).files()["master"].clone())
                 .unwrap();
-        let kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "master": super::kinds::server(&held) } });
+        let master = super::kinds::server(&held);
+        let rebuilt = run_saving(&world, json!({ "rebuilt_log": { "replicas": "replicas", "around": "s1", "begin": "none", "master": master } }), &known).await;
+        assert!(
+            rebuilt["fit"] == "yes" || !name.starts_with("recovered-log"),
+            "{name}: {rebuilt}"
+        );
+        known.insert("rebuilt".into(), [("local".into(), rebuilt)].into());
+        let kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "rebuilt": "rebuilt", "master": master } });
         let plans = run_check(&world, kind, &known).await.outputs;
         assert_eq!(plans["best"], best, "{name}: {plans}");
         assert!(replicas > 0 || plans["adopt"]["kills"] == 1, "{plans}");
@@ -220,6 +228,45 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
     );
     let after = run_check(&world, kind("s3"), &known).await.outputs;
     assert_eq!([&after["best"], &after["stands"]], ["replay", "no"]);
+}
+
+#[tokio::test]
+async fn a_plan_outlives_the_hosts_of_its_logs() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed(dir.path()).await;
+    let world = world.with_evidence(actions::EvidenceStore::in_session(dir.path()));
+    let master = silent_master();
+    let compare = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "master": master, "chosen": "plan" } });
+    let mut first = compare.clone();
+    first["recovery_plans"]
+        .as_object_mut()
+        .unwrap()
+        .remove("chosen");
+    let choose = json!({ "chosen_plan": { "plans": "plans", "backups": "found", "replicas": "replicas", "master": master, "plan": "restore" } });
+    for (register, kind) in [("plans", first), ("plan", choose)] {
+        let outputs = run_saving(&world, kind, &known).await;
+        known.insert(register.into(), [("local".into(), outputs)].into());
+    }
+    for host in ["s1", "s2", "s3"] {
+        fs::remove_dir_all(dir.path().join(host)).unwrap();
+    }
+    let after = run_saving(&world, compare, &known).await;
+    assert_eq!(
+        [&after["best"], &after["stands"], &after["file_on"][0]],
+        ["replay", "yes", "s1"]
+    );
+}
+
+/// Runs a check as an attempt, which can save files.
+async fn run_saving(
+    world: &actions::Environment,
+    kind: serde_json::Value,
+    known: &EarlierOutputs,
+) -> serde_json::Value {
+    match super::kinds::run_knowing(world, kind, known.clone()).await {
+        session::Outcome::Done(report) => report.outputs,
+        other => panic!("{other:?}"),
+    }
 }
 
 fn silent_master() -> String {

@@ -270,6 +270,27 @@ fn an_answers_file_undoes_the_kill_of_every_job() {
 
 #[test]
 #[ignore = "long"]
+fn an_answers_file_gets_the_plan_that_it_names() {
+    for (course, kills) in [("adopt", 0), ("backup", 7)] {
+        let rig = Rig::up(Scenario::CorruptLog, 3);
+        let text = answers_text(Scenario::KilledJobs)
+            .replace("course: undo a mistake", &format!("course: {course}"))
+            .replace("kill 0 tasks", &format!("kill {kills} tasks"));
+        let run = rig
+            .start_recovery(&rig.file("course.yaml", &text))
+            .wait(RECOVERY_TIMEOUT)
+            .expect(0);
+        assert_eq!(outputs(&rig, "doomed")["kills"], kills);
+        assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
+        assert_eq!(
+            (run.out + &run.err).contains("would save 4 running tasks"),
+            course == "backup"
+        );
+    }
+}
+
+#[test]
+#[ignore = "long"]
 fn updates_are_paused_in_the_restored_file() {
     let rig = Rig::up(Scenario::WipedLog, 3);
     let text =
@@ -554,7 +575,7 @@ fn every_job_starts_again_after_a_power_cut() {
     assert!(happened["restarted"].as_u64() > Some(0), "{happened:#}");
     let report = rig.report();
     assert!(
-        report.contains("Jobs that are newer than the backup are lost"),
+        report.contains("cannot show whether this state lacks newer jobs"),
         "{report}"
     );
 }

@@ -434,6 +434,7 @@ fn a_restore_needs_a_host_with_the_newest_data() {
         ("leaderless 585, stopped 0, gone", 1),
         ("stopped 585, stopped 585, stopped 580", 2),
         ("stopped 0, stopped 0, gone", 0),
+        ("stopped 585 damaged, stopped 0, gone", 1),
     ] {
         assert_eq!(
             ComparedMembers::new(&members(states))

@@ -6,6 +6,7 @@ mod clusters;
 mod contents;
 mod identity;
 mod judgement;
+mod plans;
 mod snapshots;
 
 use std::{
@@ -256,8 +257,7 @@ fn wizard_resumes_a_killed_recovery() {
     let mut terminal = Terminal::run(program(&drill.args(&dir, &[]), &drill.state()), (24, 80));
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
-    terminal
-        .follow_until(|text| shows_decision(text, "What do you want to restore to practice-etcd?"));
+    terminal.follow_until(|text| shows_decision(text, "Start practice-etcd from surviving data"));
     terminal.signal(Signal::KILL);
     terminal.code();
     let refused = drill.run(&["--headless"]);

@@ -175,8 +175,8 @@ impl<W: World> Sim<W> {
         let command = match effect {
             Effect::Attempt(order) => {
                 // No action starts before it is in the journal.
-                assert!(self.events.iter().any(|(_, event)| {
-                    matches!(event, Event::AttemptStarted { attempt, .. } if *attempt == order.attempt)
+                let mut side_actions = self.state.side_actions.iter();
+                assert!(side_actions.any(|one| one.attempt == order.attempt) || self.events.iter().rev().any(|(_, event)| { matches!(event, Event::AttemptStarted { attempt, .. } if *attempt == order.attempt)
                 }));
                 self.done
                     .push((order.attempt, order.host.clone(), order.kind.clone()));

@@ -216,9 +216,17 @@ impl Comparison {
         };
         let why = match now {
             None => "That is no longer possible".to_owned(),
+            Some(now)
+                if before.way == Way::Backup && now.at_ms.is_some() && now.at_ms < before.at_ms =>
+            {
+                format!(
+                    "That file is gone or damaged. You can still {}",
+                    now.describe()
+                )
+            }
             Some(now) if !is_same(now) => format!("Now the best plan is to {}", now.describe()),
             Some(now) if now.costs_more_than(before) => {
-                format!("Now it costs more, {}: {}", now.what, now.costs)
+                format!("The plan has become worse: {}", now.describe())
             }
             Some(_) if chosen.was_best && self.best().is_none() => {
                 "It may no longer be the best plan".to_owned()
@@ -252,9 +260,10 @@ impl Comparison {
             }
             _ => "restore",
         });
+        let none = json!({ "name": "restore a backup", "what": "NONE IS USABLE", "costs": "first copy one to a host" });
         let mut outputs = json!({
             "best": self.best().map_or("none".into(), |best| json!(best.way)), "no_recommendation": self.why_none_is_best(),
-            "first": first.map(Offer::output), "adopt": other(Way::Adopt), "log": other(Way::Log), "backup": other(Way::Backup),
+            "first": first.map_or(none, Offer::output), "adopt": other(Way::Adopt), "log": other(Way::Log), "backup": other(Way::Backup),
             "stands": yes_no(now.is_some() && differs.is_none()), "differs": differs, "survivor": survivor,
         });
         if let Value::Object(members) = &mut outputs {

@@ -14,7 +14,7 @@ pub(super) fn outputs(moments: &Moments) -> Value {
     let entries = listed().zip(0..).map(|(moment, later)| json!({
     "position": moment.position, "time": moment.at_ms.map_or("about then".to_owned(), short_time),
     "change": moment.deed.describe(), "name": moment.deed.describe(),
-    "undoes": format!("this change and {}", count(later, "later one")), "detail_members": ["undoes", "position"],
+    "undoes": "this change".to_owned() + &text_if(later > 0, format!(" and {}", count(later, "later one"))), "detail_members": ["undoes", "position"],
 }));
 
     let since_ms = if moments.all.len() > LISTED_MAX {

@@ -28,6 +28,7 @@ fields! {
     /// - `first`: the best plan, or else the likeliest. `adopt`, `log` and `backup` are the others, if they exist. Each has
     ///   `name`, `what`, `costs`, `kills`, `loses_nothing`, and in `updates` the jobs whose updates go on
     /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
+    /// - `best_backup`: the path of the backup to restore if every log is lost
     /// - `master_lists`: `no` if the master does not list every running task
     /// - `file_on`: the hosts with the backup that the plan needs. A session recommends waiting for the last of them
     /// - `back`, `also_read`: the excluded hosts that were back, and those whose logs are part of the replay
@@ -73,7 +74,7 @@ fields! {
 impl Spec for RecoveryPlans {
     fn outputs(&self) -> Option<Vec<String>> {
         let names = "best no_recommendation first adopt log backup warning page master_lists file_on back also_read logs \
-             moments suspect reach stands differs survivor backups file path state adoptable";
+             moments suspect reach stands differs survivor backups file path state adoptable best_backup";
         Some(names.split(' ').map(str::to_owned).collect())
     }
 
@@ -174,7 +175,8 @@ impl Probe for RecoveryPlans {
             &mut outputs,
             &json!({
                 "page": page, "backups": [], "file": "none", "master_lists": yes_no(lists_every_task(&sources.live)),
-                "back": returned_hosts(context, self.back.as_ref()), "also_read": also_read, "file_on": self.file_on(context, &built, way),
+                "back": returned_hosts(context, self.back.as_ref()), "also_read": also_read,
+                "best_backup": built.plain.first().map(|(entry, _)| &entry["path"]), "file_on": self.file_on(context, &built, way),
             }),
         );
         if self.save {
@@ -539,7 +541,7 @@ async fn pause_updates<'a>(
     plain: Option<&(&'a Value, Costs)>,
     files: &mut Vec<(&'a Value, PlanFile)>,
 ) -> Result<(), String> {
-    if let Some((entry, costs)) = plain {
+    if let Some((entry, costs)) = plain.filter(|(_, costs)| !costs.offer.updates.is_empty()) {
         let mut copy = PlanFile {
             bytes: read_backup(context, entry).await?,
             report: ReplayReport::default(),

@@ -1,0 +1,93 @@
+//! The recommended way to recover real members.
+
+use std::{cell::Cell, fs, process::Command};
+
+use super::{Drill, KEYS, clusters::RESTORE, installed};
+use crate::screen::{Terminal, program};
+
+impl Drill {
+    fn open_wizard(&self) -> Terminal {
+        let args = ["start", "etcd-restore", "--cluster", &self.inventory()];
+        let mut terminal = Terminal::run(program(&args, &self.state()), (24, 80));
+        terminal.wait("Enter accepts 3 consequences");
+        terminal.press("\r");
+        terminal
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_lost_member_leads_into_its_replacement() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("lost-member");
+    let mut terminal = drill.open_wizard();
+    terminal.follow_until(|text| text.contains("Enter accepts 1 consequence"));
+    terminal.press("\r");
+    terminal.follow_until(|text| text.contains("The session is over"));
+    terminal.press("q");
+    assert_eq!((terminal.code(), drill.keys("m2")), (0, KEYS));
+}
+
+#[test]
+#[ignore = "long"]
+fn the_file_is_chosen_again_only_if_it_is_gone() {
+    if !installed() {
+        return;
+    }
+    for is_gone in [false, true] {
+        let drill = Drill::up("lost-quorum");
+        let newest = drill.cluster().join("m2/snapshots/newest.db");
+        drill.ctl("m1", &["snapshot", "save", newest.to_str().unwrap()]);
+        assert!(
+            Command::new("gzip")
+                .arg(&newest)
+                .status()
+                .unwrap()
+                .success()
+                && drill.service("stop", "m1")
+        );
+        fs::remove_dir_all(drill.cluster().join("m1/data")).unwrap();
+        let mut terminal = drill.open_wizard();
+        terminal.follow_until(|text| {
+            text.contains("restore newest.db.gz") && text.contains("type to confirm")
+        });
+        if is_gone {
+            fs::remove_file(newest.with_extension("db.gz")).unwrap();
+        }
+        let asked = Cell::new(None);
+        terminal.follow_until(|text| {
+            if text.contains("What do you want to restore") {
+                asked.set(Some(text.contains("It is gone")));
+            }
+            text.contains("The session is over")
+        });
+        assert_eq!(asked.get(), is_gone.then_some(true));
+        drill.assert_keys(if is_gone { super::IN_SNAPSHOT } else { KEYS });
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn members_with_zeros_inside_their_logs_are_restored_from_their_databases() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    for member in ["m1", "m2", "m3"] {
+        assert!(drill.service("stop", member));
+        let path = drill
+            .cluster()
+            .join(member)
+            .join(format!("data/member/wal/{0:016}-{0:016}.wal", 0));
+        let log = fs::File::options().write(true).open(path).unwrap();
+        std::os::unix::fs::FileExt::write_all_at(&log, &[0; 512], 1024).unwrap();
+    }
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
+    assert!(
+        code == Some(0) && said.contains("has lost entries"),
+        "{said}"
+    );
+    drill.assert_keys(KEYS);
+}
