@@ -249,6 +249,7 @@ phases:
             show: [file, age, brings_back, removes, sets_back]
             # An answers file chooses with `source`.
             optional: true
+            agreed: { answer: "{{ outputs.early.agreed }}" }
         do:
           - etcd_plan: { choose: { sources: early, file: "{{ inputs.planned }}" } }
             register: plan

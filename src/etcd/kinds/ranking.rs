@@ -78,6 +78,8 @@ pub struct JudgedSource<'a> {
     pub bump: u64,
     /// False if a person has to choose it.
     pub may_be_default: bool,
+    /// True if the cluster already serves this data.
+    pub changes_nothing: bool,
 }
 
 pub struct SourceRanking<'a> {
@@ -193,6 +195,7 @@ pub fn rank<'a>(
             && cluster.disagreement.is_none()
             && cluster.member_ahead().is_none()
         {
+            judged.changes_nothing = true;
             judged
                 .warnings
                 .push("The cluster already has this data, so it brings nothing back".to_owned());
@@ -412,6 +415,7 @@ impl Baseline<'_> {
             soundness,
             warnings,
             obstacles: Vec::new(),
+            changes_nothing: false,
             differences,
             lacks: self
                 .had

@@ -33,8 +33,8 @@ fields! {
     /// - `ahead`: the name of a snapshot that is newer than every member, or `perhaps_ahead` if its origin is unknown
     /// - `can_choose`: `no` if the list is empty, or if only the data of the stopped members can show the best entry
     /// - `file_on`: the hosts that have the chosen file, or else the recommended one
-    /// - with `chosen`: `agreed` is the `id` to go on with. `stands` is `yes` if that needs no new decision, and
-    ///   otherwise `differs` says why
+    /// - `agreed`: the `id` to go on with. `stands` is `yes` if it is the one from `chosen` and needs no new decision,
+    ///   and otherwise `differs` says why
     pub struct EtcdSources {
         /// The group of the members.
         pub among: String,
@@ -165,9 +165,8 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
         (first.may_be_default, ranking.is_first_a_last_resort) = (false, true);
     }
     let choices = Choice::all(&ranking);
-    let (agreed, differs) = chosen
-        .map(|chosen| chosen.revisit(&choices))
-        .unwrap_or_default();
+    let best = choices.iter().find(|one| one.is_best);
+    let (agreed, differs) = chosen.map_or((best, None), |chosen| chosen.revisit(&choices));
     let snapshots = || {
         ranking
             .sources
@@ -218,11 +217,11 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
         unfit,
         can_choose: !(choices.is_empty() || ranking.is_split),
         file_on: agreed
-            .or(choices.iter().find(|one| one.is_best))
+            .or(best)
             .map(|one| one.file_on.clone())
             .unwrap_or_default(),
         agreed: agreed.map(|one| one.id.clone()),
-        stands: agreed.is_some() && differs.is_none(),
+        stands: chosen.is_some() && differs.is_none(),
         differs,
         files: ranking
             .sources
@@ -316,7 +315,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
         "lacks": judged.lacks.iter().joined_or("", "unknown"),
         "what": what,
         "id": choice.id,
-        "advised": choice.is_best,
+        "advised": choice.is_best && !judged.changes_nothing,
         "choice": choice,
         "path": source.path,
         "sha256": database.sha256,

@@ -280,7 +280,7 @@ fn an_answers_file_gets_the_plan_that_it_names() {
             .start_recovery(&rig.file("course.yaml", &text))
             .wait(RECOVERY_TIMEOUT)
             .expect(0);
-        assert_eq!(outputs(&rig, "doomed")["kills"], kills);
+        assert_eq!(outputs(&rig, "doomed")["total"], format!("{kills} tasks"));
         assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
         assert_eq!(
             (run.out + &run.err).contains("would save 4 running tasks"),

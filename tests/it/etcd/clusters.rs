@@ -257,33 +257,20 @@ fn doctor_reports_a_nospace_alarm() {
 
 #[test]
 #[ignore = "long"]
-fn snapshots_are_found_in_subdirectories_and_a_compressed_one_is_named() {
+fn snapshots_are_found_in_subdirectories_and_a_newer_unread_one_is_named() {
     if !installed() {
         return;
     }
     let drill = Drill::up("all-lost");
     let snapshots = drill.cluster().join("m3/snapshots");
-    let packed = snapshots.join("nightly.db.gz");
-    let gzip = Command::new("gzip")
-        .arg(snapshots.join("nightly.db"))
-        .status()
-        .unwrap();
-    assert!(gzip.success() && packed.exists());
-    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
-    assert!(
-        said.contains("is compressed: unpack it"),
-        "{code:?}: {said}"
-    );
-    assert!(!said.contains("stop service etcd"), "{said}");
     let day = snapshots.join("2026/12-20");
     fs::create_dir_all(&day).unwrap();
-    fs::rename(&packed, day.join("snapshot.db.gz")).unwrap();
+    fs::rename(snapshots.join("nightly.db"), day.join("snapshot.db")).unwrap();
+    fs::write(snapshots.join("later.xz"), b"\xfd7zXZ\0 and more").unwrap();
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert!(
-        Command::new("gunzip")
-            .arg(day.join("snapshot.db.gz"))
-            .status()
-            .unwrap()
-            .success()
+        code == Some(0) && said.contains("The NEWER file later.xz is compressed: unpack it"),
+        "{said}"
     );
     let (code, said) = drill.run_program(&["backup", "list", "--cluster", &drill.inventory()]);
     assert!(code == Some(0) && said.contains("snapshot.db"), "{said}");
