@@ -60,6 +60,7 @@ struct Run<'a, M> {
     others: Option<Vec<Self>>,
     /// Nothing was recommended in a list of files, so the engineer had to know.
     has_guessed: bool,
+    has_waited: bool,
     story: Vec<String>,
 }
 
@@ -130,21 +131,30 @@ impl<M: Model> Run<'_, M> {
         ));
     }
 
-    /// Does what is recommended; false if the session needs nobody now.
+    /// Does what is recommended, or else goes on without an unknown result; false if the session needs nobody now.
     fn act(&mut self) -> Result<bool, String> {
         let state = &self.sim.state;
         if let Some(problem) = state.problem(self.sim.now) {
             let remedy = problem
                 .remedies
                 .iter()
-                .find(|one| one.is_recommended || one.action == RemedyAction::Skip)
+                .find(|one| {
+                    one.is_recommended
+                        || matches!(one.action, RemedyAction::Waive(_) | RemedyAction::Skip)
+                })
                 .ok_or(format!("no way on: {}", problem.headline))?;
             self.note(&remedy.label);
             match &remedy.action {
-                RemedyAction::Wait => self.suffer(Fault::HostsReturn),
+                RemedyAction::Wait => {
+                    self.has_waited = true;
+                    self.suffer(Fault::HostsReturn);
+                }
 
                 action => {
-                    let commands = action.commands(&problem.step, "so it is", "");
+                    let phrase = action
+                        .phrase(&self.sim.state, &problem.step)
+                        .unwrap_or_default();
+                    let commands = action.commands(&problem.step, "so it is", &phrase);
                     if commands.is_empty() || commands.iter().any(|one| self.sim.send(one).is_err())
                     {
                         return Ok(self.sim.run_step(&problem.step).is_ok());
@@ -208,6 +218,7 @@ impl<M: Model> Run<'_, M> {
                 reads_until: 0,
                 others: None,
                 has_guessed: false,
+                has_waited: false,
                 story: self.story.clone(),
             };
             others.extend(run.answer(input, other).ok().map(|()| run));
@@ -252,6 +263,7 @@ fn run_seed<M: Model>(start: &Sim<Healthy>, seed: u64) -> Result<Option<usize>, 
         reads_until: 0,
         others: Some(Vec::new()),
         has_guessed: false,
+        has_waited: false,
     };
     run.sim.begin();
     let (kept, readable) = (run.finish()?, run.sim.world.readable());
@@ -267,7 +279,11 @@ fn run_seed<M: Model>(start: &Sim<Healthy>, seed: u64) -> Result<Option<usize>, 
     }
     let mut others = run.others.unwrap_or_default();
     for other in &mut others {
-        if let Some(more) = other.finish()?.filter(|theirs| lacks(*theirs)) {
+        // Whoever has waited for dead hosts could read more.
+        if let Some(more) = other
+            .finish()?
+            .filter(|theirs| lacks(*theirs) && !other.has_waited)
+        {
             return Err(format!(
                 "it keeps {kept:x?}: {:#?}, but this keeps {more:x}: {:#?}",
                 run.story, other.story
