@@ -202,7 +202,7 @@ phases:
                 advised: { all: [{ not: a-host-is-back }, { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair] }] }
               - choice: replace
                 shown: replace a member
-                means: opens etcd-replace-member; no outage
+                means: with etcd-replace-member; no outage
                 when: { text: "{{ outputs.diagnosis.course }}", is: replace }
                 advised: { not: a-host-is-back }
               - choice: look again
@@ -311,9 +311,6 @@ phases:
         danger: changes
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true
-        on_return: >-
-          Do not let its etcd start with the old data. Add it to the new cluster: firstlight start etcd-replace-member --cluster
-          {{ cluster.name }}
         do:
           - etcd_restore: { keep_programs: { beside: "{{ host.data_dir }}" } }
             when: in-a-container
@@ -589,7 +586,11 @@ phases:
         abandon: >-
           Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
           {{ cluster.name }} since the restore.
+        on_return: >-
+          Do not let its etcd start with the old data. Add it to the new cluster: firstlight start etcd-replace-member --cluster
+          {{ cluster.name }}
         guard:
+          - etcd_plan: { nothing_newer: { since: returned, revision: "{{ inputs.source.revision }}" } }
           # Without data, a member would begin an empty cluster.
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
         do:
@@ -749,13 +750,25 @@ phases:
         expect: Every member answers a read that needs the quorum.
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint health
         on: members
+        when: { not: hands-over }
         danger: reads
         may_skip: true
         gates:
           - etcd_member: { up: { among: members } }
             say: it is up
-            when: { not: hands-over }
             within: 30s
+
+      - id: serves-now
+        title: Record which members are up
+        why: The next session does the repair, so this one does not wait for the members.
+        expect: The same state as in the diagnosis.
+        by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint health
+        on: members
+        when: hands-over
+        danger: reads
+        may_skip: true
+        gates:
+          # `doctor` leaves out a gate that has a condition.
           - etcd_member: { up: { among: members } }
             say: it is up
             when: hands-over

@@ -480,6 +480,15 @@ impl State {
         });
         let cost = if self.has_only_copy(host) {
             "LOSES the only good copy".to_owned()
+        } else if self
+            .outputs
+            .values()
+            .all(|by_host| !by_host.contains_key(host))
+        {
+            format!(
+                "{} of {all} are enough; its data is UNKNOWN",
+                left.saturating_sub(1)
+            )
         } else {
             format!("{} of {all} hosts are enough", left.saturating_sub(1))
         };

@@ -386,7 +386,14 @@ impl<'a> ComparedMembers<'a> {
             (
                 Course::Restore,
                 headline,
-                "Restore onto the hosts that are left, unless the others can come back.".to_owned(),
+                format!(
+                    "The data of {} was NOT READ, and may be the newest. Restore onto the hosts that are left, unless the others can come back.",
+                    hosts_of(
+                        self.members
+                            .iter()
+                            .filter(|member| member.state == MemberState::Unknown)
+                    )
+                ),
             )
         } else {
             (

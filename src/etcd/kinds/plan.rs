@@ -1,5 +1,7 @@
 //! `etcd_plan`: records the engineer's choice, so that a later comparison can tell whether it still stands.
 
+use std::{collections::BTreeSet, time::Duration};
+
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -9,6 +11,9 @@ use crate::{
 };
 use actions::prelude::*;
 use etcd_formats::{database::ReadError, diff::KeyChange};
+
+/// The outage waits this long for an excluded host.
+const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 fields! {
     /// The plan of a restore.
@@ -35,6 +40,13 @@ fields! {
             /// The register of `returned`.
             since: String,
         },
+        /// Ask the other excluded hosts right now, and fail if one of them has newer data. It is meant as a guard.
+        NothingNewer {
+            /// The register of `returned`. Without a result there, it passes.
+            since: String,
+            /// The revision that is restored.
+            revision: Text,
+        },
     }
 }
 
@@ -43,7 +55,7 @@ impl Spec for EtcdPlan {
         let names: &[&str] = match self {
             Self::Choose { .. } => &["file_on"],
             Self::Returned { .. } => &["back", "newer"],
-            Self::NoNewHost { .. } => &[],
+            Self::NoNewHost { .. } | Self::NothingNewer { .. } => &[],
         };
         Some(names.iter().map(ToString::to_string).collect())
     }
@@ -53,6 +65,9 @@ impl Spec for EtcdPlan {
             Self::Choose { .. } => "record the chosen file, and what it loses".to_owned(),
             Self::Returned { revision, .. } => {
                 format!("compare the data of the hosts that are back with revision {revision}")
+            }
+            Self::NothingNewer { .. } => {
+                "no excluded host has just come back with newer data".to_owned()
             }
             Self::NoNewHost { .. } => "no other excluded host is back".to_owned(),
         }
@@ -68,6 +83,9 @@ impl Spec for EtcdPlan {
                 sources: register, ..
             }
             | Self::NoNewHost {
+                since: register, ..
+            }
+            | Self::NothingNewer {
                 since: register, ..
             } => vec![register],
             Self::Returned { .. } => Vec::new(),
@@ -118,6 +136,25 @@ impl Probe for EtcdPlan {
                     parse_number(revision.as_str(), "revision")?,
                 ))
             }
+            Self::NothingNewer { since, revision } => {
+                let restored: u64 = parse_number(revision.as_str(), "revision")?;
+                let mut unread = context.excluded_hosts();
+                unread.retain(|host| {
+                    context.first_result(since).is_some()
+                        && list(since, "back").all(|known| known != host)
+                });
+                for host in unread {
+                    if revision_on(context, &host.as_str().into())
+                        .await
+                        .is_ok_and(|found| found > restored)
+                    {
+                        return Ok(Report::fails(format!(
+                            "{host} has just come back with NEWER DATA. Wait: Firstlight offers it in a moment"
+                        )));
+                    }
+                }
+                Ok(Report::passes("no excluded host answers with newer data"))
+            }
             Self::NoNewHost { back, since } => {
                 let new = returned(back)
                     .into_iter()
@@ -135,14 +172,10 @@ impl Probe for EtcdPlan {
 async fn revision_on(context: &Context<'_>, name: &HostName) -> Result<u64, String> {
     let host = MemberHost::named(context, name)?;
     let path = host.database_path();
-    if host
-        .context
-        .host
-        .stat(&path)
+    let found = tokio::time::timeout(ANSWER_MAX, host.context.host.stat(&path))
         .await
-        .map_err(error_text)?
-        .is_none()
-    {
+        .map_err(|_| "it does not answer")?;
+    if found.map_err(error_text)?.is_none() {
         return Ok(0);
     }
     match host.read_database(&path).await {
@@ -206,7 +239,7 @@ impl Choice {
                 is_best: rank == 0 && one.may_be_default,
                 file_on: copies
                     .map(|copy| copy.source.host.clone())
-                    .collect::<std::collections::BTreeSet<_>>()
+                    .collect::<BTreeSet<_>>()
                     .into_iter()
                     .collect(),
                 name: source.name.clone(),

@@ -121,6 +121,12 @@ impl Probe for EtcdSources {
         let later = match &self.saved {
             Some(register) => {
                 survey.add_saved(context, register).await?;
+                if survey.sources.is_empty() {
+                    let problems = phrase(" (", survey.problems.first(), ")");
+                    return Ok(Report::fails(format!(
+                        "nothing is left to restore{problems}. Copy a snapshot to the snapshot directory of a member, and try again"
+                    )));
+                }
                 Vec::new()
             }
             None => {

@@ -24,19 +24,20 @@ pub fn recommend(state: &State) -> Recommendation {
         return named;
     }
     let restart = restart_command(state);
-    let (advice, commands) = match ended_as_recommended(state) {
-        None => ("start another session".to_owned(), vec![restart.clone()]),
-        Some(model) => manual_repair(state, model).unwrap_or_else(|| {
-            let doctor = format!(
-                "firstlight doctor {}",
-                shell_quote(&state.session.opened.inventory_name)
-            );
-            (
-                "a restore does not help; find out what to fix".to_owned(),
-                vec![doctor],
-            )
-        }),
-    };
+    let (advice, commands) =
+        match ended_as_recommended(state).filter(|_| state.next_runbook().is_none()) {
+            None => ("start another session".to_owned(), vec![restart.clone()]),
+            Some(model) => manual_repair(state, model).unwrap_or_else(|| {
+                let doctor = format!(
+                    "firstlight doctor {}",
+                    shell_quote(&state.session.opened.inventory_name)
+                );
+                (
+                    "a restore does not help; find out what to fix".to_owned(),
+                    vec![doctor],
+                )
+            }),
+        };
     let has_place = state.inventory().practice && commands.contains(&restart);
     Recommendation {
         advice,

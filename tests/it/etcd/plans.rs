@@ -91,3 +91,40 @@ fn members_with_zeros_inside_their_logs_are_restored_from_their_databases() {
     );
     drill.assert_keys(KEYS);
 }
+
+#[tokio::test]
+async fn an_excluded_host_with_newer_data_blocks_the_start_until_it_was_offered() {
+    use crate::aurora::kinds::{run_check, world};
+    use serde_json::json;
+    use session::Finding::{Fails, Holds};
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir_all(dir.path().join("member/snap")).unwrap();
+    fs::write(
+        dir.path().join("member/snap/db"),
+        super::snapshots::data("hourly-3.db"),
+    )
+    .unwrap();
+    let vars =
+        json!({ "data_dir": dir.path(), "member": "s1=http://s1", "client": "http://127.0.0.1:1" });
+    let world = world(&json!([{ "name": "s1", "reach": "local", "vars": vars }]));
+    for (back, revision, finding) in [
+        ("none", "492", Fails),
+        ("none", "585", Holds),
+        ("s1", "492", Holds),
+    ] {
+        let mut known = session::EarlierOutputs::from([(
+            session::EXCLUDED_HOSTS_REGISTER.into(),
+            [("s1".into(), json!("dead"))].into(),
+        )]);
+        let read = run_check(
+            &world,
+            json!({ "etcd_plan": { "returned": { "back": back, "revision": revision } } }),
+            &known,
+        )
+        .await;
+        assert_eq!(read.outputs["newer"].is_string(), back == "s1");
+        known.insert("returned".into(), [("local".into(), read.outputs)].into());
+        let guard = json!({ "etcd_plan": { "nothing_newer": { "since": "returned", "revision": revision } } });
+        assert_eq!(run_check(&world, guard, &known).await.finding, finding);
+    }
+}
