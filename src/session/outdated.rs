@@ -269,7 +269,7 @@ impl State {
     }
 
     /// True if the answer names this host, or something on it.
-    fn answer_names_host(&self, input: &Input, host: &HostName) -> bool {
+    pub(super) fn answer_names_host(&self, input: &Input, host: &HostName) -> bool {
         match self.answers.get(&input.id) {
             Some(RecordedAnswer::Picked { entry, .. }) => {
                 entry.get("host").is_some_and(|name| name == host.as_str())

@@ -502,10 +502,14 @@ impl State {
     /// Goes back to the step that made the last list to choose from, so that the list shows what can be used now.
     fn choose_again(&self, model: &Step, cause: Option<&Cause>) -> Vec<Remedy> {
         let earlier = last_answered_step(self, &model.id).and_then(|id| self.runbook_step(&id));
-        let mut choosers = [model]
-            .into_iter()
-            .chain(earlier)
-            .filter(|_| cause == Some(&Cause::UnusableFile));
+        let mut choosers = [model].into_iter().chain(earlier).filter(|chooser| {
+            let is_out = |input| {
+                self.excluded_hosts
+                    .iter()
+                    .any(|out| self.answer_names_host(input, &out.host))
+            };
+            cause == Some(&Cause::UnusableFile) || chooser.inputs.iter().any(is_out)
+        });
         let target = choosers.find_map(|chooser| {
             let lister = chooser.inputs.iter().find_map(|input| match &input.kind {
                 InputKind::Pick { from, .. } => self

@@ -84,6 +84,7 @@ pub type ReloadInventoryFn = Arc<dyn Fn(&State) -> Result<Vec<String>, String> +
 pub type RemainingRepairsFn = Arc<dyn Fn(&State, &HostName) -> Option<String> + Send + Sync>;
 
 /// Options of the wizard.
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct TuiOptions {
     /// Colours and symbols.
     pub theme: Theme,

@@ -5,12 +5,14 @@ use std::{collections::BTreeSet, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    SourceSurvey,
     member_host::{MemberHost, VARS},
+    observe::inventory_members,
     ranking::{JudgedSource, SourceRanking},
     sources::entry_id,
 };
 use actions::prelude::*;
-use etcd_formats::{database::ReadError, diff::KeyChange};
+use etcd_formats::{database::ReadError, diff::KeyChange, origin::Origin};
 
 /// The outage waits this long for an excluded host.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -25,7 +27,7 @@ fields! {
             /// The `id` of the entry. If it is empty, the choice comes after the stop.
             file: Text,
         },
-        /// Read the databases of excluded hosts that are back. Outputs: `back`, and the warning `newer` if one of them
+        /// Read the databases and snapshots of excluded hosts that are back. Outputs: `back`, and the warning `newer` if one of them
         /// may be ahead.
         Returned {
             /// These hosts: `{{ session.back }}`.
@@ -168,20 +170,29 @@ impl Probe for EtcdPlan {
     }
 }
 
-/// A host without usable data has revision 0.
+/// The highest revision of its database and of this cluster's snapshots; 0 if it has none.
 async fn revision_on(context: &Context<'_>, name: &HostName) -> Result<u64, String> {
     let host = MemberHost::named(context, name)?;
     let path = host.database_path();
     let found = tokio::time::timeout(ANSWER_MAX, host.context.host.stat(&path))
         .await
         .map_err(|_| "it does not answer")?;
-    if found.map_err(error_text)?.is_none() {
-        return Ok(0);
-    }
-    match host.read_database(&path).await {
-        Err(ReadError::Access(why)) => Err(why),
-        read => Ok(read.map_or(0, |read| read.database.revision)),
-    }
+    let has_database = found.map_err(error_text)?.is_some();
+    let data = match host.read_database(&path).await {
+        Err(ReadError::Access(why)) if has_database => return Err(why),
+        read => read.map_or(0, |read| read.database.revision),
+    };
+    let (snapshots, members) = (
+        SourceSurvey::of_host(context, name)
+            .await
+            .unwrap_or_default(),
+        inventory_members(context),
+    );
+    let own = snapshots
+        .sources
+        .iter()
+        .filter(|one| Origin::of(&one.database, &members, None) == Origin::Own);
+    Ok(own.map(|one| one.database.revision).fold(data, u64::max))
 }
 
 impl EtcdPlan {

@@ -234,17 +234,9 @@ pub fn rank<'a>(
     let perhaps_ahead = with_origin.iter().find(|(source, origin)| {
         source.is_snapshot() && *origin == Origin::Unknown && Some(source.database.revision) > had
     });
-    // Members without data can have a leader.
-    let is_first_a_last_resort = members.iter().all(|member| member.data != MemberData::Yes)
-        && with_origin.first().is_some_and(|(first, _)| {
-            // Several hosts may have a copy of it.
-            with_origin.iter().all(|(other, origin)| {
-                *origin == Origin::OtherMembers && other.database.sha256 == first.database.sha256
-            })
-        });
     SourceRanking {
         is_split: is_undecided,
-        is_first_a_last_resort,
+        is_first_a_last_resort: is_last_resort(&with_origin, members),
         perhaps_ahead: perhaps_ahead
             .map(|(source, _)| *source)
             .filter(|_| can_go_on && is_known),
@@ -252,6 +244,17 @@ pub fn rank<'a>(
         ahead: baseline.newer_snapshot.filter(|_| can_go_on && is_known),
         highest,
     }
+}
+
+fn is_last_resort(with_origin: &[(&RestoreSource, Origin)], members: &[EtcdMemberFacts]) -> bool {
+    // Members without data can have a leader.
+    members.iter().all(|member| member.data != MemberData::Yes)
+        && with_origin.first().is_some_and(|(first, _)| {
+            // Several hosts may have a copy of it.
+            with_origin.iter().all(|(other, origin)| {
+                *origin == Origin::OtherMembers && other.database.sha256 == first.database.sha256
+            })
+        })
 }
 
 /// Without the data of a member, the snapshot that was written last shows which installation is the current one.

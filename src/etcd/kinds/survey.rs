@@ -80,7 +80,7 @@ impl SourceSurvey {
         all
     }
 
-    async fn of_host(context: &Context<'_>, name: &HostName) -> Result<Self, String> {
+    pub(crate) async fn of_host(context: &Context<'_>, name: &HostName) -> Result<Self, String> {
         let (host, mut found, began) = (
             MemberHost::named(context, name)?,
             Self::default(),

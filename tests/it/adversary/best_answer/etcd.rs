@@ -216,11 +216,12 @@ impl Model for Members {
     }
 
     fn readable(&self) -> Changes {
-        let files = self.0.iter().flat_map(|one| {
-            let data = one.data.iter().filter(|_| one.was_read || !one.is_dead);
-            data.chain(one.snapshots.iter().filter(|_| one.was_read))
-        });
-        files.filter_map(|data| data.changes()).max().unwrap_or(0)
+        let reached = self.0.iter().filter(|one| one.was_read || !one.is_dead);
+        reached
+            .flat_map(Member::files)
+            .filter_map(Data::changes)
+            .max()
+            .unwrap_or(0)
     }
 }
 
@@ -306,8 +307,11 @@ impl Members {
                             host.into(),
                             Ok(self
                                 .on(host)
-                                .data
-                                .map_or(0, |data| data.database().revision)),
+                                .files()
+                                .filter(|data| *data != Data::Foreign)
+                                .map(|data| data.database().revision)
+                                .max()
+                                .unwrap_or(0)),
                         )
                     })
                     .collect();
@@ -368,6 +372,10 @@ impl Members {
 }
 
 impl Member {
+    fn files(&self) -> impl Iterator<Item = Data> {
+        self.data.iter().chain(&self.snapshots).copied()
+    }
+
     fn look(&self, kind: &Kind, host: &str) -> Report {
         let is = |so| Report::new(if so { Finding::Holds } else { Finding::Fails }, "seen");
         match (kind.get(), kind.get(), kind.get()) {
