@@ -96,6 +96,8 @@ inputs:
     choices: ["yes", "no"]
     default: "yes"
 
+time_factor: "{{ outputs.newest.size_factor }}"
+
 conditions:
   has_zookeeper: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
   has_firewall: { not: { text: "{{ cluster.firewall }}", is: [none] } }

@@ -30,7 +30,8 @@
   on: schedulers
   danger: reads
   may_skip: true
-  timeout: 120s
+  # It ends by itself after two minutes without progress.
+  timeout: 12h
   do:
     - backups: {}
       register: early

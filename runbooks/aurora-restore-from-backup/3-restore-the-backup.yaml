@@ -87,7 +87,8 @@
   by_hand: ls -l {{ host.backup_dir }}
   on: schedulers
   danger: reads
-  timeout: 120s
+  # It ends by itself after two minutes without progress.
+  timeout: 12h
   do:
     - backups: {}
       register: found
@@ -362,13 +363,13 @@
     - files: { same: { path: "{{ host.backup_dir }}/{{ inputs.backup.name }}", sha256: "{{ inputs.backup.sha256 }}" } }
   in_doubt:
     happened:
-      aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}" } }
+      aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}", active: "{{ outputs.chosen.active }}" } }
     did_not:
       aurora: { staged: { tasks: none } }
   do:
     - aurora: { stage: { backup: "{{ inputs.backup.name }}" } }
   gates:
-    - aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}" } }
+    - aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}", active: "{{ outputs.chosen.active }}" } }
       say: as many tasks are staged as the file has
 
 - id: inspect
@@ -482,7 +483,7 @@
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }
     - aurora: { ready: {} }
-    - master: { registered: false }
+    - master: { registered: false, brief: true }
     - other_restore: { earlier: other, known: "{{ outputs.other.id }}" }
     - impact:
         backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"

@@ -59,6 +59,9 @@ pub struct Runbook {
     pub clocks: Vec<RunbookClock>,
     /// The state of the cluster after an abort, in one sentence. It is shown before someone aborts.
     pub abandon: Option<Text>,
+    /// A whole number up to 100, usually an output that measures the cluster's size. Once it is known, every `timeout` and
+    /// `within` is that many times as long.
+    pub time_factor: Option<Text>,
     /// The wizard's checklist. Without it, each phase is a heading and each step an item.
     #[serde(default)]
     pub outline: Vec<OutlineSection>,

@@ -168,6 +168,11 @@ impl<'a> NameChecker<'a, '_> {
         // A clock is shown once its time is known, so it can use the results of all steps.
         scope.step = Some(self.steps.len());
         self.check_texts(&runbook.abandon, &root.key("abandon"), &scope);
+        let last = Scope {
+            step: Some(self.steps.len()),
+            ..scope.clone()
+        };
+        self.check_texts(&runbook.time_factor, &root.key("time_factor"), &last);
         for (path, section) in root.list("outline", &runbook.outline) {
             for (path, item) in path.list("items", &section.items) {
                 self.find_step(&item.from.0, &path.key("from"));

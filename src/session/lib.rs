@@ -56,6 +56,7 @@ mod side_action;
 mod silent_hosts;
 mod state;
 mod step_status;
+mod time_factor;
 mod undo;
 mod waiver;
 

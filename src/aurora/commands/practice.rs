@@ -60,6 +60,10 @@ pub struct ClusterArgs {
     /// A number from which the cluster's jobs and tasks are generated. Without it, 1.
     #[arg(long)]
     pub seed: Option<u64>,
+    /// Make a large cluster with this many tasks, many owners and up to 48 backups. 100000 need 6 GB of disk and 3 GB
+    /// of memory. It runs without `ZooKeeper`.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(100..=500_000))]
+    pub tasks: Option<u32>,
     /// How many times faster than a real cluster this one waits. Without it, 60.
     #[arg(long)]
     pub speed: Option<f64>,
@@ -81,7 +85,9 @@ impl ClusterArgs {
             schedulers: self.schedulers.unwrap_or(defaults.schedulers),
             seed: self.seed.unwrap_or(defaults.seed),
             speed: self.speed.unwrap_or(defaults.speed),
-            zookeeper: !self.no_zookeeper,
+            tasks: self.tasks.map(|tasks| tasks as usize),
+            // A practice scheduler has one thread, so a large state would make it lose its session.
+            zookeeper: !self.no_zookeeper && self.tasks.is_none(),
             ..defaults
         })
     }
@@ -92,6 +98,7 @@ impl ClusterArgs {
             scenario: merge_option("--scenario", before.scenario, self.scenario)?,
             schedulers: merge_option("--schedulers", before.schedulers, self.schedulers)?,
             seed: merge_option("--seed", before.seed, self.seed)?,
+            tasks: merge_option("--tasks", before.tasks, self.tasks)?,
             speed: merge_option("--speed", before.speed, self.speed)?,
             dir: merge_option("--dir", before.dir, self.dir)?,
             no_zookeeper: before.no_zookeeper || self.no_zookeeper,
@@ -110,7 +117,8 @@ fn merge_option<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Opti
 /// Options that select a cluster.
 const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
 /// Options that create a cluster.
-const CLUSTER_OPTIONS: [&str; 6] = [
+const CLUSTER_OPTIONS: [&str; 7] = [
+    "--tasks",
     "--scenario",
     "--dir",
     "--schedulers",
@@ -143,6 +151,7 @@ impl PracticeArgs {
             (cluster.dir.is_some(), "--dir"),
             (cluster.schedulers.is_some(), "--schedulers"),
             (cluster.seed.is_some(), "--seed"),
+            (cluster.tasks.is_some(), "--tasks"),
             (cluster.speed.is_some(), "--speed"),
             (cluster.no_zookeeper, "--no-zookeeper"),
         ];

@@ -4,8 +4,8 @@
 //! traceback, whose last line names the error.
 //!
 //! `aurora_admin` cannot show the name of the cluster that answered, ended tasks of a staged backup, or a task's
-//! environment except through its id. It repeats a call after the answer "not now", for up to ten minutes. It never
-//! repeats a call whose connection broke.
+//! environment except through its id. It repeats a call after the answer "not now", for up to ten minutes. It asks for
+//! the staged tasks as long while the port is closed. It repeats no change whose connection broke.
 
 use super::types::{
     AssignedTask, JobKey, Response, ResponseCode, ScheduleStatus, ScheduledTask, TaskConfig,

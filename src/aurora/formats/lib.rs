@@ -23,6 +23,7 @@ pub mod replay;
 pub mod schema;
 pub mod selection;
 pub mod snapshot;
+pub mod task_stream;
 mod task_table;
 pub mod tbinary;
 pub mod tjson;

@@ -135,6 +135,12 @@ impl<S: Copy> PackedTasks<S> {
 }
 
 impl TaskTable {
+    /// Adds a task of another table, unless this one has it.
+    pub fn add_if_new(&mut self, task: &TaskView<'_, ScheduleStatus>) -> Result<(), InternerFull> {
+        self.position(task.id)
+            .map_or_else(|| self.insert(task, |_| false), |_| Ok(()))
+    }
+
     /// Adds a task. Of two with the same id, the first counts.
     pub fn add(&mut self, brief: &TaskBrief<'_>) -> Result<(), InternerFull> {
         self.insert(&TaskView::from_brief(brief, &brief.job()), |_| false)

@@ -58,10 +58,21 @@ pub fn decode_message(bytes: &[u8]) -> Result<ThriftMessage, TJsonError> {
     let message = reader
         .deserialize_seq(MessageVisitor)
         .and_then(|message| reader.end().map(|()| message));
-    message.map_err(|error| TJsonError {
-        not_json: error.is_syntax() || error.is_eof(),
-        what: error.to_string(),
-    })
+    Ok(message?)
+}
+
+/// Decodes one struct on its own.
+pub fn decode_struct(bytes: &[u8]) -> Result<Struct, TJsonError> {
+    Ok(serde_json::Deserializer::from_slice(bytes).deserialize_map(StructVisitor { depth: 1 })?)
+}
+
+impl From<serde_json::Error> for TJsonError {
+    fn from(error: serde_json::Error) -> Self {
+        Self {
+            not_json: error.is_syntax() || error.is_eof(),
+            what: error.to_string(),
+        }
+    }
 }
 
 struct MessageVisitor;

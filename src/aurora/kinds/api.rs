@@ -4,13 +4,15 @@
 //! answer is lost, the result is unknown. Right before a commit, the staged tasks are counted again. A commit
 //! cannot be stopped once it is sent.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use super::{
-    committed, impact_table::save_table, staged_ids::StagedIds, staged_table, vars::base_url,
+    committed,
+    impact_table::save_table,
+    staged_ids::StagedIds,
+    staged_table,
+    task_list::{ListReply, TaskList},
+    vars::base_url,
 };
 use crate::{
     client::{ApiReply, ClientError, ClientOptions, SchedulerClient, Sent},
@@ -18,12 +20,11 @@ use crate::{
 };
 use actions::prelude::*;
 use aurora::{
-    api::CommitOutcome,
+    api::{ApiMethod, CommitOutcome},
     selection::Selection,
     types::{ScheduledTask, TaskQuery},
 };
 use runbook::model::Danger;
-use text::digest::Sha256;
 
 fields! {
     /// One call of a scheduler's API. `url` is the scheduler's base URL. The answer must come from the cluster `cluster`,
@@ -98,6 +99,8 @@ fields! {
             cluster: Text,
             /// The number of tasks that must be staged; `none` if nothing may be staged.
             tasks: Option<Text> = default,
+            /// The number of active ones among them. It counts instead through `aurora_admin`, which lists no others.
+            active: Option<Text> = default,
             /// The `digest` of an earlier check: the same tasks must still be staged.
             digest: Option<Text> = default,
         },
@@ -181,6 +184,7 @@ impl Spec for Aurora {
                     url: url.clone(),
                     cluster: cluster.clone(),
                     tasks: Some(Text::from("none")),
+                    active: None,
                     digest: None,
                 };
                 ChangeSpec {
@@ -314,7 +318,16 @@ impl ActionImpl for Aurora {
                 cluster,
                 tasks,
                 digest,
-            } => check_staged(context, url, cluster, tasks.as_ref(), digest.as_ref()).await,
+                active,
+            } => {
+                let expected =
+                    if active.is_some() && scheduler_client(context, url)?.lists_only_active() {
+                        active
+                    } else {
+                        tasks
+                    };
+                check_staged(context, url, cluster, expected.as_ref(), digest.as_ref()).await
+            }
             Aurora::Ready {
                 url,
                 cluster,
@@ -393,13 +406,8 @@ pub(super) fn scheduler_client(
 }
 
 /// Asks a scheduler for all staged tasks.
-async fn query_staged(
-    context: &Context<'_>,
-    url: &Text,
-) -> Result<ApiReply<Vec<ScheduledTask>>, ClientError> {
-    scheduler_client(context, url)?
-        .query_recovery(&TaskQuery::default())
-        .await
+async fn query_staged(context: &Context<'_>, url: &Text) -> Result<ListReply, ClientError> {
+    TaskList::staged(context, &scheduler_client(context, url)?).await
 }
 
 fn verify_cluster<T>(answer: &ApiReply<T>, cluster: &Text) -> Result<(), String> {
@@ -481,7 +489,14 @@ impl ChangeSender<'_> {
         &self,
         query: &TaskQuery,
     ) -> Result<Option<Vec<ScheduledTask>>, ActionError> {
-        match self.client.query_recovery(query).await {
+        self.if_staged(self.client.query_recovery(query).await)
+    }
+
+    fn if_staged<T>(
+        &self,
+        answer: Result<ApiReply<T>, ClientError>,
+    ) -> Result<Option<T>, ActionError> {
+        match answer {
             Ok(answer) => {
                 self.refuse_other_cluster(&answer)?;
                 Ok(Some(answer.value))
@@ -531,15 +546,21 @@ impl ChangeSender<'_> {
     async fn delete(&self, tasks: &str) -> ActionResult {
         let selection = Selection::parse(tasks)
             .or_else(|error| failed(format!("{error}; nothing was sent")))?;
-        let Some(staged) = self.staged_tasks(&TaskQuery::default()).await? else {
+        let mut selected = Vec::new();
+        let select = |task: &ScheduledTask| {
+            selected.extend(selection.matches(task).then(|| task.id().to_owned()));
+        };
+        let Some(staged) = self.if_staged(
+            TaskList::fetch(self.context, &self.client, ApiMethod::QueryRecovery, select).await,
+        )?
+        else {
             return failed("nothing is staged; nothing was sent");
         };
         if let Selection::Ids(ids) = &selection {
-            let staged_ids = task_ids(&staged);
             let missing: Vec<&str> = ids
                 .iter()
                 .map(String::as_str)
-                .filter(|id| !staged_ids.contains(id))
+                .filter(|id| !staged.has(id))
                 .take(MISSING_SHOWN_MAX)
                 .collect();
             if !missing.is_empty() {
@@ -549,11 +570,6 @@ impl ChangeSender<'_> {
                 ));
             }
         }
-        let selected: Vec<&str> = staged
-            .iter()
-            .filter(|task| selection.matches(task))
-            .map(ScheduledTask::id)
-            .collect();
         if selected.is_empty() {
             return failed("no staged task matches; nothing was sent");
         }
@@ -576,12 +592,12 @@ impl ChangeSender<'_> {
     }
 
     /// Deletes some staged tasks and checks that they are gone, because the answer does not say so.
-    async fn delete_batch(&self, ids: &[&str]) -> Result<(), ActionError> {
+    async fn delete_batch(&self, ids: &[String]) -> Result<(), ActionError> {
         // An empty query would match every task.
         if ids.is_empty() {
             return failed("no task was given; nothing was sent");
         }
-        let query = TaskQuery::ids(ids.iter().copied());
+        let query = TaskQuery::ids(ids.iter().map(String::as_str));
         self.client
             .delete_recovery_tasks(&query)
             .await
@@ -606,7 +622,8 @@ impl ChangeSender<'_> {
                 "{tasks:?} is not a number of tasks; nothing was sent"
             ));
         };
-        let Some(staged) = self.staged_tasks(&TaskQuery::default()).await? else {
+        let Some(staged) = self.if_staged(TaskList::staged(self.context, &self.client).await)?
+        else {
             return refused("nothing is staged; nothing was sent");
         };
         if staged.len() != confirmed {
@@ -616,7 +633,7 @@ impl ChangeSender<'_> {
             );
             return refused(why);
         }
-        if digest.is_some_and(|confirmed| confirmed.as_str() != task_ids_digest(&staged)) {
+        if digest.is_some_and(|confirmed| confirmed.as_str() != staged.digest) {
             let why = "the number of staged tasks is the confirmed one, but they are other tasks: someone else has \
                        staged something; nothing was sent";
             return refused(why);
@@ -654,7 +671,25 @@ async fn check_staged(
     digest: Option<&Text>,
 ) -> CheckResult {
     let expects_none = expected.is_some_and(|text| text.as_str() == "none");
-    let answer = match query_staged(context, url).await {
+    let mut table = staged_table::new();
+    let add_row = |task: &ScheduledTask| {
+        if let Ok(Err(why)) = table.as_mut().map(|table| staged_table::add(table, task)) {
+            table = Err(why);
+        }
+    };
+    let fetched = match expected {
+        Some(_) => query_staged(context, url).await,
+        None => {
+            TaskList::fetch(
+                context,
+                &scheduler_client(context, url)?,
+                ApiMethod::QueryRecovery,
+                add_row,
+            )
+            .await
+        }
+    };
+    let answer = match fetched {
         Ok(answer) => answer,
         Err(error) if is_nothing_staged(&error) => {
             return Ok(passes_if(expects_none, "nothing is staged"));
@@ -666,13 +701,21 @@ async fn check_staged(
     };
     verify_cluster(&answer, cluster)?;
     let tasks = &answer.value;
-    let mut report = compare_task_count(tasks.len(), expected, "staged", "staged tasks")?;
-    let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
-    ids.sort_unstable();
+    let mut report = compare_task_count(
+        tasks.len(),
+        expected,
+        "staged",
+        if tasks.lacks_ended {
+            "active staged tasks"
+        } else {
+            "staged tasks"
+        },
+    )?;
+    let ids = tasks.sorted_ids();
     let mut outputs = StagedTasks {
         counts: count_tasks(tasks),
         ids: ids.into_iter().take(IDS_MAX).map(str::to_owned).collect(),
-        digest: task_ids_digest(tasks),
+        digest: tasks.digest.clone(),
         ..StagedTasks::default()
     };
     if digest.is_some_and(|expected| expected.0 != outputs.digest) {
@@ -684,7 +727,13 @@ async fn check_staged(
         let details = &mut report.details;
         let bytes = serde_json::to_vec(&StagedIds::new(tasks)).unwrap_or_default();
         outputs.evidence = Some(context.save_as_output("staged.json", bytes, details).await);
-        let table = save_table(context, "staged", staged_table::encode(tasks), details).await;
+        let table = save_table(
+            context,
+            "staged",
+            table.and_then(|table| staged_table::encode(&table)),
+            details,
+        )
+        .await;
         outputs.table = Some(table.unwrap_or_default());
     }
     Ok(report.with_outputs(outputs.into()))
@@ -709,7 +758,7 @@ pub(super) async fn staging_status(
 ) -> StagingStatus {
     match query_staged(context, url).await {
         Ok(answer) => match verify_cluster(&answer, cluster) {
-            Ok(()) if task_ids_digest(&answer.value) == digest.as_str() => StagingStatus::Same,
+            Ok(()) if answer.value.digest == digest.as_str() => StagingStatus::Same,
             Ok(()) => StagingStatus::Gone("something else is staged there".to_owned()),
             Err(why) => StagingStatus::Unknown(why),
         },
@@ -721,26 +770,12 @@ pub(super) async fn staging_status(
     }
 }
 
-fn task_ids(tasks: &[ScheduledTask]) -> BTreeSet<&str> {
-    tasks.iter().map(ScheduledTask::id).collect()
-}
-
-/// Returns the SHA-256 of the sorted ids, one per line, to compare two lists of tasks.
-fn task_ids_digest(tasks: &[ScheduledTask]) -> String {
-    let mut digest = Sha256::new();
-    for id in task_ids(tasks) {
-        digest.update(id.as_bytes());
-        digest.update(b"\n");
-    }
-    digest.hex()
-}
-
 /// Returns the staged tasks; an error if nothing is staged or if it is another cluster.
 pub(super) async fn fetch_staged_tasks(
     context: &Context<'_>,
     url: &Text,
     cluster: Option<&Text>,
-) -> Result<Vec<ScheduledTask>, String> {
+) -> Result<Arc<TaskList>, String> {
     let answer = query_staged(context, url).await?;
     if let Some(cluster) = cluster {
         verify_cluster(&answer, cluster)?;
@@ -771,18 +806,23 @@ fn compare_task_count(
     ))
 }
 
-fn count_tasks(tasks: &[ScheduledTask]) -> TaskCounts {
-    let mut by_job: BTreeMap<String, u64> = BTreeMap::new();
-    for task in tasks {
-        *by_job.entry(phrase("", task.job_key(), "")).or_default() += 1;
+fn count_tasks(list: &TaskList) -> TaskCounts {
+    let tasks = &list.side.tasks;
+    let mut by_job: BTreeMap<&str, u64> = BTreeMap::new();
+    for task in tasks.iter() {
+        *by_job.entry(task.name).or_default() += 1;
     }
     let mut largest = Vec::from_iter(by_job);
     largest.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     TaskCounts {
         tasks: tasks.len(),
-        active: tasks.iter().filter(|task| task.status.is_active()).count(),
+        active: tasks.iter().filter(|task| task.state.is_active()).count(),
         jobs: largest.len(),
-        by_job: largest.into_iter().take(JOBS_MAX).collect(),
+        by_job: largest
+            .into_iter()
+            .take(JOBS_MAX)
+            .map(|(job, count)| (job.to_owned(), count))
+            .collect(),
     }
 }
 
@@ -802,9 +842,8 @@ async fn check_ready(
         Err(error) => return Err(error.to_string()),
     };
     verify_cluster(&roles, cluster)?;
-    let tasks = client
-        .get_tasks_without_configs(&TaskQuery::default())
-        .await?;
+    let tasks =
+        TaskList::fetch(context, &client, ApiMethod::GetTasksWithoutConfigs, |_| ()).await?;
     let mut report = compare_task_count(
         tasks.value.len(),
         expected,
@@ -815,7 +854,7 @@ async fn check_ready(
         let earlier = context.first_result(register);
         let earlier = earlier.ok_or_else(|| format!("{register} has no staged tasks"))?;
         // The digest also works on a machine that does not have the list.
-        if earlier["digest"] != task_ids_digest(&tasks.value) {
+        if earlier["digest"] != tasks.value.digest {
             let staged = StagedIds::load(context, earlier).await?;
             match staged.compare(&tasks.value) {
                 Ok(changes) => report.seen += &phrase("; ", [changes], ""),

@@ -1,7 +1,7 @@
 //! `backup`: decodes one backup file. Passes if the backup is safe to restore and has the expected digest.
 
-use super::backups::{first_problems, is_stale, output_entry, read_report, summary_line};
-use crate::remote_check::{self, FileProbe};
+use super::backups::{first_problems, is_stale, output_entry, summary_line};
+use crate::backup_cache::{self, Proof};
 use actions::prelude::*;
 
 fields! {
@@ -31,7 +31,7 @@ impl Spec for Backup {
 #[async_trait]
 impl Probe for Backup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let report = remote_check::check(context, FileProbe::Backup(self.clone())).await;
+        let report = check_on_host(context, self).await?;
         Ok(match report.finding {
             Finding::Fails => report.with_cause(Cause::UnusableFile),
             _ => report,
@@ -40,16 +40,19 @@ impl Probe for Backup {
 }
 
 /// Reads the file on the host of the context.
-pub(crate) async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
+async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
     let path = backup.path.as_str();
     let max_age = match &backup.max_age {
         Some(text) => Some(text::units::duration::parse(text.as_str())?),
         None => None,
     };
-    if context.host.stat(path).await?.is_none() {
+    let Some(stat) = context.host.stat(path).await? else {
         return Ok(Report::fails(format!("{path} does not exist")));
-    }
-    let report = read_report(&*context.host, path).await?.for_staging();
+    };
+    let report = backup_cache::report(context, path, backup_cache::version(&stat), Proof::Digest)
+        .await?
+        .0
+        .for_staging();
     let sha256 = report
         .sha256
         .as_deref()

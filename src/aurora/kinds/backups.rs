@@ -12,7 +12,10 @@ use std::{
 
 use tokio::{io::AsyncReadExt as _, sync::mpsc};
 
-use super::impact;
+use super::{
+    backup_cache::{self, FileVersion, Proof},
+    impact,
+};
 use crate::{
     inventory_values::MASTER_URLS,
     remote_check::{self, FileProbe},
@@ -80,25 +83,41 @@ const QUEUED_CHUNKS_MAX: usize = 4;
 #[async_trait]
 impl Probe for Backups {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let report = remote_check::check(context, FileProbe::Backups(self.clone())).await;
-        Ok(impact::add_to_backup_list(context, self, report).await)
+        // All hosts begin together, so they share one reading of the master.
+        let live =
+            async { Some(impact::fetch_live_side(context, self.master.as_ref()?.as_str()).await) };
+        match tokio::join!(list(context, self), live) {
+            (Ok(report), Some(live)) => {
+                Ok(impact::add_to_backup_list(context, &live, report).await)
+            }
+            (report, _) => report,
+        }
     }
 }
 
-/// Reads the directory on the host of the context.
-pub(crate) async fn check_on_host(context: &Context<'_>, backups: &Backups) -> CheckResult {
+async fn list(context: &Context<'_>, backups: &Backups) -> CheckResult {
     let directory = backups.dir.as_str().trim_end_matches('/');
-    if context.host.stat(directory).await?.is_none() {
+    if unless_stalled(directory, context.host.stat(directory))
+        .await??
+        .is_none()
+    {
         return Ok(
             Report::passes(format!("{directory} does not exist: no backups"))
                 .with_outputs(Outputs::default().into()),
         );
     }
-    let (paths, skipped, _) = list_paths(&*context.host, directory).await?;
+    let (files, skipped, _) = list_files(&*context.host, directory).await?;
     let (mut reports, mut unread) = (Vec::new(), Vec::new());
-    for path in paths {
-        match read_report(&*context.host, &path).await {
-            Ok(report) => reports.push(report.for_staging()),
+    let mut was_listed = false;
+    for ((path, version), number) in files.iter().zip(1..) {
+        context
+            .sink
+            .note(&format!("reading backup {number} of {}", files.len()));
+        match backup_cache::report(context, path, *version, Proof::Version).await {
+            Ok((report, was_known)) => {
+                was_listed |= was_known;
+                reports.push(report.for_staging());
+            }
             // If the connection is lost, the other files cannot be read either.
             Err(error @ (HostError::ConnectionLost { .. } | HostError::Unreachable { .. })) => {
                 return Err(error.to_string());
@@ -136,8 +155,17 @@ pub(crate) async fn check_on_host(context: &Context<'_>, backups: &Backups) -> C
         .zip(usable_reports.iter().skip(1))
         .take(COMPARED_MAX)
     {
-        let summary = describe_changes(context, &before.path, &after.path).await;
-        changes_by_path.insert(&after.path, summary);
+        let pair = [before, after].map(|report| report.sha256.clone());
+        // A second list is made during the outage, and decodes no old file.
+        if !was_listed {
+            let probe = FileProbe::BackupChanges([before, after].map(|report| report.path.clone()));
+            let summary = remote_check::check(context, probe).await.seen;
+            backup_cache::with(context, |all| all.changes.insert(pair.clone(), summary));
+        }
+        changes_by_path.extend(
+            backup_cache::with(context, |all| all.changes.get(&pair).cloned())
+                .map(|summary| (&after.path, summary)),
+        );
     }
     let (mut entries, mut details) = (Vec::new(), Vec::new());
     for report in &reports {
@@ -182,7 +210,7 @@ pub async fn decode_file<T: Send + 'static>(
     path: &str,
     decode: impl FnOnce(FileChunkReader) -> T + Send + 'static,
 ) -> Result<T, HostError> {
-    let mut file = host.reader(path).await?;
+    let mut file = unless_stalled(path, host.reader(path)).await??;
     let (sender, from) = mpsc::channel(QUEUED_CHUNKS_MAX);
     let decoder = tokio::task::spawn_blocking(move || {
         decode(FileChunkReader {
@@ -193,7 +221,7 @@ pub async fn decode_file<T: Send + 'static>(
     });
     loop {
         let mut piece = vec![0; CHUNK_BYTES];
-        match file.read(&mut piece).await {
+        match unless_stalled(path, file.read(&mut piece)).await? {
             Ok(0) => break,
             Ok(count) => piece.truncate(count),
             Err(error) => {
@@ -212,6 +240,17 @@ pub async fn decode_file<T: Send + 'static>(
         path: path.to_owned(),
         why: error.to_string(),
     })
+}
+
+/// Reading may take any time, as long as it makes progress.
+async fn unless_stalled<T>(path: &str, work: impl Future<Output = T>) -> Result<T, HostError> {
+    tokio::time::timeout(Duration::from_mins(2), work)
+        .await
+        .map_err(|_| HostError::ConnectionLost {
+            operation: "read",
+            path: path.to_owned(),
+            why: "nothing has arrived for 2 minutes".to_owned(),
+        })
 }
 
 /// A reader that also calculates the digest.
@@ -273,12 +312,29 @@ pub async fn list_paths(
     host: &dyn Host,
     directory: &str,
 ) -> Result<(Vec<String>, usize, usize), HostError> {
-    let entries = host.list(directory, NAMES_MAX).await?;
+    let (files, skipped, others) = list_files(host, directory).await?;
+    Ok((
+        files.into_iter().map(|(path, _)| path).collect(),
+        skipped,
+        others,
+    ))
+}
+
+async fn list_files(
+    host: &dyn Host,
+    directory: &str,
+) -> Result<(Vec<(String, FileVersion)>, usize, usize), HostError> {
+    let entries = unless_stalled(directory, host.list(directory, NAMES_MAX)).await??;
     let backups = entries.iter().filter(|entry| {
         entry.stat.kind == PathKind::File && entry.name.starts_with(BACKUP_NAME_PREFIX)
     });
-    let mut paths: Vec<String> = backups
-        .map(|entry| format!("{directory}/{}", entry.name))
+    let mut paths: Vec<_> = backups
+        .map(|entry| {
+            (
+                format!("{directory}/{}", entry.name),
+                backup_cache::version(&entry.stat),
+            )
+        })
         .collect();
     let others = entries.len() - paths.len();
     let skipped = paths.len().saturating_sub(BACKUPS_MAX);
@@ -292,7 +348,7 @@ pub(super) fn is_stale(age_ms: Option<i64>, limit: Duration) -> bool {
 }
 
 /// Returns a short summary of the changes from one backup to the next.
-async fn describe_changes(context: &Context<'_>, before: &str, after: &str) -> String {
+pub(super) async fn describe_changes(context: &Context<'_>, before: &str, after: &str) -> String {
     let compared = async {
         let read = decode_file(&*context.host, before, DiffBase::read);
         let before = read.await?.map_err(error_text)?;

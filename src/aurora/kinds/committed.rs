@@ -1,7 +1,7 @@
 //! `aurora: committed`: finds out whether a commit happened whose answer was lost.
 //!
-//! The scheduler is asked first and the logs are read second, so that the logs show a commit that ends in
-//! between. A snapshot that existed before the commit does not count.
+//! Unless the logs prove it, the scheduler is asked and the logs are read again, so that they show a commit that
+//! ends in between. A snapshot that existed before the commit does not count.
 
 use futures_util::future::join_all;
 
@@ -45,28 +45,26 @@ pub(super) async fn check(context: &Context<'_>, action: &Aurora) -> CheckResult
         "none" => None,
         text => Some(parse_number(text, "a position")?),
     };
-    let staging = staging_status(context, url, cluster, digest).await;
-    let hosts = context.hosts_of(among);
-    let replicas = join_all(
-        hosts
-            .iter()
-            .map(|host| log_fits::read_host_replica(context, host, path_var)),
-    )
-    .await;
-    let logs: Vec<(&str, CommitInLog)> = replicas
-        .iter()
-        .map(|replica| {
-            (
-                replica.host.as_str(),
-                commit_in_log(replica, snapshot, after),
-            )
-        })
-        .collect();
-    Ok(judge(
-        &logs,
+    let (hosts, quorum) = (
+        context.hosts_of(among),
         usize::try_from(quorum).unwrap_or(usize::MAX),
-        &staging,
-    ))
+    );
+    let read_logs = || {
+        join_all(hosts.iter().map(|host| async move {
+            let replica = log_fits::read_host_replica(context, host, path_var).await;
+            (host.as_str(), commit_in_log(&replica, snapshot, after))
+        }))
+    };
+    let by_logs = judge(
+        &read_logs().await,
+        quorum,
+        &StagingStatus::Unknown(String::new()),
+    );
+    if by_logs.finding == Finding::Holds {
+        return Ok(by_logs);
+    }
+    let staging = staging_status(context, url, cluster, digest).await;
+    Ok(judge(&read_logs().await, quorum, &staging))
 }
 
 fn commit_in_log(replica: &ReplicaEvidence, snapshot: i64, after: Option<u64>) -> CommitInLog {

@@ -13,22 +13,21 @@ use std::{
 use super::{
     aftermath::{describe_paused, drain_commands, owner_messages, resumed},
     api::{api_url, fetch_staged_tasks},
-    backups::{decode_file, read_with_digest},
+    backup_cache::{self, Proof},
     earlier_outputs::own_stops,
     impact_table::{self, save_table},
     kill_count::{KillCount, describe_unknowns},
     master,
+    task_list::TaskList,
 };
-use crate::{Backups, inventory_values::MASTER_URLS};
+use crate::inventory_values::MASTER_URLS;
 use actions::prelude::*;
 use aurora::{
-    brief::TaskBrief,
     impact::{
         BackupSide, CsvRows, ImpactPrediction, JobGroup, LiveSide, MasterAnswer,
         RestoreImpact as Assessment, TaskFate, TaskTable, assess, predict,
     },
     mesos::state::FrameworkStatus,
-    types::ScheduledTask,
 };
 
 fields! {
@@ -185,18 +184,23 @@ const LOST_JOBS_SHOWN_MAX: usize = 3;
 const ITEMS_MAX: usize = 50;
 /// Number of newest backups per directory to compare with the running tasks.
 const LISTED_BACKUPS_MAX: usize = 6;
-/// Larger backups, in bytes, are only compared once they are chosen.
+/// Their size together. The others are only compared once they are chosen.
 const LISTED_BACKUP_BYTES_MAX: u64 = 256 << 20;
 
 #[async_trait]
 impl Probe for Impact {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.backup.as_str();
-        let mut side =
-            read_backup_side(context, path, self.sha256.as_ref().map(Text::as_str)).await?;
+        let mut side = backup_cache::side(
+            context,
+            path,
+            self.sha256.as_ref().map(Text::as_str),
+            Proof::Digest,
+        )
+        .await?;
         if let Some(url) = &self.staged {
             let tasks = fetch_staged_tasks(context, url, self.cluster.as_ref()).await?;
-            side = with_staged(side, &tasks);
+            side = with_staged(&side, &tasks)?.into();
         }
         let live = fetch_live_side(context, self.master.as_str()).await;
         let master_lists = crate::plans::lists_every_task(&live);
@@ -233,34 +237,24 @@ pub(super) async fn fetch_live_side(context: &Context<'_>, url: &str) -> LiveSid
     live
 }
 
-/// Reads the backup on this host and checks its digest.
-pub(super) async fn read_backup_side(
-    context: &Context<'_>,
-    path: &str,
-    sha256: Option<&str>,
-) -> Result<BackupSide, String> {
-    let read = decode_file(&*context.host, path, |pieces| {
-        read_with_digest(pieces, |reader| BackupSide::read(reader))
-    });
-    let (side, actual) = read.await?;
-    let side = side.map_err(|error| format!("{path}: {error}"))?;
-    let actual = actual.ok_or_else(|| format!("{path} could not be read completely"))?;
-    match sha256 {
-        Some(expected) if !actual.eq_ignore_ascii_case(expected) => {
-            Err(format!("the SHA-256 of {path} is {actual}, not {expected}"))
-        }
-        _ => Ok(side),
-    }
-}
-
-/// Replaces the tasks of the backup with the staged ones, because some may have been deleted.
-fn with_staged(mut side: BackupSide, tasks: &[ScheduledTask]) -> BackupSide {
-    side.tasks = TaskTable::default();
-    side.tasks_in_sql = false;
-    tasks
+/// Replaces the tasks of the backup with the staged ones, because some may have been deleted. `aurora_admin` lists little
+/// about a task, so the file says the rest.
+fn with_staged(file: &BackupSide, staged: &TaskList) -> Result<BackupSide, String> {
+    let mut side = BackupSide {
+        tasks: TaskTable::default(),
+        tasks_in_sql: false,
+        ..file.clone()
+    };
+    let described = file
+        .tasks
         .iter()
-        .for_each(|task| side.add(&TaskBrief::from_task(task)));
-    side
+        .filter(|task| staged.lacks_ended && (!task.state.is_active() || staged.has(task.id)));
+    for task in described.chain(staged.side.tasks.iter()) {
+        side.tasks.add_if_new(&task).map_err(error_text)?;
+    }
+    side.partition_deadlines
+        .extend(staged.side.partition_deadlines.clone());
+    Ok(side)
 }
 
 async fn save_evidence(
@@ -550,12 +544,9 @@ pub(super) fn join_owners(mut owners: Vec<String>, without_owner: usize) -> Stri
 /// Adds to the list of backups what restoring each of the newest ones would do.
 pub(super) async fn add_to_backup_list(
     context: &Context<'_>,
-    backups: &Backups,
+    live: &LiveSide,
     mut report: Report,
 ) -> Report {
-    let Some(master) = &backups.master else {
-        return report;
-    };
     let Some(entries) = report
         .outputs
         .get_mut("backups")
@@ -563,11 +554,10 @@ pub(super) async fn add_to_backup_list(
     else {
         return report;
     };
-    let live = fetch_live_side(context, master.as_str()).await;
     let mut compared = 0;
     for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
         if entry["fit"] == "yes"
-            && framework_refusal(entry["framework_id"].as_str(), &live).is_some()
+            && framework_refusal(entry["framework_id"].as_str(), live).is_some()
         {
             let rank = entry["rank"].as_i64().unwrap_or_default();
             entry["rank"] = rank.saturating_add(REFUSED_BACKUP_PENALTY).into();
@@ -576,12 +566,12 @@ pub(super) async fn add_to_backup_list(
             && compared < LISTED_BACKUPS_MAX
             && entry["bytes"]
                 .as_u64()
-                .is_some_and(|bytes| bytes <= LISTED_BACKUP_BYTES_MAX);
+                .is_some_and(|bytes| bytes * (compared as u64 + 1) <= LISTED_BACKUP_BYTES_MAX);
         let Some(path) = entry["path"].as_str().filter(|_| is_compared) else {
             entry["impact"] = "".into();
             continue;
         };
-        let result = kills_and_restarts(context, path, &live).await;
+        let result = kills_and_restarts(context, path, entry["sha256"].as_str(), live).await;
         if let Ok((kills, ..)) = result {
             entry["kills"] = kills.into();
         }
@@ -601,9 +591,10 @@ pub(super) async fn add_to_backup_list(
 async fn kills_and_restarts(
     context: &Context<'_>,
     path: &str,
+    sha256: Option<&str>,
     live: &LiveSide,
 ) -> Result<(u64, u64, bool), String> {
-    let side = read_backup_side(context, path, None).await;
+    let side = backup_cache::side(context, path, sha256, Proof::Version).await;
     let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
     kills_of_impact(&assess(&side, live))
 }

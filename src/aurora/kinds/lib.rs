@@ -3,6 +3,7 @@
 mod aftermath;
 mod api;
 mod backup;
+mod backup_cache;
 mod backups;
 pub mod client;
 mod cluster_watch;
@@ -49,6 +50,7 @@ mod staged_ids;
 mod staged_table;
 mod sweep;
 mod task_fates;
+mod task_list;
 mod unknown_tasks;
 mod vars;
 mod verdict;

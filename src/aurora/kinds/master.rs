@@ -6,14 +6,20 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    time::Duration,
+    sync::{Arc, Mutex, Weak},
+    time::{Duration, Instant},
 };
+
+use tokio::{sync::OnceCell, time::timeout};
 
 use super::{
     earlier_outputs::own_stops,
     registration::{Registrations, leaving_time},
 };
-use crate::{client::mesos::fetch_first_state, inventory_values::MASTER_URLS};
+use crate::{
+    client::mesos::{fetch_first_state, has_no_active_framework},
+    inventory_values::MASTER_URLS,
+};
 use actions::{declare::visit_group_references, prelude::*};
 use aurora::mesos::state::{FrameworkStatus, MasterState, MesosFramework};
 
@@ -27,6 +33,9 @@ fields! {
         pub url: Text,
         /// True if a scheduler must be registered, false if none may be.
         pub registered: Option<bool> = default,
+        /// With `registered: false`: true if the tasks are not needed. If the master's metrics count no active framework,
+        /// that is the answer, and the tasks are `unknown`.
+        pub brief: bool = default,
         /// The framework id. Without it, Aurora's framework is found by its name or its tasks.
         pub framework_id: Option<Text> = default,
         /// The register of an earlier `master` to compare with. It adds the outputs `lost` (tasks that no longer run) and
@@ -113,6 +122,8 @@ impl Spec for Master {
     }
 }
 
+/// A check shares an unfinished reading of the master that began at most this long ago.
+const SHARED_WITHIN: Duration = Duration::from_millis(500);
 const UNKNOWN_TASKS: &str = "the number of running tasks is unknown";
 /// Maximum number of lost tasks in a message.
 const LOST_SHOWN_MAX: usize = 20;
@@ -127,6 +138,13 @@ impl Probe for Master {
 
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let url = self.url.as_str();
+        if self.brief
+            && self.registered == Some(false)
+            && has_no_active_framework(url, &context.env.inventory.api).await
+        {
+            return Ok(Report::passes("no scheduler is registered")
+                .with_outputs(counted_outputs(None, false).into()));
+        }
         let state = match self.schedulers() {
             Some(_) => fetch_within_deadline(&leaving_time(context), url).await,
             None => fetch_within_deadline(context, url).await,
@@ -371,8 +389,29 @@ pub(super) async fn fetch_within_deadline(
     context: &Context<'_>,
     base: &str,
 ) -> Result<MasterState, String> {
-    let api = &context.env.inventory.api;
-    fetch_first_state(base, api, context.time_left().mul_f32(0.9)).await
+    /// The readings that are under way, with their start.
+    type Readings = Mutex<BTreeMap<String, (Instant, Weak<OnceCell<Result<MasterState, String>>>)>>;
+    let reading = {
+        let readings = context.env.caches.of::<Readings>();
+        let mut readings = hosts::lock(&readings);
+        let recent = readings
+            .get(base)
+            .filter(|(began, _)| began.elapsed() < SHARED_WITHIN);
+        recent
+            .and_then(|(_, reading)| reading.upgrade())
+            .filter(|reading| !reading.initialized())
+            .unwrap_or_else(|| {
+                let reading = Arc::default();
+                readings.insert(base.to_owned(), (Instant::now(), Arc::downgrade(&reading)));
+                reading
+            })
+    };
+    let (api, within) = (&context.env.inventory.api, context.time_left());
+    let state = reading.get_or_init(|| fetch_first_state(base, api, within.mul_f32(0.9)));
+    timeout(within.mul_f32(0.95), state)
+        .await
+        .map_err(|_| format!("{base} did not answer in time"))?
+        .clone()
 }
 
 /// Returns the ids of the running tasks and their number per job. Aurora names a task after its job.

@@ -19,6 +19,7 @@ fields! {
     /// - `usable`: `no` if no host has a usable backup, otherwise `yes`
     /// - `host`, `name`, `age`: of the newest one
     /// - `stale`: `yes` if it is older than the limit, or if its age is unknown
+    /// - `size_factor`: for `time_factor`; 1, and one more for each 50 MB of it
     /// - `warning`: what is wrong, only if there is no backup or if it is too old
     pub struct NewestBackup {
         /// The register with each host's `backups` outputs.
@@ -39,6 +40,7 @@ outputs! {
         age: Option<String>,
         stale: &'static str,
         warning: Option<String>,
+        size_factor: Option<u64>,
     }
 }
 
@@ -132,6 +134,7 @@ impl Probe for NewestBackup {
             age: Some(age),
             stale: yes_no(stale),
             warning: stale.then_some(warning),
+            size_factor: newest["bytes"].as_u64().map(|bytes| 1 + bytes / 50_000_000),
         };
         Ok(report.with_outputs(outputs.into()))
     }

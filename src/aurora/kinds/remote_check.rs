@@ -15,8 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout_at;
 
 use crate::{
-    Backup, Backups, LogLines, Replica, backup, backups, fetched_logs, log_lines, log_source,
-    replica, unknown_tasks,
+    LogLines, Replica, backups, fetched_logs, log_lines, log_source, replica, unknown_tasks,
 };
 use actions::{Environment, Secrets, Sink, prelude::*};
 use aurora::backups::BackupReport;
@@ -44,8 +43,8 @@ const NOTE_BYTES_MAX: usize = 4096;
 pub(super) enum FileProbe {
     Replica(Replica),
     LogLines(LogLines),
-    Backups(Backups),
-    Backup(Backup),
+    /// Compares a backup with the next one.
+    BackupChanges([String; 2]),
     /// Reads the tasks in a replica's log.
     HeldTasks {
         path: String,
@@ -165,12 +164,9 @@ async fn check_here(context: &Context<'_>, probe: &FileProbe) -> FileReport {
         FileProbe::LogLines(lines) => log_lines::check_on_host(context, lines)
             .await
             .map(FileReport::from),
-        FileProbe::Backups(kind) => backups::check_on_host(context, kind)
-            .await
-            .map(FileReport::from),
-        FileProbe::Backup(kind) => backup::check_on_host(context, kind)
-            .await
-            .map(FileReport::from),
+        FileProbe::BackupChanges([before, after]) => {
+            Ok(Report::passes(backups::describe_changes(context, before, after).await).into())
+        }
         FileProbe::HeldTasks { path } => unknown_tasks::read_tasks_on_host(context, path).await,
         FileProbe::Readable { path } => fetched_logs::read_entries_on_host(context, path).await,
         FileProbe::Compared(replica) => replica::check_with_values_on_host(context, replica).await,

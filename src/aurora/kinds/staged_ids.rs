@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::task_list::TaskList;
 use actions::prelude::*;
-use aurora::types::ScheduledTask;
 
 /// Maximum number of ids in a message.
 const SHOWN_MAX: usize = 3;
@@ -20,15 +20,21 @@ pub(super) struct StagedIds {
     /// Those of them that have ended.
     #[serde(default)]
     ended: BTreeSet<String>,
+    /// True if ended tasks were not listed.
+    #[serde(default)]
+    lacks_ended: bool,
 }
 
 impl StagedIds {
-    pub fn new(tasks: &[ScheduledTask]) -> Self {
-        let id = |task: &ScheduledTask| task.id().to_owned();
-        let ended = tasks.iter().filter(|task| task.status.is_terminal());
+    pub fn new(list: &TaskList) -> Self {
+        let tasks = || list.side.tasks.iter();
         Self {
-            ids: tasks.iter().map(id).collect(),
-            ended: ended.map(id).collect(),
+            ids: tasks().map(|task| task.id.to_owned()).collect(),
+            ended: tasks()
+                .filter(|task| task.state.is_terminal())
+                .map(|task| task.id.to_owned())
+                .collect(),
+            lacks_ended: list.lacks_ended,
         }
     }
 
@@ -44,18 +50,19 @@ impl StagedIds {
     }
 
     /// Describes the changes that a leader makes by itself. Any other difference is an error.
-    pub fn compare(&self, stored: &[ScheduledTask]) -> Result<String, String> {
-        let stored_ids: BTreeSet<&str> = stored.iter().map(ScheduledTask::id).collect();
+    pub fn compare(&self, stored: &TaskList) -> Result<String, String> {
         let missing = self.ids.iter().map(String::as_str);
         let (deleted, lost): (Vec<_>, Vec<_>) = missing
-            .filter(|id| !stored_ids.contains(id))
+            .filter(|id| !stored.has(id))
             .partition(|id| self.ended.contains(*id));
-        let added = stored.iter().filter(|task| !self.ids.contains(task.id()));
-        let (successors, others): (Vec<_>, Vec<_>) = added.partition(|task| {
-            let ancestor = task.ancestor_id.as_deref();
-            ancestor.is_some_and(|id| self.ids.contains(id) || stored_ids.contains(id))
+        let added = stored.side.tasks.iter().filter(|task| {
+            !(self.ids.contains(task.id) || self.lacks_ended && !task.state.is_active())
         });
-        let others: Vec<&str> = others.into_iter().map(ScheduledTask::id).collect();
+        let (successors, others): (Vec<_>, Vec<_>) = added.partition(|task| {
+            let ancestor = stored.ancestors.get(task.id);
+            ancestor.is_some_and(|id| self.ids.contains(id) || stored.has(id))
+        });
+        let others: Vec<&str> = others.into_iter().map(|task| task.id).collect();
         for (ids, what) in [(lost, "staged, but missing"), (others, "not staged")] {
             if !ids.is_empty() {
                 let first = clean::line(ids.iter().take(SHOWN_MAX).joined(", "));
@@ -76,7 +83,13 @@ impl StagedIds {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use aurora::types::{AssignedTask, ScheduleStatus};
+    use aurora::types::{AssignedTask, ScheduleStatus, ScheduledTask};
+
+    fn list(tasks: &[ScheduledTask]) -> TaskList {
+        let mut list = TaskList::default();
+        tasks.iter().for_each(|task| list.add(task));
+        list
+    }
 
     fn task(id: &str, status: ScheduleStatus, ancestor: Option<&str>) -> ScheduledTask {
         ScheduledTask {
@@ -95,7 +108,7 @@ mod tests {
         let runs = || task("runs", ScheduleStatus::Running, None);
         let ended = || task("ended", ScheduleStatus::Finished, None);
         let new = |ancestor| task("new", ScheduleStatus::Pending, ancestor);
-        let staged = StagedIds::new(&[runs(), ended()]);
+        let staged = StagedIds::new(&list(&[runs(), ended()]));
         for (stored, is_accepted) in [
             (vec![runs()], true),
             (vec![runs(), ended(), new(Some("runs"))], true),
@@ -103,7 +116,7 @@ mod tests {
             (vec![runs(), new(None)], false),
             (vec![ended(), new(Some("runs"))], false),
         ] {
-            let result = staged.compare(&stored);
+            let result = staged.compare(&list(&stored));
             assert_eq!(result.is_ok(), is_accepted, "{result:?}");
         }
     }

@@ -14,8 +14,10 @@ const CONSTRAINTS_FIELD: i16 = 20;
 /// Maximum number of constraints per task.
 const CONSTRAINTS_MAX: usize = 20;
 
-/// Returns the table in the saved format, or the reason why there is none.
-pub(super) fn encode(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
+/// Later rows have no events and constraints, which would be most of a large table.
+const DETAILED_MAX: usize = 10_000;
+
+pub(super) fn new() -> Result<Table, String> {
     let columns = vec![
         // Jobs in different environments often have the same name, so the whole key is shown.
         Column::groupable("key", "Job"),
@@ -29,35 +31,42 @@ pub(super) fn encode(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
         Column::with_kind("cpus", "CPU", ColumnKind::Number),
         Column::with_kind("ram_mb", "RAM MB", ColumnKind::Number),
     ];
-    let mut table = Table::new("staged tasks", columns).map_err(error_text)?;
-    for task in tasks {
-        let [job_key, role, environment, name] =
-            task.job_key().map_or_else(Default::default, |key| {
-                [key.to_string(), key.role, key.environment, key.name].map(clean::line)
-            });
-        let (cpus, ram, _) = resources(task);
-        let cells = [
-            job_key,
-            role,
-            environment,
-            name,
-            task.assigned_task.instance_id.to_string(),
-            task.status.to_string(),
-            task.assigned_task
-                .slave_host
-                .as_deref()
-                .map_or_else(String::new, clean::line),
-            phrase("", task.last_event_ms(), ""),
-            phrase("", cpus, ""),
-            phrase("", ram, ""),
-        ];
-        let key = clean::line(task.id());
-        table
-            .push(&key, &cells, detail_lines(task))
-            .map_err(error_text)?;
-    }
+    Table::new("staged tasks", columns).map_err(error_text)
+}
+
+pub(super) fn add(table: &mut Table, task: &ScheduledTask) -> Result<(), String> {
+    let [job_key, role, environment, name] = task.job_key().map_or_else(Default::default, |key| {
+        [key.to_string(), key.role, key.environment, key.name].map(clean::line)
+    });
+    let (cpus, ram, _) = resources(task);
+    let cells = [
+        job_key,
+        role,
+        environment,
+        name,
+        task.assigned_task.instance_id.to_string(),
+        task.status.to_string(),
+        task.assigned_task
+            .slave_host
+            .as_deref()
+            .map_or_else(String::new, clean::line),
+        phrase("", task.last_event_ms(), ""),
+        phrase("", cpus, ""),
+        phrase("", ram, ""),
+    ];
+    let key = clean::line(task.id());
+    let details = if table.len() < DETAILED_MAX {
+        detail_lines(task)
+    } else {
+        vec![DELETE_WARNING.to_owned()]
+    };
+    table.push(&key, &cells, details).map_err(error_text)?;
+    Ok(())
+}
+
+pub(super) fn encode(table: &Table) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
-    table::write(&table, &mut bytes).map_err(error_text)?;
+    table::write(table, &mut bytes).map_err(error_text)?;
     Ok(bytes)
 }
 

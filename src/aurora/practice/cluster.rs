@@ -302,6 +302,7 @@ fn make_plan(options: &Options) -> Result<ClusterPlan> {
         cluster: "practice".to_owned(),
         scenario: Some(options.scenario).filter(|_| !options.hide_scenario),
         seed: options.seed,
+        tasks: options.tasks,
         speed: options.speed,
         program,
         created_ms: now_ms(),

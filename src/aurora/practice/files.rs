@@ -9,7 +9,6 @@ use super::{
     layout::{Layout, SchedulerHome},
     plan::{ClusterPlan, LOOPBACK, OUTSIDE, PlannedScheduler, write_file, write_json},
     scheduler::{CLASS, VERSION},
-    writer::FRAME_BYTES,
 };
 
 /// The server set's path in ZooKeeper.
@@ -76,7 +75,7 @@ fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &Scheduler
         db = home.log_dir().display(),
         backups = home.backup_dir().display(),
         libprocess = scheduler.libprocess_port,
-        frame = FRAME_BYTES >> 10,
+        frame = plan.frame_bytes() >> 10,
     )
 }
 

@@ -4,6 +4,8 @@
 //! The newest backup was written while much was going on, as real ones are: tasks wait, start, drain and end, job
 //! updates are in progress, and a host is under maintenance. The later transactions have the outcome of each.
 
+mod large;
+
 use std::time::Duration;
 
 use aurora::value::{Map, Struct, TType, Value};
@@ -42,23 +44,23 @@ mod update_status {
 }
 
 /// A job of the history.
-struct Job {
-    role: &'static str,
-    environment: &'static str,
-    name: &'static str,
+struct Job<'a> {
+    role: &'a str,
+    environment: &'a str,
+    name: &'a str,
     instances: i32,
     cpus: f64,
     ram_mb: i64,
 }
 
-const fn job(
-    role: &'static str,
-    environment: &'static str,
-    name: &'static str,
+const fn job<'a>(
+    role: &'a str,
+    environment: &'a str,
+    name: &'a str,
     instances: i32,
     cpus: f64,
     ram_mb: i64,
-) -> Job {
+) -> Job<'a> {
     Job {
         role,
         environment,
@@ -140,6 +142,8 @@ pub struct ClusterHistory {
     pub later_transactions: Vec<Vec<Struct>>,
     /// The state at the end.
     pub state: SchedulerStore,
+    /// More running tasks of every snapshot and of `state`. They are too many to be copied into each.
+    pub bulk: Vec<Value>,
 }
 
 /// Creates the history that ends at `now_ms`.
@@ -196,6 +200,7 @@ pub fn generate(
         framework_id: generator.framework_id,
         backups,
         later_transactions: since,
+        bulk: Vec::new(),
         state,
     }
 }

@@ -236,6 +236,7 @@ async fn serve(layout: Layout, plan: ClusterPlan) -> Result<()> {
         state: RefCell::new(state),
         connections: RefCell::default(),
         torn_down: Notify::new(),
+        task_lists: RefCell::default(),
     });
     let _server = web::serve(
         listener,
@@ -283,6 +284,10 @@ async fn keep_announced(plan: ClusterPlan, mut session: zookeeper_client::Client
     }
 }
 
+fn tasks_placeholder(framework_id: &str) -> Value {
+    format!("the tasks of {framework_id}").into()
+}
+
 /// The status and text of a refused request.
 type ErrorResponse = (StatusCode, String);
 
@@ -297,6 +302,8 @@ struct PracticeMaster {
     connections: RefCell<BTreeMap<String, u32>>,
     /// Signals that a framework was removed.
     torn_down: Notify,
+    /// The running tasks of each framework in JSON, until they change.
+    task_lists: RefCell<BTreeMap<String, String>>,
 }
 
 impl PracticeMaster {
@@ -308,7 +315,9 @@ impl PracticeMaster {
             .trim_end_matches('/');
         if request.method == Method::GET {
             return match path {
-                "/state" | "/state.json" => web::json(&self.state_json()),
+                "/state" | "/state.json" => {
+                    web::plain(StatusCode::OK, "application/json", self.state_page())
+                }
                 "/health" => web::empty(StatusCode::OK),
                 "/redirect" => web::redirect(&format!("//localhost:{}", self.plan.master_port)),
                 "/metrics/snapshot" => web::json(&self.metrics_json()),
@@ -484,7 +493,11 @@ impl PracticeMaster {
             let excess = state.ended.len().saturating_sub(COMPLETED_MAX);
             state.ended.drain(..excess);
         }
-        self.save()?;
+        self.task_lists.take();
+        // Thousands of kills cannot each write a large state. The next start of a task saves them.
+        if self.plan.tasks.is_none() {
+            self.save()?;
+        }
         std::fs::OpenOptions::new()
             .create(true)
             .append(true)
@@ -508,8 +521,27 @@ impl PracticeMaster {
             state.tasks.insert(task.id.clone(), task);
         }
         drop(state);
+        self.task_lists.take();
         self.save()?;
         Ok(web::json(&refused))
+    }
+
+    /// The running tasks are added as text, because a tree of them needs ten times the memory.
+    fn state_page(&self) -> String {
+        let (state, mut lists) = (self.state.borrow(), self.task_lists.borrow_mut());
+        state.frameworks.keys().chain(state.removed.keys()).fold(
+            self.state_json().to_string(),
+            |page, id| {
+                let list = lists.entry(id.clone()).or_insert_with(|| {
+                    state
+                        .tasks_of(id)
+                        .map(|task| task_json(task).to_string())
+                        .collect::<Vec<_>>()
+                        .join(",")
+                });
+                page.replacen(&tasks_placeholder(id).to_string(), list, 1)
+            },
+        )
     }
 
     fn state_json(&self) -> Value {
@@ -525,10 +557,14 @@ impl PracticeMaster {
                     })
                     .collect()
             });
+        let mut on_agent = BTreeMap::<_, Vec<_>>::new();
+        for task in state.tasks.values() {
+            on_agent.entry(&task.slave_id).or_default().push(task);
+        }
         let (mut slaves, mut recovered) = (Vec::new(), Vec::new());
         for (id, host) in &state.agents {
             if are_agents_back {
-                slaves.push(self.agent_json(&state, id, host));
+                slaves.push(self.agent_json(on_agent.get(id).map_or(&[], Vec::as_slice), id, host));
             } else {
                 recovered.push(json!({ "id": id, "hostname": host, "port": 5051 }));
             }
@@ -557,11 +593,12 @@ impl PracticeMaster {
         })
     }
 
-    fn agent_json(&self, state: &PracticeMasterState, id: &str, host: &str) -> Value {
-        let used = state.tasks.values().filter(|task| task.slave_id == id);
-        let (cpus, mem, disk) = used.fold((0.0, 0.0, 0.0), |(cpus, mem, disk), task| {
-            (cpus + task.cpus, mem + task.mem, disk + task.disk)
-        });
+    fn agent_json(&self, tasks: &[&MasterTask], id: &str, host: &str) -> Value {
+        let (cpus, mem, disk) = tasks
+            .iter()
+            .fold((0.0, 0.0, 0.0), |(cpus, mem, disk), task| {
+                (cpus + task.cpus, mem + task.mem, disk + task.disk)
+            });
         json!({
             "id": id,
             "hostname": host,
@@ -585,11 +622,7 @@ impl PracticeMaster {
         are_agents_back: bool,
     ) -> Value {
         let linked = self.is_connected(id);
-        let tasks: Vec<Value> = state
-            .tasks_of(id)
-            .filter(|_| are_agents_back)
-            .map(task_json)
-            .collect();
+        let tasks = Vec::from_iter(are_agents_back.then(|| tasks_placeholder(id)));
         let ended: Vec<Value> = state
             .ended
             .iter()

@@ -175,6 +175,8 @@ pub struct Options {
     pub schedulers: usize,
     /// Seeds names, ids and counts.
     pub seed: u64,
+    /// The number of tasks of a large cluster.
+    pub tasks: Option<usize>,
     /// The factor by which waits are shortened.
     pub speed: f64,
     /// Whether a real ZooKeeper may be used if one is installed.
@@ -195,6 +197,7 @@ impl Options {
             scenario: Scenario::CorruptLog,
             schedulers: 3,
             seed: 1,
+            tasks: None,
             speed: SPEED_DEFAULT,
             zookeeper: true,
             machines: None,

@@ -38,6 +38,9 @@ pub struct ClusterPlan {
     pub scenario: Option<Scenario>,
     /// The seed of its content.
     pub seed: u64,
+    /// The number of tasks of a large cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tasks: Option<usize>,
     /// The factor by which waits are shortened.
     pub speed: f64,
     /// The binary that runs it.
@@ -118,6 +121,16 @@ impl ClusterPlan {
             return Err(PracticeError::NoCluster(layout.dir().to_owned()));
         }
         read_json(&path)
+    }
+
+    /// The size of the log's frames. Every snapshot needs several, as on a real site.
+    pub fn frame_bytes(&self) -> usize {
+        (self.tasks.unwrap_or(0) / 1000).clamp(1, 256) * 2048
+    }
+
+    /// Lengthens a time for the work on a large state.
+    pub fn for_size(&self, time: Duration) -> Duration {
+        time * (1 + self.tasks.unwrap_or(0) as u32 / 5_000)
     }
 
     /// The scheduler with this name.

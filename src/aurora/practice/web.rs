@@ -22,7 +22,7 @@ use tokio::{
 use super::error::{IoContext as _, PracticeError, Result};
 
 /// The largest request: a log entry of the protocol is at most half a MiB, written as hexadecimal digits.
-const BODY_BYTES_MAX: usize = 8 << 20;
+const BODY_BYTES_MAX: usize = 256 << 20;
 /// A client that sends no header for so long is dropped.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use aurora::tbinary::encode_struct;
+use aurora::{tbinary::encode_struct, value::Value};
 use logs::replog::{ActionKind, LogAction, VotingStatus};
 
 use super::{
@@ -26,8 +26,6 @@ use super::{
     },
 };
 
-/// Frames of the cluster's log: small, so that a small cluster's snapshot is framed as a large one's is.
-pub const FRAME_BYTES: usize = 2048;
 /// The proposal under which the history was written.
 const PROPOSAL: u64 = 3;
 /// The framework's name.
@@ -38,10 +36,13 @@ const FAILOVER_SECONDS: f64 = 1_814_400.0;
 /// Writes everything that is on disk before the first process starts.
 pub fn write(layout: &Layout, plan: &ClusterPlan, scenario: Scenario) -> Result<()> {
     let count = plan.schedulers.len();
-    let history = history::generate(scenario, plan.seed, plan.speed, count, plan.created_ms);
-    write_backups(layout, plan, &history)?;
+    let mut history = history::generate(scenario, plan.seed, plan.speed, count, plan.created_ms);
+    if let Some(tasks) = plan.tasks {
+        history.enlarge(tasks, plan.seed, plan.created_ms);
+    }
+    write_backups(layout, plan, &mut history)?;
     write_master(layout, plan, &history, scenario)?;
-    let actions = actions(&history);
+    let actions = actions(history, plan.frame_bytes());
     for (index, scheduler) in plan.schedulers.iter().enumerate() {
         let home = layout.home(&scheduler.name);
         let dir = home.log_dir();
@@ -62,7 +63,7 @@ fn last_line(position: usize) -> String {
     format!("I{at}     1 replica.cpp:537] Replica received write request for position {position}\n")
 }
 
-fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) -> Result<()> {
+fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &mut ClusterHistory) -> Result<()> {
     for backup in &history.backups {
         let Some(scheduler) = plan.schedulers.get(backup.leader) else {
             continue;
@@ -70,7 +71,7 @@ fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &ClusterHistory) 
         let at = jiff::Timestamp::from_millisecond(backup.at_ms).unwrap_or_default();
         let name = file_name(&at.to_zoned(jiff::tz::TimeZone::system()));
         let path = layout.home(&scheduler.name).backup_dir().join(name);
-        fs::write(&path, encode_struct(&backup.snapshot))
+        fs::write(&path, backup.encode_with(&mut history.bulk, encode_struct))
             .and_then(|()| {
                 File::options()
                     .write(true)
@@ -111,7 +112,12 @@ fn write_master(
     state
         .frameworks
         .insert(history.framework_id.clone(), framework);
-    for task in history.state.tasks.values() {
+    for task in history
+        .state
+        .tasks
+        .values()
+        .chain(history.bulk.iter().filter_map(Value::as_struct))
+    {
         let mut mesos_task = master_task(task, &history.framework_id, plan.created_ms);
         let ended = match task_status(task) {
             status::RUNNING => {
@@ -144,19 +150,19 @@ fn append_action(bytes: Vec<u8>) -> (ActionKind, Vec<u8>) {
 }
 
 /// Returns all actions of the replicated log, in order.
-fn actions(history: &ClusterHistory) -> Vec<(ActionKind, Vec<u8>)> {
+fn actions(mut history: ClusterHistory, frame_bytes: usize) -> Vec<(ActionKind, Vec<u8>)> {
     let mut actions = vec![(ActionKind::Nop { tombstone: false }, Vec::new())];
     actions.push(append_action(noop()));
     // Two snapshots are enough for a log with a truncated beginning.
     for backup in history.backups.iter().rev().take(2).rev() {
         let first = actions.len() as u64;
-        let frames = snapshot(&backup.snapshot, FRAME_BYTES);
+        let frames = backup.encode_with(&mut history.bulk, |whole| snapshot(whole, frame_bytes));
         actions.extend(frames.into_iter().map(append_action));
         actions.push((ActionKind::Truncate { to: first }, Vec::new()));
     }
     for ops in &history.later_transactions {
         actions.extend(
-            transaction(ops.clone(), FRAME_BYTES)
+            transaction(ops.clone(), frame_bytes)
                 .into_iter()
                 .map(append_action),
         );

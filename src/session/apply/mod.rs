@@ -94,6 +94,7 @@ impl State {
         self.dispatch(at, event)?;
         if matches!(event, Event::AttemptFinished { .. }) {
             self.note_failed_entry();
+            self.scale_time_limits();
         }
         if event.is_durable() {
             self.seq += 1;

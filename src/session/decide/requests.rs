@@ -34,7 +34,7 @@ impl DecisionDraft<'_> {
             earlier_outputs: self.earlier_outputs(&kind),
             kind,
             delay_ms: after_ms,
-            timeout_ms: CHECK_TIMEOUT_MS,
+            timeout_ms: CHECK_TIMEOUT_MS * self.state.time_factor,
         }
     }
 

@@ -497,7 +497,7 @@ fn run_check_on_host(
             "sha256": "ab", "tasks": TASKS_IN_BACKUP, "jobs": 4, "age": "1h 5min", "fit": "yes",
         }]})),
         Typed::Backup(_) => holds(
-            json!({ "tasks": TASKS_IN_BACKUP, "age": "1h 5min", "stale": "no", "timestamp_ms": BACKUP_MS }),
+            json!({ "tasks": TASKS_IN_BACKUP, "active": TASKS_IN_BACKUP, "age": "1h 5min", "stale": "no", "timestamp_ms": BACKUP_MS }),
         ),
         Typed::LogLines(lines) => {
             let restored = machine

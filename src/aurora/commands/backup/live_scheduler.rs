@@ -6,9 +6,10 @@ use std::{
 };
 
 use aurora::{
+    api::ApiMethod,
     brief::TaskBrief,
     impact::{BackupSide, MasterAnswer, SchedulerSide, TaskTable},
-    types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate, TaskQuery},
+    types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate},
     version::AuroraVersion,
 };
 use aurora_kinds::client::{ClientOptions, SchedulerClient};
@@ -79,17 +80,18 @@ fn version_text(version: &AuroraVersion) -> Option<String> {
 }
 
 async fn read_tasks(client: &SchedulerClient) -> Option<TaskTable> {
-    let query = TaskQuery::default();
-    let answer = match client.get_tasks_without_configs(&query).await {
-        Ok(answer) => answer,
-        // From 0.22 that call fails as soon as one task has no executor.
-        Err(_) => client.get_tasks_status(&query).await.ok()?,
-    };
-    let mut table = TaskTable::default();
-    for task in &answer.value {
-        table.add(&TaskBrief::from_task(task)).ok()?;
+    // From 0.22 the first call fails as soon as one task has no executor.
+    for method in [ApiMethod::GetTasksWithoutConfigs, ApiMethod::GetTasksStatus] {
+        let mut side = BackupSide::default();
+        if client
+            .each_task(method, |task| side.add(&TaskBrief::from_task(&task)))
+            .await
+            .is_ok()
+        {
+            return side.overflow.is_none().then_some(side.tasks);
+        }
     }
-    Some(table)
+    None
 }
 
 async fn read_quotas(

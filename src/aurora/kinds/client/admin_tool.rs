@@ -34,7 +34,7 @@ use aurora::{
 use hosts::{DiscardOutput, Host, ProgramEnd, Run, StopSignal};
 
 /// Maximum size of the output of `aurora_admin`: 100,000 staged tasks need about 12 MB.
-const STDOUT_BYTES_MAX: usize = 64 << 20;
+const STDOUT_BYTES_MAX: usize = 256 << 20;
 
 /// The command and how to run it.
 #[derive(Clone, Debug)]

@@ -19,6 +19,9 @@ const QUOTED_BYTES_MAX: usize = 200;
 /// Text of a scheduler's page if it knows no leader. The call was not processed then.
 pub(super) const NO_LEADER_PAGE: &str = "No Leader Found";
 
+/// Takes the body of a good answer piece by piece, so that it needs no limit.
+pub(super) type TakePiece<'a> = &'a mut (dyn FnMut(&[u8]) -> Result<(), ClientError> + Send);
+
 /// One server and the settings for it.
 #[derive(Clone, Debug)]
 pub(super) struct HttpClient {
@@ -91,7 +94,7 @@ impl HttpClient {
         if url.scheme() == "https" {
             request = self.with_login(request);
         }
-        self.send(request, &url, limit).await
+        self.send(request, &url, limit, None).await
     }
 
     fn with_login(&self, request: RequestBuilder) -> RequestBuilder {
@@ -106,12 +109,13 @@ impl HttpClient {
         request: RequestBuilder,
         url: &Url,
         limit: usize,
+        take: Option<TakePiece<'_>>,
     ) -> Result<RawResponse, ClientError> {
         let started = std::time::Instant::now();
         let response = with_wait_message(
             self.base.as_str(),
             self.read_timeout,
-            send(request, url, limit),
+            send(request, url, limit, take),
         )
         .await;
         let server = url.origin().ascii_serialization();
@@ -148,7 +152,7 @@ fn bad_url(url: &str, why: impl Into<String>) -> ClientError {
     }
 }
 
-fn too_large(url: &Url, limit: usize) -> ClientError {
+pub(super) fn too_large(url: &Url, limit: usize) -> ClientError {
     ClientError::TooLarge {
         url: url.to_string(),
         limit,
@@ -170,14 +174,17 @@ async fn send(
     request: RequestBuilder,
     url: &Url,
     limit: usize,
+    take: Option<TakePiece<'_>>,
 ) -> Result<RawResponse, ClientError> {
     let mut response = request
         .send()
         .await
         .map_err(|error| transport_error(&error, url, Sent::No))?;
-    if response
-        .content_length()
-        .is_some_and(|length| length > limit as u64)
+    let mut take = take.filter(|_| response.status() == StatusCode::OK);
+    if take.is_none()
+        && response
+            .content_length()
+            .is_some_and(|length| length > limit as u64)
     {
         return Err(too_large(url, limit));
     }
@@ -191,6 +198,12 @@ async fn send(
         .await
         .map_err(|error| transport_error(&error, url, Sent::Maybe))?
     {
+        if let Some(take) = &mut take {
+            take(&piece)?;
+            // Decoding must not keep other checks waiting.
+            tokio::task::yield_now().await;
+            continue;
+        }
         if body.len() + piece.len() > limit {
             return Err(too_large(url, limit));
         }

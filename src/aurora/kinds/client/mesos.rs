@@ -294,6 +294,25 @@ async fn fetch_json<T: DeserializeOwned>(
     serde_json::from_slice(&body).ok()
 }
 
+/// True only if a leading master says so at once in its metrics.
+pub async fn has_no_active_framework(bases: &str, api: &ApiConfig) -> bool {
+    let options = &MasterOptions::from_api(api);
+    let answers = bases.split(',').map(|base| async move {
+        let client = MasterClient::new(base.trim(), options).ok()?;
+        let counters = timeout(Duration::from_secs(1), fetch_metrics(&client, &client.base))
+            .await
+            .ok()??;
+        counter(&counters, "master/elected").filter(|elected| *elected > 0.0)?;
+        Some(counter(&counters, "master/frameworks_active")? as u64)
+    });
+    futures_util::future::join_all(answers)
+        .await
+        .into_iter()
+        .max()
+        .flatten()
+        == Some(0)
+}
+
 /// Counts the running tasks again and again, with the metrics of the leading master. This is much cheaper than the
 /// complete state.
 #[derive(Debug, Default)]

@@ -7,8 +7,7 @@ use aurora::version::AuroraVersion;
 use hosts::tls::Trust;
 use text::secret::Secret;
 
-/// Default maximum size of a body. 20,000 staged tasks need 29 MB in TJSON, so this is enough for about 170,000
-/// tasks, or 280,000 in the binary protocol. Decoding needs about ten times the size of the body in memory.
+/// Default maximum size of a body that is decoded as a whole, which needs about ten times as much memory.
 pub const BODY_BYTES_MAX: usize = 256 << 20;
 
 /// User and password for HTTP Basic authentication.

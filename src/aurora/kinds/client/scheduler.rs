@@ -10,6 +10,8 @@
 //! The time to connect, between two pieces of data and for the whole call is limited, and so is the size of the
 //! answer. Whether to repeat a call is up to the caller.
 
+mod task_lists;
+
 use reqwest::{
     StatusCode, Url,
     header::{ACCEPT, CONTENT_TYPE},
@@ -18,7 +20,7 @@ use reqwest::{
 use super::{
     admin_tool::{self, AdminTool},
     error::{ClientError, Sent},
-    http::{HttpClient, NO_LEADER_PAGE, RawResponse, printable_start},
+    http::{HttpClient, NO_LEADER_PAGE, RawResponse, TakePiece, printable_start},
     options::{ClientOptions, Protocol},
 };
 use actions::wording::error_text;
@@ -375,7 +377,14 @@ impl SchedulerClient {
         args: Struct,
         pick: impl FnOnce(&Response) -> Option<T>,
     ) -> ApiResult<T> {
-        let response = self.call(method, args).await?;
+        Self::result_of(method, &self.call(method, args).await?, pick)
+    }
+
+    fn result_of<T>(
+        method: ApiMethod,
+        response: &Response,
+        pick: impl FnOnce(&Response) -> Option<T>,
+    ) -> ApiResult<T> {
         let text = response.text();
         if !matches!(response.code, ResponseCode::Ok | ResponseCode::Warning) {
             return Err(ClientError::Api {
@@ -383,7 +392,7 @@ impl SchedulerClient {
                 text,
             });
         }
-        let value = pick(&response).ok_or(ClientError::NoResult {
+        let value = pick(response).ok_or(ClientError::NoResult {
             method: method.name(),
         })?;
         Ok(ApiReply {
@@ -412,15 +421,37 @@ impl SchedulerClient {
         if let Some(tool) = &self.options.admin_tool
             && let Some(call) = AdminTool::convert_call(method, &args)?
         {
-            return self
-                .call_admin_tool(tool, &call, &api::query_from_args(&args))
-                .await;
+            let reply = self.call_admin_tool(tool, &call).await?;
+            return Ok(admin_tool::to_response(
+                &call,
+                reply,
+                &api::query_from_args(&args),
+            ));
         }
-        let session =
-            self.options.legacy_session && version.supports(Feature::SessionKey).is_possible();
+        let protocol = self.options.protocol;
+        Self::decode(
+            method,
+            protocol,
+            &self.post(method, args, protocol, None).await?,
+        )
+    }
+
+    async fn post(
+        &self,
+        method: ApiMethod,
+        args: Struct,
+        protocol: Protocol,
+        take: Option<TakePiece<'_>>,
+    ) -> Result<RawResponse, ClientError> {
+        let session = self.options.legacy_session
+            && self
+                .options
+                .version
+                .supports(Feature::SessionKey)
+                .is_possible();
         let message = method.call(args, session);
         let url = self.http.url(api::API_PATH);
-        let (content_type, body) = match self.options.protocol {
+        let (content_type, body) = match protocol {
             Protocol::Binary => (CONTENT_TYPE_TBINARY, tbinary::encode_message(&message)),
             Protocol::Json => {
                 let body = tjson::encode_message(&message)
@@ -437,16 +468,24 @@ impl SchedulerClient {
             .body(body);
         let raw = self
             .http
-            .send(request, &url, self.options.body_bytes_max)
+            .send(request, &url, self.options.body_bytes_max, take)
             .await?;
         if raw.status != StatusCode::OK {
             return Err(raw.status_error());
         }
-        let reply = match self.options.protocol {
+        Ok(raw)
+    }
+
+    fn decode(
+        method: ApiMethod,
+        protocol: Protocol,
+        raw: &RawResponse,
+    ) -> Result<Response, ClientError> {
+        let reply = match protocol {
             Protocol::Binary => tbinary::decode_message(&raw.body).map_err(error_text),
             Protocol::Json => tjson::decode_message(&raw.body).map_err(error_text),
         };
-        let reply = reply.map_err(|why| not_thrift(&url, why, &raw.body))?;
+        let reply = reply.map_err(|why| not_thrift(&raw.url, why, &raw.body))?;
         let method = method.name();
         match reply.kind {
             MessageKind::Exception => {
@@ -463,7 +502,7 @@ impl SchedulerClient {
                     "it is not a reply to {method}, but {kind:?} {:?}",
                     reply.name
                 );
-                Err(not_thrift(&url, why, &raw.body))
+                Err(not_thrift(&raw.url, why, &raw.body))
             }
         }
     }
@@ -474,17 +513,23 @@ impl SchedulerClient {
         &self,
         tool: &AdminTool,
         call: &AdminCall,
-        query: &TaskQuery,
-    ) -> Result<Response, ClientError> {
-        let vars = self.vars().await.ok();
+    ) -> Result<AdminReply, ClientError> {
+        let vars = self.vars_if_open().await?;
         let name = vars.and_then(|vars| Some(vars.flags()?.get("cluster_name")?.to_owned()));
-        let reply = self.run_admin_tool(tool, call).await?;
-        let mut response = admin_tool::to_response(call, reply, query);
-        response.server_info = Some(ServerInfo {
+        let mut reply = self.run_admin_tool(tool, call).await?;
+        reply.response.server_info = Some(ServerInfo {
             cluster_name: name,
             ..ServerInfo::default()
         });
-        Ok(response)
+        Ok(reply)
+    }
+
+    /// Fails if the port is closed, because `aurora_admin` would wait ten minutes for it.
+    async fn vars_if_open(&self) -> Result<Option<Vars>, ClientError> {
+        match self.vars().await {
+            Err(error) if error.is_refused() => Err(error),
+            vars => Ok(vars.ok()),
+        }
     }
 
     async fn run_admin_tool(

@@ -8,9 +8,9 @@ use std::{
 
 use super::{Way, backup_soundness, best_backup, costs::Costs, file::PlanFile};
 use crate::{
+    backup_cache::{self, Proof},
     backups::decode_file,
     fetched_logs::{FetchedLog, read_together},
-    impact::read_backup_side,
 };
 use actions::prelude::*;
 use aurora::{
@@ -172,10 +172,11 @@ impl Sources {
         }
         let name = host_of(entry);
         let there = context.for_host(&name, context.env.host(&name).map_err(Obstacle::Here)?);
-        let side = read_backup_side(
+        let side = backup_cache::side(
             &there,
             entry["path"].as_str().unwrap_or_default(),
             entry["sha256"].as_str(),
+            Proof::Digest,
         )
         .await
         .map_err(Obstacle::Here)?;

@@ -32,7 +32,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The time limit for a connection to a port on this machine.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time limit for a call to the master.
-const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_mins(1);
 
 const SERVICE: &str = "SchedulerDriverService";
 const THREAD: &str = "SchedulerDriverService STARTING";

@@ -271,7 +271,9 @@ fn scaled_timeout(core: &Core, flag: &str) -> Duration {
     if real >= UNCOMPRESSED_FROM {
         real
     } else {
-        core.plan.compress_time(real).max(LIMIT_MIN)
+        core.plan
+            .compress_time(real)
+            .max(core.plan.for_size(LIMIT_MIN))
     }
 }
 
@@ -288,6 +290,7 @@ async fn write_snapshots(core: &Core) {
         .plan
         .compress_time(core.flags.time("dlog_snapshot_interval"))
         .max(Duration::from_secs(1));
+    let interval = core.plan.for_size(interval);
     loop {
         sleep(interval).await;
         if core.lifecycle.get() == SchedulerLifecycle::Active {

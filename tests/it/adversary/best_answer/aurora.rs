@@ -258,7 +258,7 @@ impl Site {
                 let own = self.backups.iter().filter(|(at, _)| HOSTS[*at] == host);
                 seen(json!({ "backups": own.map(|(_, changes)| entry(host, *changes)).collect::<Vec<_>>() }))
             }
-            Typed::Backup(file) => self.why_unreadable(host, file.path.as_str()).unwrap_or_else(|| seen(json!({ "tasks": TASKS_IN_BACKUP, "age": "1h", "stale": "no", "timestamp_ms": 1 }))),
+            Typed::Backup(file) => self.why_unreadable(host, file.path.as_str()).unwrap_or_else(|| seen(json!({ "tasks": TASKS_IN_BACKUP, "active": TASKS_IN_BACKUP, "age": "1h", "stale": "no", "timestamp_ms": 1 }))),
             Typed::RebuiltLog(_) | Typed::RecoveryPlans(_) if let Some(at) = included(known).find(|at| !self.is_on(*at)) => silence(HOSTS[at]),
             Typed::RebuiltLog(_) => {
                 let (mut outputs, changes) = (run_check(&mut self.cluster, kind, host, known).outputs, self.logs_on(included(known)));
