@@ -173,7 +173,10 @@ impl State {
             return None;
         }
         let mut stopped = step.rows.iter().filter_map(stopped_problem);
+        // Nothing can run again before a returned host is stopped.
+        let returned = self.running_excluded_host().and(service_runs.clone());
         in_doubt
+            .or(returned)
             .or(silent)
             .or(service_runs)
             .or_else(|| stopped.clone().next().and_then(|_| missing_value()))

@@ -103,6 +103,13 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         Typed::NewestBackup(_) => holds(
             json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
         ),
+        Typed::Leader(_)
+            if cluster
+                .leader
+                .is_some_and(|leader| included(known).all(|at| at != leader)) =>
+        {
+            Report::fails("an excluded host leads")
+        }
         Typed::Leader(leader) => who_leads(cluster, leader),
         Typed::OtherRestore(check) => other_restore(cluster, check, known),
         Typed::LogGroup(group) => {

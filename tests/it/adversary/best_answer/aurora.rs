@@ -167,9 +167,10 @@ impl Model for Site {
         self.cluster.advance_to(now_ms);
     }
 
+    /// An excluded host that boots during an election can register before the session stops it. No answer changes that, so it
+    /// does not count here.
     fn kept(&self) -> Option<Changes> {
-        self.state
-            .filter(|_| self.cluster.serves() && !self.cluster.orphaned)
+        self.state.filter(|_| self.cluster.serves())
     }
 
     fn readable(&self) -> Changes {

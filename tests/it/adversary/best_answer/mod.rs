@@ -144,6 +144,7 @@ impl<M: Model> Run<'_, M> {
                 })
                 .ok_or(format!("no way on: {}", problem.headline))?;
             self.note(&remedy.label);
+            self.reads_until = self.sim.now.mono_ms + TYPING_MS;
             match &remedy.action {
                 RemedyAction::Wait => {
                     self.has_waited = true;
