@@ -222,7 +222,7 @@
   title: Write the recovered log
   why: Every replica then has the same log, so an election loses nothing.
   expect: The same files on every host, each compared by its SHA-256.
-  by_hand: See the commands (h) of “Recover the log, or restore a backup?”.
+  by_hand: See the commands of “Recover the log, or restore a backup?”.
   on: schedulers
   when: writes_recovered_log
   danger: changes
@@ -299,7 +299,7 @@
     {{ outputs.copied.reason }}
   expect: >-
     If you go on, this session ends, and its cleanup starts the schedulers. It is better to write the log to the
-    last host too. To do that, go back (b) to “Recover the log, or restore a backup?”.
+    last host too. To do that, go back to “Recover the log, or restore a backup?”.
   by_hand: Compare the directories with that of {{ outputs.final.host }}.
   when: { all: [checks_copies, one_copy_is_bad] }
   danger: reads
@@ -322,7 +322,7 @@
     headline: "The copies are not good: {{ outputs.copied.headline }}"
     means: "{{ outputs.copied.reason }}. To recover the log after all, go back (b)."
   expect: >-
-    To recover the log after all, go back (b) to “Recover the log, or restore a backup?”. It has not been given up
+    To recover the log after all, go back to “Recover the log, or restore a backup?”. It has not been given up
     yet. If you go on, you restore a backup next, and all logs that are there now are renamed and kept.
   by_hand: Compare the directories with that of {{ outputs.final.host }}.
   on: schedulers
@@ -342,7 +342,7 @@
   why: >-
     The log can still be recovered: {{ outputs.final.reason }}. You chose to restore a backup instead.
   expect: >-
-    To recover the log, go back (b) to “Recover the log, or restore a backup?”. If you go on, the old logs are renamed with the
+    To recover the log, go back to “Recover the log, or restore a backup?”. If you go on, the old logs are renamed with the
     others and kept, and you choose a backup, with or without the log's later changes.
   by_hand: Decide, and write down why.
   when: { all: [can_recover_log, { not: repairs_log }] }

@@ -50,11 +50,11 @@
     A scheduler with an empty log kills all tasks that it does not know, as soon as it reaches the Mesos master.
     It must therefore not find the master, must not give up waiting for it, and must not clean up.
   expect: >-
-    The preview (w) shows which lines change. Firstlight keeps the original. The value is 360mins, because the
+    Only the lines of these flags change, and the original is kept. The value is 360mins, because the
     scheduler refuses 360min. The new master address has a path, and nothing answers there.
   by_hand: |-
     sudo cp -a {{ host.flags_file }} {{ host.flags_file }}.original
-    # Edit the file as w shows it. Change the lines that set these flags now,
+    # Edit the file. Change the lines that set these flags now,
     # even if a variable has another name:
     #   mesos_master_address={{ cluster.prepared_master_address }}
     #   max_registration_delay=360mins
@@ -281,6 +281,8 @@
   by_hand: |-
     {{ service.scheduler.release }}
     sudo rm {{ host.log_dir }}.held
+  on_paper: |-
+    {{ service.scheduler.release }}
   on: schedulers
   when: replaces_log
   danger: changes

@@ -63,9 +63,12 @@
   why: A scheduler calls itself leader before it has read its log. Until then it refuses to commit.
   expect: Its storage answers, it is not registered, and no backup is staged.
   by_hand: |-
-    curl -s http://{{ host.http_at }}/vars
+    # aurora_admin finds no isolated leader through ZooKeeper, so give it the address.
+    # Take auth_mechanism from your own clusters.json, such as KERBEROS.
+    mkdir -p ~/isolated
+    echo '[{"name": "isolated", "scheduler_uri": "{{ host.api_url }}", "auth_mechanism": "UNAUTHENTICATED"}]' > ~/isolated/clusters.json
     # This must say that no backup is loaded:
-    aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect {{ cluster.name }}
+    AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
   danger: reads
   gates:
@@ -201,6 +204,10 @@
   why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  on_paper: |-
+    # Optional, and recommended: it kills fewer tasks. Copy the renamed logs to one machine.
+    # Name the result scheduler-backup-SOMETHING, and choose it in the next step.
+    firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
   when: log_is_lost
   danger: reads
   confirm: key
@@ -291,6 +298,9 @@
     are kept next to the journal. If the master cannot say what runs, the restore goes on without a prediction. If
     it has removed the backup's framework, the backup is refused.
   by_hand: firstlight backup impact {{ inputs.backup.path }} --cluster {{ cluster.name }}
+  on_paper: |-
+    # Optional, and recommended: it names the tasks that are killed, and their owners.
+    firstlight backup impact {{ inputs.backup.path }} --cluster {{ cluster.name }}
   on: { host: "{{ inputs.backup.host }}" }
   danger: reads
   timeout: 300s
@@ -349,7 +359,9 @@
   expect: >-
     {{ outputs.chosen.tasks }} tasks are staged, as many as the file has. The log does not change. If the
     scheduler stops, the staged backup is lost.
-  by_hand: aurora_admin scheduler_stage_recovery --bypass-leader-redirect {{ cluster.name }} {{ inputs.backup.name }}
+  by_hand: |-
+    # “Check that the leader is ready” shows how to write ~/isolated.
+    AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_stage_recovery --bypass-leader-redirect isolated {{ inputs.backup.name }}
   on: { host: "{{ outputs.leader.name }}" }
   danger: changes
   confirm: key
@@ -376,7 +388,9 @@
   title: List the staged tasks
   why: These are the tasks that the cluster will have. You can still change them.
   expect: Jobs and counts that you know. Open the evidence to see them.
-  by_hand: aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect {{ cluster.name }}
+  by_hand: |-
+    # “Check that the leader is ready” shows how to write ~/isolated.
+    AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
   danger: reads
   do:
@@ -391,7 +405,9 @@
   expect: >-
     Usually there is nothing to remove, and the answer stays empty. Otherwise Firstlight removes the tasks, a few
     hundred at a time, and checks that they are gone.
-  by_hand: aurora_admin scheduler_delete_recovery_tasks --bypass-leader-redirect {{ cluster.name }} ID,ID
+  by_hand: |-
+    # “Check that the leader is ready” shows how to write ~/isolated.
+    AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_delete_recovery_tasks --bypass-leader-redirect isolated ID,ID
   on: { host: "{{ outputs.leader.name }}" }
   danger: changes
   confirm: key
@@ -430,7 +446,7 @@
   by_hand: |-
     # Compare the running tasks with the staged ones. MASTER is one of {{ cluster.master_url }}
     curl -sL MASTER/state
-    aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect {{ cluster.name }}
+    AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
   danger: reads
   timeout: 300s
@@ -456,7 +472,9 @@
   expect: >-
     The leader stops within seconds. Its answer may get lost on the way; Firstlight never sends the commit twice.
     The leader's log then has one snapshot with the time of the backup.
-  by_hand: aurora_admin scheduler_commit_recovery --bypass-leader-redirect {{ cluster.name }}
+  by_hand: |-
+    # “Check that the leader is ready” shows how to write ~/isolated.
+    AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_commit_recovery --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
   decision:
     headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.

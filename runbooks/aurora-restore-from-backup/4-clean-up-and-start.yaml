@@ -42,6 +42,8 @@
   by_hand: >-
     Open the list (u). Undo by hand what is STILL CHANGED, newest first, and confirm each change there. What is
     permanent stays.
+  on_paper: |-
+    # Remove your firewall rules, if you have set any. The next step puts the flags back.
   when: has_changed
   danger: changes
   confirm: key
@@ -62,6 +64,8 @@
   by_hand: |-
     # Compare it with the copy that you made, or with this one:
     diff {{ host.flags_file }}.firstlight-* {{ host.flags_file }}
+  on_paper: |-
+    sudo mv {{ host.flags_file }}.original {{ host.flags_file }}
   on: schedulers
   when: has_changed
   danger: reads

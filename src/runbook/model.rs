@@ -193,6 +193,8 @@ pub struct Step {
     /// command that starts a service on the host; also `stop`, `hold` and `release`.
     #[serde(default)]
     pub by_hand: Text,
+    /// Replaces `by_hand` in the printed plan, whose reader has no session.
+    pub on_paper: Option<Text>,
     /// The hosts on which something has to be done by hand, if not all. The condition can use `host`.
     pub by_hand_when: Option<Condition>,
     /// The hosts on which it runs: a group (one row for each host) or one host. Without it, your own machine.

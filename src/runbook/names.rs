@@ -358,6 +358,7 @@ impl<'a> NameChecker<'a, '_> {
             ..scope.clone()
         };
         self.check_texts([&step.by_hand], &path.key("by_hand"), &by_hand_scope);
+        self.check_texts(&step.on_paper, &path.key("on_paper"), &by_hand_scope);
         by_hand_scope.step = Some(self.steps.len());
         self.check_texts(&step.on_return, &path.key("on_return"), &by_hand_scope);
 

@@ -237,6 +237,9 @@ impl<'a> Planner<'a> {
             let lines = runbook.numbered_steps().map(|(number, _, step)| {
                 step_heading(&number, step) + step.when.as_ref().map_or("", |_| ", if needed")
             });
+            if runbook.all_steps().any(|step| step.on_paper.is_some()) {
+                self.push_field("without a session", "follow “by hand” in each step that applies, and compare with “expect”. The other lines say what a session does".to_owned());
+            }
             self.push_list("steps", lines);
         }
         for (major, shown) in (1..).zip(runbook.shown_phases()) {
@@ -396,7 +399,7 @@ impl<'a> Planner<'a> {
             .filter_map(|(row, _)| row.by_hand_commands(step, self.explains));
         let mut by_hand: Vec<String> = by_hand.collect();
         by_hand.dedup();
-        if !step.by_hand.0.is_empty() {
+        if !step.by_hand.0.is_empty() || step.on_paper.is_some() {
             self.blocks
                 .push(Block::Commands("by hand".to_owned(), by_hand));
         }
@@ -684,7 +687,8 @@ impl<'a> RowContext<'a> {
 
     /// Returns the commands to type, or `None` if there is nothing to do on this host.
     fn by_hand_commands(&self, step: &Step, explains: bool) -> Option<String> {
-        let mut commands = template::render_commands(&step.by_hand, self);
+        let mut commands =
+            template::render_commands(step.on_paper.as_ref().unwrap_or(&step.by_hand), self);
         if explains && let Some(inventory) = self.inventory {
             commands = inventory.resolve_ssh_destinations(&commands);
         }

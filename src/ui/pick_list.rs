@@ -192,7 +192,7 @@ fn fit_to(columns: &mut Vec<ListColumn>, space: usize) {
         let long = columns
             .iter_mut()
             .filter(|column| column.width > COLUMN_WIDTH_MIN && !column.is_right_aligned);
-        if let Some(widest) = long.max_by_key(|column| column.width) {
+        if let Some(widest) = long.max_by_key(|column| (column.cuts_front, column.width)) {
             widest.width -= 1;
             continue;
         }
@@ -313,7 +313,8 @@ fn has_long_common_prefix(texts: &[String]) -> bool {
     };
     let prefix: String = first.chars().take(COLUMN_WIDTH_MIN).collect();
     first.width() > COLUMN_WIDTH_MIN
-        && !others.is_empty()
+        // The beginning of a phrase says most, such as its number of kills.
+&& !first.contains(' ') && !others.is_empty()
         && others.iter().all(|text| text.starts_with(&prefix))
 }
 
@@ -383,6 +384,21 @@ mod tests {
             assert!(layout.lines[1].0.starts_with("x ") && !layout.lines[1].1 && layout.lines[0].1);
         }
         assert_eq!(lay_out(theme, &entries, &show, 200).shortened, [""; 0]);
+    }
+
+    #[test]
+    fn a_name_is_cut_before_a_number_of_kills() {
+        let theme = Theme {
+            symbols: SymbolSet::Ascii,
+            colours: Colours::None,
+        };
+        let entries = [17, 18].map(|hour| json!({ "impact": "kills 2000, restarts 2000", "name": format!("scheduler-backup-2026-11-22-{hour}-00") }));
+        let (line, _) =
+            &lay_out(theme, &entries, &["impact", "name"].map(str::to_owned), 46).lines[0];
+        assert!(
+            line.contains("kills 2000, restarts 2000") && line.contains("17-00"),
+            "{line}"
+        );
     }
 
     #[test]

@@ -14,6 +14,7 @@ mod logscan;
 mod made;
 mod picture;
 mod pty;
+mod recovery;
 mod replay;
 mod replog;
 #[expect(
@@ -44,9 +45,9 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 12] = [
-    "backup", "copy", "etcd", "impact", "journal", "logscan", "replay", "replog", "ssh", "table",
-    "verify", "wizard",
+const ALL: [&str; 13] = [
+    "backup", "copy", "etcd", "impact", "journal", "logscan", "recovery", "replay", "replog",
+    "ssh", "table", "verify", "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -76,6 +77,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
         "journal" => journal::run(),
         "logscan" => logscan::run(),
         "picture" => picture::run(),
+        "recovery" => recovery::run(rest),
         "replay" => replay::run(),
         "replog" => replog::run(rest),
         "ssh" => {

@@ -255,6 +255,13 @@ pub enum ClusterCommand {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
+    /// The stand-in for Aurora's tool.
+    #[command(name = "__aurora-admin", hide = true, disable_help_flag = true)]
+    AuroraAdmin {
+        /// Its arguments.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
     /// Becomes another program that dies with its parent.
     #[command(name = "__exec", hide = true)]
     Exec {
@@ -365,6 +372,10 @@ pub fn run(args: PracticeArgs, command: Option<ClusterCommand>) -> Result<i32> {
             // The class comes first, as on a JVM's command line.
             let flags = command.get(1..).unwrap_or_default();
             Ok(run_scheduler(&home, flags)?)
+        }
+        ClusterCommand::AuroraAdmin { args } => {
+            practice::run_aurora_admin(&args, &mut std::io::stderr())
+                .map_err(anyhow::Error::from_boxed)
         }
         ClusterCommand::MesosLog { args } => {
             let outcome = run_mesos_log(&args);

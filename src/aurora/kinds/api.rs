@@ -10,7 +10,6 @@ use super::{
     committed,
     impact_table::save_table,
     staged_ids::StagedIds,
-    staged_table,
     task_list::{ListReply, TaskList},
     vars::base_url,
 };
@@ -671,25 +670,7 @@ async fn check_staged(
     digest: Option<&Text>,
 ) -> CheckResult {
     let expects_none = expected.is_some_and(|text| text.as_str() == "none");
-    let mut table = staged_table::new();
-    let add_row = |task: &ScheduledTask| {
-        if let Ok(Err(why)) = table.as_mut().map(|table| staged_table::add(table, task)) {
-            table = Err(why);
-        }
-    };
-    let fetched = match expected {
-        Some(_) => query_staged(context, url).await,
-        None => {
-            TaskList::fetch(
-                context,
-                &scheduler_client(context, url)?,
-                ApiMethod::QueryRecovery,
-                add_row,
-            )
-            .await
-        }
-    };
-    let answer = match fetched {
+    let answer = match query_staged(context, url).await {
         Ok(answer) => answer,
         Err(error) if is_nothing_staged(&error) => {
             return Ok(passes_if(expects_none, "nothing is staged"));
@@ -730,7 +711,7 @@ async fn check_staged(
         let table = save_table(
             context,
             "staged",
-            table.and_then(|table| staged_table::encode(&table)),
+            tasks.table.clone().ok_or("no table of tasks was made")?,
             details,
         )
         .await;

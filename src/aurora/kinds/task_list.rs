@@ -5,7 +5,10 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use crate::client::{ApiReply, ClientError, SchedulerClient};
+use crate::{
+    client::{ApiReply, ClientError, SchedulerClient},
+    staged_table,
+};
 use actions::prelude::*;
 use aurora::{api::ApiMethod, brief::TaskBrief, impact::BackupSide, types::ScheduledTask};
 use hosts::lock;
@@ -20,6 +23,8 @@ pub(super) struct TaskList {
     /// The SHA-256 of the sorted ids, one per line.
     pub digest: String,
     pub lacks_ended: bool,
+    /// Only of staged tasks: their table in the saved format, or why there is none.
+    pub table: Option<Result<Vec<u8>, String>>,
     /// The digest of the answer that it was read from.
     answer: Option<String>,
 }
@@ -63,6 +68,7 @@ impl TaskList {
             lacks_ended: is_staged && client.lists_only_active(),
             ..Self::default()
         };
+        let mut table = is_staged.then(staged_table::new);
         let ApiReply {
             value,
             cluster_name,
@@ -71,6 +77,11 @@ impl TaskList {
             .each_task(method, |task| {
                 list.add(&task);
                 look(&task);
+                if let Some(Ok(rows)) = &mut table
+                    && let Err(why) = staged_table::add(rows, &task)
+                {
+                    table = Some(Err(why));
+                }
             })
             .await?;
         if list.side.overflow.is_some() {
@@ -78,6 +89,7 @@ impl TaskList {
                 method: method.name(),
             });
         }
+        list.table = table.map(|table| staged_table::encode(&table?));
         let mut digest = Sha256::new();
         for id in list.sorted_ids() {
             digest.update(id.as_bytes());

@@ -7,6 +7,7 @@
 //! A recovery uses nothing of this package. The wizard knows a practice cluster only through its inventory, like a real
 //! one.
 
+mod aurora_admin;
 mod cluster;
 mod control;
 pub mod damage;
@@ -26,6 +27,7 @@ mod web;
 mod writer;
 mod zookeeper;
 
+pub use aurora_admin::run as run_aurora_admin;
 pub use cluster::{Cluster, PracticeStatus};
 pub use control::{ControlReply, ControlVerb, PracticeService};
 pub use error::PracticeError;

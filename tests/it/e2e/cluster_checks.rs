@@ -64,9 +64,14 @@ impl Before {
 
     /// Asserts everything that a recovery promises.
     pub fn assert_recovered(&self, rig: &Rig) {
+        assert_eq!(leftovers(rig), Vec::<PathBuf>::new());
+        self.assert_has_the_backup(rig);
+    }
+
+    /// The same, but old logs may be left.
+    pub fn assert_has_the_backup(&self, rig: &Rig) {
         self.assert_flags_restored();
         assert_none_isolated(rig);
-        assert_eq!(leftovers(rig), Vec::<PathBuf>::new());
         let leader = leader(rig);
         is_registered(rig, &leader);
         self.tasks_are_the_backups(rig, &leader);

@@ -10,6 +10,8 @@ pub mod discover;
 mod doctor_tasks;
 mod inventory;
 mod kills;
+mod large_sites;
+mod on_paper;
 mod one_session;
 mod plain;
 mod record;

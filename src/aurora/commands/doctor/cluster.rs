@@ -21,7 +21,7 @@ use aurora::{
 use aurora_kinds::{
     LogGroup, Presence, Serverset, advertised_scheduler, backup_paths_in, backup_report_of,
     client::mesos::fetch_first_state,
-    plans::{backup_soundness, best_backup},
+    plans::{backup_soundness, best_backup, size_warning},
 };
 use logs::replog::group_size;
 use runbook::{model::HostName, text::Text};
@@ -267,7 +267,7 @@ async fn backups(
     schedulers: &Schedulers,
     live: &LiveSide,
 ) -> (CheckRow, Option<UsableBackup>) {
-    let (mut found, mut judged) = (Vec::new(), Vec::new());
+    let (mut found, mut judged, mut limit) = (Vec::new(), Vec::new(), None);
     let mut problems = Vec::new();
     for name in names {
         let Some(dir) = doctor.inventory().host_text(name, "backup_dir") else {
@@ -292,6 +292,7 @@ async fn backups(
                         backup_soundness(report.framework_id.as_deref(), report.counts.tasks, live);
                     found.push((Some(UsableBackup { host, path, utc_ms }), report.age_ms));
                     judged.push((soundness, utc_ms));
+                    limit = limit.or(size_warning(report.size, report.counts.tasks));
                     if soundness == Soundness::Sound {
                         break;
                     }
@@ -322,7 +323,10 @@ async fn backups(
                 .and_then(|age| u128::try_from(age).ok())
                 .is_some_and(|age| age <= (interval * 2).as_millis());
             let age = words::how_old(age_ms);
-            let summary = format!("the newest usable one is {age}, on {host}{problems}");
+            let summary = format!(
+                "the newest usable one is {age}, on {host}{problems}{}",
+                driver::output::prefixed(". ", limit)
+            );
             CheckKind::Backups.good_if(is_recent, summary)
         }
     };

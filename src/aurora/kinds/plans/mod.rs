@@ -16,4 +16,5 @@ pub use costs::of_log as offer_of_log;
 pub use new_facts::NoNewFacts;
 pub(crate) use new_facts::lists_every_task;
 pub use recovery_plans::RecoveryPlans;
+pub use sources::size_warning;
 pub(crate) use sources::{best_listed_backup, read_backup};

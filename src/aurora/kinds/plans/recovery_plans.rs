@@ -151,6 +151,10 @@ impl Probe for RecoveryPlans {
             ..Built::default()
         };
         if let Some(base) = best_listed_backup(context, &self.backups, &sources.live) {
+            built.warnings.extend(
+                super::size_warning(base["bytes"].as_u64(), base["tasks"].as_u64())
+                    .map(str::to_owned),
+            );
             self.build(context, &mut sources, base, chosen.as_ref(), &mut built)
                 .await;
         }

@@ -27,6 +27,18 @@ use text::{
 
 /// A larger backup is not read into memory.
 const BACKUP_BYTES_MAX: u64 = 512 << 20;
+const SUPPORTED_TASKS: u64 = 500_000;
+
+/// Says which limit a backup is beyond.
+pub fn size_warning(bytes: Option<u64>, tasks: Option<u64>) -> Option<&'static str> {
+    if tasks > Some(SUPPORTED_TASKS) {
+        Some(
+            "The backup has more than the supported 500,000 tasks: read the limits in `firstlight manual backups`.",
+        )
+    } else {
+        (bytes > Some(BACKUP_BYTES_MAX)).then_some("The backup has more than 512 MiB, so only `firstlight backup replay` can add later changes.")
+    }
+}
 
 /// Why there is no replay.
 #[derive(Debug, thiserror::Error)]

@@ -1,0 +1,169 @@
+//! An engineer with only the printed plan, a shell and Aurora's tools recovers a lost log.
+
+use std::{fs, process::Command};
+
+use super::{
+    cluster_checks::Before,
+    rig::{RECOVERY_TIMEOUT, Rig, get, wait_for},
+};
+use crate::screen::PROGRAM;
+use practice::Scenario;
+
+struct Reader<'a> {
+    rig: &'a Rig,
+    /// What is left to read.
+    plan: &'a str,
+    looked_up: Vec<(&'static str, String)>,
+}
+
+impl Reader<'_> {
+    /// Runs the commands of the next step with this title. Returns them, and what they print.
+    fn follow(&mut self, title: &str) -> (String, String) {
+        let heading = self
+            .plan
+            .lines()
+            .find(|line| line.starts_with(char::is_numeric) && line.contains(title))
+            .expect(title);
+        self.plan = self.plan.split_once(&format!("\n{heading}\n")).unwrap().1;
+        let lines = self
+            .plan
+            .lines()
+            .skip_while(|line| *line != "  by hand:")
+            .skip(1)
+            .map_while(|line| line.strip_prefix("    "));
+        let commands: String = lines.map(|line| format!("{}\n", &line[2..])).collect();
+        assert!(
+            !commands.contains(".held") && !commands.contains(".firstlight"),
+            "{commands}"
+        );
+        let commands = self
+            .looked_up
+            .iter()
+            .fold(commands, |text, (name, value)| text.replace(name, value));
+        // All hosts are this machine, and belong to this user.
+        let tools = format!(
+            r#"exec 2>&1
+sudo() {{ [ "$1" != -u ] || shift 2; "$@"; }}
+scp() {{ cp "${{1#*:}}" "${{2#*:}}"; }}
+mesos-log() {{ {PROGRAM} practice __mesos-log "$@"; }}
+aurora_admin() {{ {PROGRAM} practice __aurora-admin "$@"; }}
+"#
+        );
+        let ran = Command::new("bash")
+            .arg("-c")
+            .arg(tools + &commands)
+            .env("HOME", self.rig.path(""))
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&ran.stdout).into_owned();
+        println!("{heading}\n{commands}{said}");
+        (commands, said)
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn the_printed_plan_recovers_a_lost_log() {
+    let rig = Rig::up(Scenario::WipedLog, 3);
+    let (before, schedulers) = (Before::of(&rig), &rig.cluster().plan().schedulers);
+    let home = |name: &str| rig.cluster().layout().home(name);
+    let showing = |metric: &str| {
+        wait_for(metric, RECOVERY_TIMEOUT, || {
+            schedulers.iter().find(|one| {
+                get(&one.http_address(), "/vars")
+                    .is_some_and(|(_, page)| String::from_utf8_lossy(&page).contains(metric))
+            })
+        })
+    };
+    let plan = rig
+        .run(&["plan", "--cluster", &rig.inventory()])
+        .expect(0)
+        .out;
+    assert!(
+        ('A'..='z').all(|key| !plan.contains(&format!(" ({key})"))),
+        "it names a key of the wizard"
+    );
+    let mut reader = Reader {
+        rig: &rig,
+        plan: &plan,
+        looked_up: Vec::new(),
+    };
+    reader.follow("Stop every scheduler");
+    reader.follow("Block the start of every scheduler");
+    let (flags, _) = reader.follow("Isolate the schedulers from Mesos");
+    let flag = |name| {
+        flags
+            .split_whitespace()
+            .find_map(|word| word.strip_prefix(name))
+            .unwrap()
+    };
+    for file in schedulers.iter().map(|one| home(&one.name).flags_file()) {
+        let edited = format!(
+            "{}MESOS_MASTER={}\nEXTRA_SCHEDULER_ARGS='-max_registration_delay={} -reconciliation_initial_delay={}'\n",
+            fs::read_to_string(&file).unwrap(),
+            flag("mesos_master_address="),
+            flag("max_registration_delay="),
+            flag("reconciliation_initial_delay=")
+        );
+        fs::write(file, edited).unwrap();
+    }
+    for title in [
+        "Rename the log of every replica",
+        "Prove that every",
+        "Block the start",
+        "Initialize every replica",
+        "Unblock",
+        "Start every scheduler",
+    ] {
+        reader.follow(title);
+    }
+    let leader = showing("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1");
+    let backup = fs::read_dir(home("s1").backup_dir())
+        .unwrap()
+        .map(|file| file.unwrap().path())
+        .max()
+        .unwrap();
+    reader.looked_up = vec![
+        ("<outputs.leader.name>", leader.name.clone()),
+        (
+            "<host.api_url>",
+            format!("http://{}", leader.http_address()),
+        ),
+        (
+            "<host.backup_dir>",
+            home(&leader.name).backup_dir().display().to_string(),
+        ),
+        ("<inputs.backup.host>", "s1".to_owned()),
+        ("<inputs.backup.path>", backup.display().to_string()),
+        (
+            "<inputs.backup.name>",
+            backup.file_name().unwrap().display().to_string(),
+        ),
+    ];
+    assert!(
+        reader
+            .follow("Check that the leader is ready")
+            .1
+            .contains("No backup loaded")
+    );
+    reader.follow("Copy the backup to the leader");
+    for title in [
+        "Stage the backup",
+        "List the staged tasks",
+        "Commit the backup",
+    ] {
+        assert!(reader.follow(title).1.contains("scheduler: OK"));
+    }
+    reader.follow("Restart every scheduler");
+    showing("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1");
+    for title in [
+        "Stop every scheduler again",
+        "Remove temporary changes",
+        "original flags are back",
+        "Start every scheduler normally",
+    ] {
+        reader.follow(title);
+    }
+    showing("reconciliation_implicit_runs 1");
+    before.assert_has_the_backup(&rig);
+}
