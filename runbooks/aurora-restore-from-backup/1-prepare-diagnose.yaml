@@ -172,7 +172,7 @@
     {{ outputs.verdict.headline }}.
   expect: >-
     Either you missed something, or you know something that the evidence does not show. Write down which it is. To
-    answer again, go back (b).
+    answer again, go back.
   by_hand: compare your answers with the lines and findings of the steps before
   when: { text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }
   decision:

@@ -189,15 +189,12 @@ fn recorded_answers_are_understood() {
         );
         assert_eq!(client.list_backups().await.unwrap().value.len(), 17);
         client.perform_backup().await.unwrap();
-        assert!(
-            client
-                .query_recovery(&TaskQuery::default())
-                .await
-                .unwrap()
-                .value
-                .len()
-                > 20
-        );
+        let mut staged = 0;
+        client
+            .each_task(ApiMethod::QueryRecovery, |_| staged += 1)
+            .await
+            .unwrap();
+        assert!(staged > 20);
     });
     let requests = server.requests();
     for request in &requests {

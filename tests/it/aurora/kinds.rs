@@ -34,9 +34,10 @@ use testing::needs;
 /// The state of the scripted scheduler, and the calls that it has received.
 #[derive(Default)]
 pub struct SchedulerState {
-    cluster: String,
+    pub cluster: String,
+    pub states_read: usize,
     pub ready: bool,
-    staged: Option<Vec<String>>,
+    pub staged: Option<Vec<String>>,
     pub stored: Vec<String>,
     pub vars: String,
     pub state: String,
@@ -90,7 +91,10 @@ fn answer(mut stream: TcpStream, held: &Shared) {
         .to_owned();
     let (status, text) = match line.split(' ').nth(1).unwrap_or_default() {
         "/vars" if !held.vars.is_empty() => ("200 OK", held.vars.clone()),
-        "/state" if !held.state.is_empty() => ("200 OK", held.state.clone()),
+        "/state" if !held.state.is_empty() => {
+            held.states_read += 1;
+            ("200 OK", held.state.clone())
+        }
         "/metrics/snapshot" if !held.counters.is_empty() => ("200 OK", held.counters.clone()),
         "/api" => match call(&mut held, &body) {
             Some(text) => ("200 OK", text),
@@ -202,7 +206,7 @@ pub fn world(hosts: &Value) -> Environment {
     )
 }
 
-fn single_host_world() -> Environment {
+pub fn single_host_world() -> Environment {
     world(&json!([{ "name": "s1", "reach": "local" }]))
 }
 

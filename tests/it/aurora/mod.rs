@@ -7,6 +7,7 @@ pub mod flags;
 pub mod hostile;
 pub mod impact_cli;
 pub mod kinds;
+pub mod large_sites;
 pub mod log_fits;
 pub mod logs;
 pub mod master_unknown;
