@@ -18,7 +18,7 @@ use hosts::{Host, StopSignal};
 use runbook::text::TextSlot;
 use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
 
-/// Longest time for one safety check, because it runs right before the action.
+/// A safety check is short, because it runs right before the action.
 const GUARD_MAX: Duration = Duration::from_secs(30);
 /// Longest time for a prediction.
 const PREDICT_MAX: Duration = Duration::from_secs(20);
@@ -104,7 +104,7 @@ async fn check_guards(
 ) -> Result<Arc<dyn Host>, Box<Outcome>> {
     check_secrets(&request.kind).map_err(ActionError::Failed)?;
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
-    let timeout = Duration::from_millis(request.timeout_ms).min(GUARD_MAX);
+    let timeout = guard_time(Duration::from_millis(request.timeout_ms));
     let mut preconditions = Vec::new();
     for guard in &request.guards {
         let mut context = Context::new(
@@ -356,5 +356,22 @@ fn check_secrets(kind: &Kind) -> Result<(), String> {
 impl From<ActionError> for Box<Outcome> {
     fn from(error: ActionError) -> Self {
         Self::new(error.into())
+    }
+}
+
+/// An action with a long limit has much to check, such as every task of a large cluster.
+fn guard_time(action: Duration) -> Duration {
+    action.min(GUARD_MAX).max(action / 10)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guard_gets_more_time_only_before_a_long_action() {
+        let times =
+            [5, 60, 300, 3000].map(|limit| guard_time(Duration::from_secs(limit)).as_secs());
+        assert_eq!(times, [5, 30, 30, 300]);
     }
 }
