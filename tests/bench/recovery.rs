@@ -42,7 +42,7 @@ pub fn run(peers: &[String]) -> Result<(), Box<dyn Error>> {
         command.args("run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml".split(' ')).current_dir(&dir).env("XDG_STATE_HOME", dir.path());
         cluster.start()?;
         let figures = measure(&mut command);
-        cluster.stop()?;
+        cluster.down()?;
         println!("{tasks} tasks, {program}: {}", figures?);
     }
     Ok(())

@@ -218,12 +218,7 @@ pub fn rank<'a>(
     });
     // Members that could go on as they are have lost what a snapshot ahead of them has. Keeping their state needs no restore.
     let given_up = had.filter(|_| newer_snapshot.is_some() && needs_no_restore);
-    if let Some(why) = why_first_is_not_best(&judged, given_up)
-        && let Some(first) = judged.first_mut()
-    {
-        first.may_be_default = false;
-        first.warnings.insert(0, why);
-    }
+    doubt_the_first(&mut judged, given_up);
     let can_go_on = members
         .iter()
         .any(|member| member.has_leader() || member.data == MemberData::Yes);
@@ -297,6 +292,13 @@ fn mark_replaced(sources: &mut [(&RestoreSource, Origin)], has_lost_quorum: bool
         {
             *origin = Origin::Replaced;
         }
+    }
+}
+
+fn doubt_the_first(judged: &mut [JudgedSource<'_>], given_up: Option<u64>) {
+    if let Some((why, first)) = why_first_is_not_best(judged, given_up).zip(judged.first_mut()) {
+        first.may_be_default = false;
+        first.warnings.insert(0, why);
     }
 }
 

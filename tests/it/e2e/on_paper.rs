@@ -23,7 +23,7 @@ impl Reader<'_> {
             .plan
             .lines()
             .find(|line| line.starts_with(char::is_numeric) && line.contains(title))
-            .expect(title);
+            .unwrap_or_else(|| panic!("no step: {title}"));
         self.plan = self.plan.split_once(&format!("\n{heading}\n")).unwrap().1;
         let lines = self
             .plan

@@ -157,7 +157,7 @@ impl Model for Site {
             Fault::HostsReturn => (0..3).for_each(|at| boot(cluster, at)),
             Fault::NewestFileBreaks => drop(self.backups.pop()),
             Fault::MasterComesOrGoes if cluster.listing == Listing::Complete => {
-                cluster.listing = Listing::Silent
+                cluster.listing = Listing::Silent;
             }
             Fault::MasterComesOrGoes => cluster.listing = Listing::Complete,
         }
@@ -207,7 +207,7 @@ impl World for Site {
         match typed(&order.kind) {
             _ if !matches!(outcome, Outcome::Done(_)) => {}
             Typed::Aurora(Aurora::Stage { backup, .. }) => {
-                self.staged = changes_in(backup.as_str())
+                self.staged = changes_in(backup.as_str());
             }
             Typed::Aurora(Aurora::Commit { .. }) => self.state = Some(self.staged),
             // Aurora starts on a log with holes, and fails later.

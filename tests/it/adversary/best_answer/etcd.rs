@@ -195,7 +195,7 @@ impl Model for Members {
         match fault {
             Fault::HostDies(at) => (self.0[at].is_dead, self.0[at].runs) = (true, false),
             Fault::HostsReturn | Fault::MasterComesOrGoes => {
-                self.0.iter_mut().for_each(|one| one.is_dead = false)
+                self.0.iter_mut().for_each(|one| one.is_dead = false);
             }
             Fault::NewestFileBreaks => {
                 let holder = self
