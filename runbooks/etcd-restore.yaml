@@ -536,7 +536,8 @@ phases:
         may_skip: true
         timeout: 20min
         do:
-          - etcd_plan: { returned: { back: "{{ session.back }}", revision: "{{ inputs.source.revision }}" } }
+          - etcd_plan:
+              returned: { back: "{{ session.back }}", revision: "{{ inputs.source.revision }}", installation: "{{ inputs.source.installation }}" }
             register: returned
         watch: { etcd_plan: { no_new_host: { back: "{{ session.back }}", since: returned } }, until: start }
 
@@ -590,7 +591,8 @@ phases:
           Do not let its etcd start with the old data. Add it to the new cluster: firstlight start etcd-replace-member --cluster
           {{ cluster.name }}
         guard:
-          - etcd_plan: { nothing_newer: { since: returned, revision: "{{ inputs.source.revision }}" } }
+          - etcd_plan:
+              nothing_newer: { since: returned, revision: "{{ inputs.source.revision }}", installation: "{{ inputs.source.installation }}" }
           # Without data, a member would begin an empty cluster.
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
         do:

@@ -624,7 +624,7 @@ mod tests {
             find(names, &DrillSystem::parse("etcd").unwrap(), 4711).unwrap()
         );
         assert_eq!((found.len(), found[0].host.as_deref()), (2, Some("m3")));
-        assert_eq!(found[1].when, SurpriseTrigger::While("choose".to_owned()));
+        assert_eq!(found[1].when, SurpriseTrigger::While("stop".to_owned()));
         assert!(find(&code, &DrillSystem::parse("etcd").unwrap(), 1000).is_err());
     }
 

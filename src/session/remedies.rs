@@ -453,21 +453,29 @@ impl State {
         outputs.filter_map(DataLocations::of_plan).last()
     }
 
+    /// A recovery needs one host of each list.
+    pub(super) fn needed_hosts(&self) -> Vec<Vec<HostName>> {
+        let of_plan = self
+            .needed_by_plan()
+            .map_or_else(|| self.needed_before.clone(), |plan| vec![plan.best_on]);
+        let all = self
+            .data_locations()
+            .map(|found| found.best_on)
+            .chain(of_plan);
+        all.filter(|hosts| !hosts.is_empty()).collect()
+    }
+
     fn has_only_copy(&self, host: &HostName) -> bool {
         self.passed_point_of_no_return().is_none()
             && self
                 .data_locations()
                 .all(|found| found.copied_to.is_empty())
-            && self
-                .data_locations()
-                .chain(self.needed_by_plan())
-                .any(|found| {
-                    let left = found
-                        .best_on
-                        .iter()
-                        .filter(|holder| self.exclusion(holder).is_none());
-                    left.eq([host])
-                })
+            && self.needed_hosts().iter().any(|hosts| {
+                hosts
+                    .iter()
+                    .filter(|holder| self.exclusion(holder).is_none())
+                    .eq([host])
+            })
     }
 
     fn exclude(&self, host: &HostName) -> Remedy {

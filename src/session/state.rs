@@ -78,6 +78,8 @@ pub struct State {
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// The steps with an agreed answer over which the session has gone back.
     pub(super) revisited: Vec<StepId>,
+    /// Where the best data was before the session last went back. It counts until the plans are compared again.
+    pub(super) needed_before: Vec<Vec<HostName>>,
     /// The limits in the runbook of this state are this many times those in its file.
     pub(super) time_factor: u64,
     /// Chosen entries of lists whose files could not be used.

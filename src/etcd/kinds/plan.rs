@@ -12,7 +12,12 @@ use crate::{
     sources::entry_id,
 };
 use actions::prelude::*;
-use etcd_formats::{database::ReadError, diff::KeyChange, origin::Origin};
+use etcd_formats::{
+    database::{Database, ReadError},
+    diff::KeyChange,
+    member::ListedMember,
+    origin::Origin,
+};
 
 /// The outage waits this long for an excluded host.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -34,6 +39,8 @@ fields! {
             back: Text,
             /// The revision that is restored.
             revision: Text,
+            /// The `installation` of the restored entry. Snapshots of another one do not count.
+            installation: Text = default,
         },
         /// Check that no other host is back since then. It is meant for `watch`.
         NoNewHost {
@@ -48,6 +55,8 @@ fields! {
             since: String,
             /// The revision that is restored.
             revision: Text,
+            /// The `installation` of the restored entry. Snapshots of another one do not count.
+            installation: Text = default,
         },
     }
 }
@@ -127,10 +136,14 @@ impl Probe for EtcdPlan {
                     },
                 )
             }
-            Self::Returned { back, revision } => {
+            Self::Returned {
+                back,
+                revision,
+                installation,
+            } => {
                 let (hosts, mut read) = (returned(back), Vec::new());
                 for name in hosts {
-                    let revision = revision_on(context, &name).await;
+                    let revision = revision_on(context, &name, installation.as_str()).await;
                     read.push((name, revision));
                 }
                 Ok(Self::compare_returned(
@@ -138,7 +151,11 @@ impl Probe for EtcdPlan {
                     parse_number(revision.as_str(), "revision")?,
                 ))
             }
-            Self::NothingNewer { since, revision } => {
+            Self::NothingNewer {
+                since,
+                revision,
+                installation,
+            } => {
                 let restored: u64 = parse_number(revision.as_str(), "revision")?;
                 let mut unread = context.excluded_hosts();
                 unread.retain(|host| {
@@ -146,7 +163,7 @@ impl Probe for EtcdPlan {
                         && list(since, "back").all(|known| known != host)
                 });
                 for host in unread {
-                    if revision_on(context, &host.as_str().into())
+                    if revision_on(context, &host.as_str().into(), installation.as_str())
                         .await
                         .is_ok_and(|found| found > restored)
                     {
@@ -171,7 +188,11 @@ impl Probe for EtcdPlan {
 }
 
 /// The highest revision of its database and of this cluster's snapshots; 0 if it has none.
-async fn revision_on(context: &Context<'_>, name: &HostName) -> Result<u64, String> {
+async fn revision_on(
+    context: &Context<'_>,
+    name: &HostName,
+    installation: &str,
+) -> Result<u64, String> {
     let host = MemberHost::named(context, name)?;
     let path = host.database_path();
     let found = tokio::time::timeout(ANSWER_MAX, host.context.host.stat(&path))
@@ -191,11 +212,20 @@ async fn revision_on(context: &Context<'_>, name: &HostName) -> Result<u64, Stri
     let own = snapshots
         .sources
         .iter()
-        .filter(|one| Origin::of(&one.database, &members, None) == Origin::Own);
+        .filter(|one| EtcdPlan::may_continue(&one.database, &members, installation));
     Ok(own.map(|one| one.database.revision).fold(data, u64::max))
 }
 
 impl EtcdPlan {
+    /// True for a snapshot of this cluster whose revision can be compared with that of this installation.
+    pub fn may_continue(snapshot: &Database, members: &[ListedMember], installation: &str) -> bool {
+        let is_other = snapshot
+            .kubernetes_uid
+            .as_ref()
+            .is_some_and(|uid| !installation.is_empty() && uid != installation);
+        !is_other && Origin::of(snapshot, members, None) == Origin::Own
+    }
+
     pub fn compare_returned(hosts: &[(HostName, Result<u64, String>)], restored: u64) -> Report {
         let found = hosts.iter().filter_map(|(host, revision)| match revision {
             Ok(revision) => (*revision > restored)

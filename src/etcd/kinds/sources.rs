@@ -23,7 +23,7 @@ fields! {
     ///
     /// Outputs:
     /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
-    ///   `revision`, `keys`, `written`, `age`, `origin`, `lacks` (revisions), the numbers `brings_back`, `removes` and
+    ///   `revision`, `keys`, `written`, `age`, `origin`, `installation`, `lacks` (revisions), the numbers `brings_back`, `removes` and
     ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`. For
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
@@ -305,6 +305,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
         "problems": ([&judged.obstacles[..], &judged.warnings].concat()),
         "fails_gate": (!is_fit).then(|| judged.obstacles.join(". ")),
         "bytes": database.bytes,
+        "installation": database.kubernetes_uid.as_deref().unwrap_or_default(),
         "version": database.version.as_deref().unwrap_or_default(),
         "loss": judged.loss,
         "you_get_back": back.unwrap_or_default(),

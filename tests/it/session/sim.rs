@@ -345,7 +345,7 @@ pub fn report(kind: &Kind, host: &str) -> Report {
             "age": "1h 5min", "fit": "yes", "timestamp_ms": 1_772_334_000_000_i64,
         }]}),
         Typed::Backup(_) => {
-            json!({ "tasks": 40, "age": "1h 5min", "stale": "no", "timestamp_ms": 1_772_334_000_000_i64 })
+            json!({ "tasks": 40, "active": 40, "age": "1h 5min", "stale": "no", "timestamp_ms": 1_772_334_000_000_i64 })
         }
         Typed::Elections(_) => {
             json!({ "leadership": "flapping", "recent": 3, "leader": "a", "story": [] })

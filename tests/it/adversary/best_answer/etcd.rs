@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::{CHANGES, Changes, Fault, Model, first_changes};
 use crate::{
-    adversary::looks::silence,
+    adversary::{looks::silence, plans::outputs_of},
     session::sim::{Healthy, Sim, World},
 };
 use actions::{
@@ -203,6 +203,10 @@ impl Model for Members {
                     .iter_mut()
                     .max_by_key(|one| one.snapshots.last().and_then(|data| data.changes()));
                 holder.unwrap().snapshots.pop();
+                // Nobody could know that the second best file would be needed.
+                self.0
+                    .iter_mut()
+                    .for_each(|one| one.was_read &= !one.is_dead);
             }
         }
     }
@@ -230,6 +234,28 @@ impl World for Members {
         let (kind, host) = (&order.kind, order.host.as_str());
         if kind.is_read_only() {
             return Outcome::from_read(self.look(kind, host, &order.earlier_outputs));
+        }
+        if let Some(EtcdPlan::NothingNewer {
+            since,
+            revision,
+            installation,
+        }) = order.guards.iter().find_map(Kind::get)
+            && let Some(offered) =
+                outputs_of(&order.earlier_outputs, Some(since))["back"].as_array()
+        {
+            let excluded = order
+                .earlier_outputs
+                .get(&session::EXCLUDED_HOSTS_REGISTER.into())
+                .into_iter()
+                .flatten();
+            let mut unread = excluded
+                .filter(|(host, _)| !offered.contains(&json!(host)))
+                .map(|(host, _)| self.on(host.as_str()).clone());
+            if unread.any(|one| {
+                !one.is_dead && one.highest(installation.as_str()) > revision.0.parse().unwrap()
+            }) {
+                return Outcome::refused("a host has just come back");
+            }
         }
         if let Some(Files::Copy {
             from,
@@ -299,19 +325,20 @@ impl Members {
             return self.sources(sources, &context);
         }
         let check = match (kind.get(), kind.get()) {
-            (Some(EtcdPlan::Returned { back, revision }), _) => {
+            (
+                Some(EtcdPlan::Returned {
+                    back,
+                    revision,
+                    installation,
+                }),
+                _,
+            ) => {
                 let back = HOSTS.into_iter().filter(|host| back.0.contains(host));
                 let read: Vec<_> = back
                     .map(|host| {
                         (
                             host.into(),
-                            Ok(self
-                                .on(host)
-                                .files()
-                                .filter(|data| *data != Data::Foreign)
-                                .map(|data| data.database().revision)
-                                .max()
-                                .unwrap_or(0)),
+                            Ok(self.on(host).highest(installation.as_str())),
                         )
                     })
                     .collect();
@@ -372,6 +399,14 @@ impl Members {
 }
 
 impl Member {
+    fn highest(&self, installation: &str) -> u64 {
+        self.files()
+            .filter(|data| EtcdPlan::may_continue(&data.database(), &listed(HOSTS), installation))
+            .map(|data| data.database().revision)
+            .max()
+            .unwrap_or(0)
+    }
+
     fn files(&self) -> impl Iterator<Item = Data> {
         self.data.iter().chain(&self.snapshots).copied()
     }
