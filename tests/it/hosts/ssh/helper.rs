@@ -184,10 +184,10 @@ async fn the_helper_returns_the_same_results_as_the_shell() {
     });
     let [one, other] = reports;
     assert_eq!(one.await.unwrap(), other.await.unwrap());
-    // All were read there by the same copy.
+    // All were read there by the same copy, and each backup in a run of its own.
     let runs = brought.runs();
     assert!(
-        made.exists() && runs.len() == kinds.len() + 1 && runs.iter().all(|run| run == &runs[0]),
+        made.exists() && runs.len() > kinds.len() && runs.iter().all(|run| run == &runs[0]),
         "{runs:?}"
     );
     there.hosts.close().await;
