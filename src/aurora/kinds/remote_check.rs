@@ -193,7 +193,11 @@ async fn ask_helper(
         sink: &context.sink,
         partial_line: Mutex::default(),
     };
-    let timeout = context.time_left();
+    let timeout = match probe {
+        // The step that lists the backups may take hours.
+        FileProbe::BackupChanges(_) => context.time_left().min(BACKUP_MAX),
+        _ => context.time_left(),
+    };
     match send_request(&*context.host, task, timeout, &notes, &context.stop).await? {
         Some((HelperResponse::Seen { mut report, values }, rest)) => {
             // This text comes from the host, so control characters are removed.
