@@ -1,4 +1,4 @@
-//! What this process has decoded of backups, so that the outage does not wait for it again.
+//! Keeps decoded backups, so that they are not decoded again during the outage.
 
 use std::{
     collections::{BTreeMap, VecDeque},
