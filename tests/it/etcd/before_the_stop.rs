@@ -332,6 +332,8 @@ fn a_data_directory_on_a_small_disk_of_its_own_is_found_before_the_stop() {
         return;
     }
     let drill = Drill::up("all-lost");
+    // A running member would not see the mount.
+    assert!(!drill.service("status", "m1") && !drill.service("status", "m2"));
     let answers = format!(
         "format: 1\nrunbook: etcd-restore\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\n{RESTORE}"
     );
