@@ -480,6 +480,7 @@
   why: They use disk space, and you chose not to keep them.
   expect: They are gone for good.
   by_hand: sudo rm -r {{ outputs.aside.to }}
+  on_paper: sudo rm -r {{ host.log_dir }}.aside
   on: schedulers
   when: { all: [runs_to_the_end, { text: "{{ inputs.keep_old_log }}", is: ["no"] }, replaces_log] }
   decision:

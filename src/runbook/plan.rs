@@ -169,7 +169,10 @@ pub fn make_plan(
     let step_context = RowContext::new(runbook, inventory, known);
     let [plain, blocks] = [false, true].map(|explains| {
         Planner {
-            step_context,
+            step_context: RowContext {
+                is_on_paper: explains && runbook.all_steps().any(|step| step.on_paper.is_some()),
+                ..step_context
+            },
             explains,
             blocks: Vec::new(),
         }
@@ -237,7 +240,7 @@ impl<'a> Planner<'a> {
             let lines = runbook.numbered_steps().map(|(number, _, step)| {
                 step_heading(&number, step) + step.when.as_ref().map_or("", |_| ", if needed")
             });
-            if runbook.all_steps().any(|step| step.on_paper.is_some()) {
+            if step_context.is_on_paper {
                 self.push_field("without a session", "follow “by hand” in each step that applies, and compare with “expect”. The other lines say what a session does".to_owned());
             }
             self.push_list("steps", lines);
@@ -488,6 +491,8 @@ pub(crate) struct RowContext<'a> {
     known: &'a KnownValues,
     /// `None` for a text about a whole step, or if the hosts are not known yet.
     host: Option<&'a HostName>,
+    /// True if the reader may work without a session, and so has none of its files.
+    is_on_paper: bool,
 }
 
 impl Lookup for RowContext<'_> {
@@ -523,6 +528,7 @@ impl<'a> RowContext<'a> {
             inventory,
             known,
             host: None,
+            is_on_paper: false,
         }
     }
 
@@ -644,6 +650,9 @@ impl<'a> RowContext<'a> {
             None => kind.clone(),
         };
         template::render_known_kind(&mut shown, self);
+        if let Some(text) = shown.describe_on_paper().filter(|_| self.is_on_paper) {
+            return text;
+        }
         match self.inventory {
             Some(inventory) => shown.describe_on(&HostLookup {
                 inventory,
@@ -679,8 +688,14 @@ impl<'a> RowContext<'a> {
         let inverses = step.actions.iter().rev().filter_map(|action| {
             let mut kind = action.kind.clone();
             // The path of a saved original contains the number of the attempt, which is not known yet.
-            kind.assign_attempt_names("<attempt>");
-            Some(self.describe_kind(&kind.inverse()?))
+            const ATTEMPT: &str = "<attempt>";
+            kind.assign_attempt_names(ATTEMPT);
+            let undo = self.describe_kind(&kind.inverse()?);
+            Some(if self.is_on_paper && undo.contains(ATTEMPT) {
+                "put the original back".to_owned()
+            } else {
+                undo
+            })
         });
         inverses.collect()
     }

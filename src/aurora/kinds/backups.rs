@@ -79,6 +79,7 @@ const REASONS_MAX: usize = 8;
 /// Size of one chunk, and number of chunks that wait for the decoder.
 const CHUNK_BYTES: usize = 256 << 10;
 const QUEUED_CHUNKS_MAX: usize = 4;
+const STALL_MAX: Duration = Duration::from_mins(2);
 
 #[async_trait]
 impl Probe for Backups {
@@ -97,7 +98,7 @@ impl Probe for Backups {
 
 async fn list(context: &Context<'_>, backups: &Backups) -> CheckResult {
     let directory = backups.dir.as_str().trim_end_matches('/');
-    if unless_stalled(directory, context.host.stat(directory))
+    if unless_stalled(directory, STALL_MAX, context.host.stat(directory))
         .await??
         .is_none()
     {
@@ -210,7 +211,16 @@ pub async fn decode_file<T: Send + 'static>(
     path: &str,
     decode: impl FnOnce(FileChunkReader) -> T + Send + 'static,
 ) -> Result<T, HostError> {
-    let mut file = unless_stalled(path, host.reader(path)).await??;
+    let file = unless_stalled(path, STALL_MAX, host.reader(path)).await??;
+    decode_stream(file, path, STALL_MAX, decode).await
+}
+
+async fn decode_stream<T: Send + 'static>(
+    mut file: impl tokio::io::AsyncRead + Unpin,
+    path: &str,
+    stall_max: Duration,
+    decode: impl FnOnce(FileChunkReader) -> T + Send + 'static,
+) -> Result<T, HostError> {
     let (sender, from) = mpsc::channel(QUEUED_CHUNKS_MAX);
     let decoder = tokio::task::spawn_blocking(move || {
         decode(FileChunkReader {
@@ -221,7 +231,7 @@ pub async fn decode_file<T: Send + 'static>(
     });
     loop {
         let mut piece = vec![0; CHUNK_BYTES];
-        match unless_stalled(path, file.read(&mut piece)).await? {
+        match unless_stalled(path, stall_max, file.read(&mut piece)).await? {
             Ok(0) => break,
             Ok(count) => piece.truncate(count),
             Err(error) => {
@@ -243,13 +253,17 @@ pub async fn decode_file<T: Send + 'static>(
 }
 
 /// Reading may take any time, as long as it makes progress.
-async fn unless_stalled<T>(path: &str, work: impl Future<Output = T>) -> Result<T, HostError> {
-    tokio::time::timeout(Duration::from_mins(2), work)
+async fn unless_stalled<T>(
+    path: &str,
+    limit: Duration,
+    work: impl Future<Output = T>,
+) -> Result<T, HostError> {
+    tokio::time::timeout(limit, work)
         .await
         .map_err(|_| HostError::ConnectionLost {
             operation: "read",
             path: path.to_owned(),
-            why: "nothing has arrived for 2 minutes".to_owned(),
+            why: format!("nothing has arrived for {}", time_text(limit)),
         })
 }
 
@@ -324,7 +338,7 @@ async fn list_files(
     host: &dyn Host,
     directory: &str,
 ) -> Result<(Vec<(String, FileVersion)>, usize, usize), HostError> {
-    let entries = unless_stalled(directory, host.list(directory, NAMES_MAX)).await??;
+    let entries = unless_stalled(directory, STALL_MAX, host.list(directory, NAMES_MAX)).await??;
     let backups = entries.iter().filter(|entry| {
         entry.stat.kind == PathKind::File && entry.name.starts_with(BACKUP_NAME_PREFIX)
     });
@@ -418,4 +432,33 @@ pub(super) fn summary_line(report: &BackupReport) -> String {
         describe_count(report.counts.jobs, "job"),
         describe_count(report.size, "byte"),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_slow_file_is_read_to_its_end_but_a_silent_one_is_not() {
+        const LIMIT: Duration = Duration::from_millis(200);
+        let read = |file| decode_stream(file, "backup", LIMIT, io::read_to_string);
+        let (mut sender, file) = tokio::io::duplex(64);
+        let send = async move {
+            for _ in 0..10 {
+                tokio::time::sleep(LIMIT / 4).await;
+                sender.write_all(b"x").await.unwrap();
+            }
+        };
+        // The sender is polled first, so a busy machine cannot make it late.
+        let ((), text) = tokio::join!(biased; send, read(file));
+        assert_eq!(text.unwrap().unwrap().len(), 10);
+
+        let (_silent, file) = tokio::io::duplex(64);
+        assert!(matches!(
+            read(file).await,
+            Err(HostError::ConnectionLost { .. })
+        ));
+    }
 }

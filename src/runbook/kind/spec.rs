@@ -47,6 +47,11 @@ pub trait Spec: Fields + ErasedSpec {
         self.describe()
     }
 
+    /// Replaces the description in a plan for work without a session, if that names a file that only a session creates.
+    fn describe_on_paper(&self) -> Option<String> {
+        None
+    }
+
     /// Reports values that make no sense. It judges only written values; placeholders are judged when they are
     /// rendered.
     fn validate(&self, _: &mut Checker<'_>, _: &DocPath) {}

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::kinds::{Shared, run_check, server, single_host_world};
 use crate::session::sim::{Healthy, Sim};
 use aurora::{api::ApiMethod, types::TaskQuery};
-use aurora_kinds::client::{ClientOptions, SchedulerClient};
+use aurora_kinds::client::{AdminAccess, AdminTool, ClientOptions, SchedulerClient};
 use session::{
     EarlierOutputs,
     Finding::{Fails, Holds},
@@ -140,4 +140,43 @@ fn a_backup_beyond_a_limit_has_a_warning() {
             && warning(1, 500_001).is_some()
             && warning(513 << 20, 1).is_some()
     );
+}
+
+#[tokio::test]
+async fn aurora_admin_is_not_left_waiting_at_a_closed_port() {
+    let closed = practice::listen_on_free_port("127.0.0.1")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let client = |script: &str| {
+        let admin_tool = Some(AdminTool {
+            program: ["sh", "-c", script].map(str::to_owned).into(),
+            auth_mechanism: None,
+            host: std::sync::Arc::new(hosts::LocalHost::new("local".into(), None)),
+        });
+        SchedulerClient::new(
+            &format!("http://{closed}"),
+            ClientOptions {
+                admin_tool,
+                ..ClientOptions::default()
+            },
+        )
+        .unwrap()
+    };
+    let waiting = client("sleep 20; exit 127");
+    assert!(
+        waiting
+            .each_task(ApiMethod::QueryRecovery, |_| {})
+            .await
+            .unwrap_err()
+            .is_refused()
+    );
+    assert!(matches!(
+        waiting.check_admin_access().await,
+        AdminAccess::NotAsked(_)
+    ));
+    assert!(matches!(
+        client("exit 127").check_admin_access().await,
+        AdminAccess::ToolMissing(_)
+    ));
 }

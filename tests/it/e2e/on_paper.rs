@@ -32,10 +32,7 @@ impl Reader<'_> {
             .skip(1)
             .map_while(|line| line.strip_prefix("    "));
         let commands: String = lines.map(|line| format!("{}\n", &line[2..])).collect();
-        assert!(
-            !commands.contains(".held") && !commands.contains(".firstlight"),
-            "{commands}"
-        );
+
         let commands = self
             .looked_up
             .iter()
@@ -83,6 +80,9 @@ fn the_printed_plan_recovers_a_lost_log() {
         ('A'..='z').all(|key| !plan.contains(&format!(" ({key})"))),
         "it names a key of the wizard"
     );
+    for own_file in [".held", ".firstlight-", ".aside-"] {
+        assert!(!plan.contains(own_file), "{own_file}");
+    }
     let mut reader = Reader {
         rig: &rig,
         plan: &plan,

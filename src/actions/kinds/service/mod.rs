@@ -232,6 +232,17 @@ impl Spec for Service {
         }
     }
 
+    fn describe_on_paper(&self) -> Option<String> {
+        let name = self.service();
+        Some(match self {
+            Self::Hold { .. } => format!("block the start of service {name}"),
+            Self::Release { .. } => format!("unblock the start of service {name}"),
+            Self::Held { .. } => format!("the start of service {name} is blocked"),
+            Self::Free { .. } => format!("the start of service {name} is not blocked"),
+            _ => return None,
+        })
+    }
+
     /// Shows the inventory's commands for it.
     fn describe_on(&self, on: &HostLookup<'_>) -> String {
         let Some(templates) = on.inventory.services.get(self.service().as_str()) else {

@@ -135,7 +135,17 @@ impl SchedulerClient {
     /// warning for that call if nothing is staged. Without a login all calls are alike, and a quiet one is enough.
     pub async fn check_admin_access(&self) -> AdminAccess {
         if let Some(tool) = &self.options.admin_tool {
-            return match self.run_admin_tool(tool, &AdminCall::PrintTasks).await {
+            // At a closed port it only has to show that it is installed.
+            let timeout = self
+                .vars_if_open()
+                .await
+                .map_or(std::time::Duration::from_secs(3), |_| {
+                    self.options.total_timeout
+                });
+            return match self
+                .run_admin_tool(tool, &AdminCall::PrintTasks, timeout)
+                .await
+            {
                 Ok(reply) => reply.response.into(),
                 Err(AdminError::NotAllowed(_)) => AdminAccess::NotLoggedIn,
                 Err(error @ AdminError::NotRun(_)) => AdminAccess::ToolMissing(error.to_string()),
@@ -516,7 +526,9 @@ impl SchedulerClient {
     ) -> Result<AdminReply, ClientError> {
         let vars = self.vars_if_open().await?;
         let name = vars.and_then(|vars| Some(vars.flags()?.get("cluster_name")?.to_owned()));
-        let mut reply = self.run_admin_tool(tool, call).await?;
+        let mut reply = self
+            .run_admin_tool(tool, call, self.options.total_timeout)
+            .await?;
         reply.response.server_info = Some(ServerInfo {
             cluster_name: name,
             ..ServerInfo::default()
@@ -536,13 +548,13 @@ impl SchedulerClient {
         &self,
         tool: &AdminTool,
         call: &AdminCall,
+        timeout: std::time::Duration,
     ) -> Result<AdminReply, AdminError> {
         let bypass = self
             .options
             .version
             .supports(Feature::BypassHeader)
             .is_possible();
-        let timeout = self.options.total_timeout;
         tool.call(&self.http.base, call, bypass, timeout).await
     }
 
