@@ -18,7 +18,7 @@ pub struct LiveOutput {
 struct FollowedAction {
     /// The number of the first line of the store that was not read yet.
     next_line: u64,
-    /// The notes of a change show its progress. Those of a check only repeat its evidence.
+    /// The notes of a change show its progress. Those of a check only repeat its evidence once it has ended.
     shows_notes: bool,
 }
 
@@ -38,11 +38,10 @@ impl LiveOutput {
         let mut printed = Vec::new();
         for (id, action) in &mut self.followed {
             action.next_line = store.read_from(action.next_line, |lines| {
-                let own: Vec<_> = lines
-                    .filter(|line| {
-                        line.attempt == *id && (action.shows_notes || line.stream != Stream::Note)
-                    })
-                    .collect();
+                let (mut own, mut notes): (Vec<_>, Vec<_>) = lines
+                    .filter(|line| line.attempt == *id)
+                    .partition(|line| action.shows_notes || line.stream != Stream::Note);
+                own.extend(notes.pop().filter(|_| state.attempts.contains_key(id)));
                 let skipped = own.len().saturating_sub(LINES_MAX);
                 if skipped > 0 {
                     printed.push(format!(

@@ -382,3 +382,19 @@ fn no_step_starts_automatically_in_a_read_only_session() {
     fixture.settle();
     assert_eq!(fixture.status("copy"), StepStatus::Ready);
 }
+
+#[test]
+fn a_slow_check_shows_how_far_it_is() {
+    let mut fixture = plan();
+    fixture.enter();
+    for number in [16, 17] {
+        fixture.output.push(session::OutputLine {
+            attempt: fixture.actions[0].attempt,
+            host: "s1".into(),
+            stream: session::Stream::Note,
+            text: format!("reading backup {number} of 48"),
+        });
+    }
+    fixture.wait(5_000);
+    fixture.assert_shows("s1: reading backup 17 of 48");
+}

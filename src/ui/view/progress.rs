@@ -78,6 +78,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
             &format!("{} of {} hosts", done.count(), step.rows.len()),
         );
     }
+    write_last_notes(scene, doc);
     let awaited = state
         .runbook()
         .clocks
@@ -114,6 +115,25 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     for (_, model) in done.iter().rev().take(height.saturating_sub(doc.len())) {
         let title = scene.theme.fit(&model.title, doc.remaining_width(4));
         doc.marked(role, &format!("{tick} "), TextRole::Dim, &title);
+    }
+}
+
+/// Adds how far each slow check is.
+fn write_last_notes(scene: Scene<'_>, doc: &mut Doc) {
+    let attempts = scene.state().attempts.iter();
+    let slow = attempts.filter(|(_, attempt)| {
+        attempt.kind.is_read_only() && scene.situation.now.since(attempt.started_at) >= SLOW_MS
+    });
+    for (id, attempt) in slow.take(model::NAMED_HOSTS_MAX) {
+        scene.situation.output.with_lines(|lines| {
+            if let Some(note) = lines
+                .iter()
+                .rfind(|line| line.attempt == *id && line.stream == session::Stream::Note)
+            {
+                let text = format!("{}: {}", attempt.host, note.text);
+                doc.fact("  ", &scene.theme.fit(&text, doc.remaining_width(4)));
+            }
+        });
     }
 }
 
