@@ -20,6 +20,7 @@ mod isolation;
 mod kill_count;
 mod leader;
 mod leadership;
+pub mod live_scheduler;
 mod log_begin;
 mod log_fits;
 mod log_group;

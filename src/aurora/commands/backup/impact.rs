@@ -6,14 +6,14 @@ use std::{collections::BTreeSet, time::Duration};
 
 use clap::{Args, ValueEnum};
 
-use super::{live_scheduler, open, verdict};
+use super::{open, verdict};
 use crate::aurora_commands::known_cluster::ClusterRef;
 use aurora::{
     backups::BackupProblemCode,
     impact::{self, BackupSide, BackupSideError, CsvRows, ImpactVerdict, LiveSide, MasterAnswer},
     snapshot::read_backup_from,
 };
-use aurora_kinds::client::mesos::fetch_first_state;
+use aurora_kinds::{client::mesos::fetch_first_state, live_scheduler};
 use driver::{
     cluster_identity,
     exit::Exit,

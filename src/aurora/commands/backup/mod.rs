@@ -8,7 +8,6 @@ mod impact;
 mod inspect;
 mod layout;
 mod list;
-mod live_scheduler;
 mod open;
 mod replay;
 mod verdict;

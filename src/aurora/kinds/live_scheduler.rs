@@ -5,6 +5,7 @@ use std::{
     time::Duration,
 };
 
+use crate::client::{ClientOptions, SchedulerClient};
 use aurora::{
     api::ApiMethod,
     brief::TaskBrief,
@@ -12,7 +13,6 @@ use aurora::{
     types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate},
     version::AuroraVersion,
 };
-use aurora_kinds::client::{ClientOptions, SchedulerClient};
 
 /// Longest time for one call: a large cluster's tasks are some hundred megabytes.
 const CALL_TIMEOUT: Duration = Duration::from_mins(3);
@@ -24,7 +24,7 @@ const ROLES_MAX: usize = 500;
 const HOSTS_MAX: usize = 20_000;
 
 /// Reads the first of these schedulers that leads. Ignores schedulers of another cluster.
-pub(super) async fn read_leader(
+pub async fn read_leader(
     backup: &BackupSide,
     master: &MasterAnswer,
     urls: &[String],
