@@ -40,6 +40,11 @@ conditions:
   newer-is-back: { not: { text: "{{ outputs.returned.newer }}", is: "" } }
   replaces: { text: "{{ inputs.course }}", is: replace }
   hands-over: { any: [replaces, { text: "{{ inputs.newer_data }}", is: start again }] }
+  # An excluded host has restored nothing, and does not count.
+  revision-stays-low:
+    any:
+      - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.now.serving }}" }
+      - { text: "{{ outputs.marks.marked }}", is: "0" }
   can-choose: { text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 outline:
@@ -76,7 +81,7 @@ branches:
   - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
   - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
   - { when: { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }, say: the revision goes back }
-  - { when: { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.marks.hosts }}" }, say: etcd cannot tell its clients so }
+  - { when: revision-stays-low, say: etcd cannot tell its clients so }
   - { when: { text: "{{ inputs.source.lacks }}", is: ["0"] }, say: no revision is lost }
   - { when: { text: "{{ outputs.api.ready }}", is: ["no"] }, say: Kubernetes is not ready }
   - { when: { text: "{{ outputs.survivor.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }
@@ -336,7 +341,7 @@ phases:
               hold: { service: etcd, beside: "{{ host.data_dir }}", because: All members are being restored from one file. }
         gates:
           - service: { held: { service: etcd, beside: "{{ host.data_dir }}" } }
-            say: its start is blocked
+            say: a file next to its data says not to start it
 
       - id: survivors
         title: Read the data of every member
@@ -588,8 +593,8 @@ phases:
           Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
           {{ cluster.name }} since the restore.
         on_return: >-
-          Do not let its etcd start with the old data. Add it to the new cluster: firstlight start etcd-replace-member --cluster
-          {{ cluster.name }}
+          The new cluster has {{ outputs.founders.members }}. Do not let its etcd start with the old data. Add it to the new cluster:
+          firstlight start etcd-replace-member --cluster {{ cluster.name }}
         guard:
           - etcd_plan:
               nothing_newer: { since: returned, revision: "{{ inputs.source.revision }}", installation: "{{ inputs.source.installation }}" }
@@ -685,7 +690,7 @@ phases:
         danger: reads
         settles: [stop, hold, aside, restore, start]
         abandon: "{{ cluster.name }} keeps the restored data. The old data stays next to it."
-        outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}; lost: {{ inputs.source.loss }}"
+        outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}{{ inputs.source.restore.result }}"
         do:
           - tally:
               found: after
@@ -710,7 +715,7 @@ phases:
             - any:
                 - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
                 - { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }
-            - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.marks.hosts }}" }
+            - revision-stays-low
         decision:
           headline: Restart the clients that watch {{ cluster.name }}
           means: >-
@@ -735,7 +740,7 @@ phases:
         by_hand: open the list of changes (u), and undo them, the newest first
         danger: changes
         confirm: key
-        with: [begin, start, newer-data, abandon]
+        with: [begin, start, newer-data, not-ready, go-back, watchers, abandon]
         idempotent: true
         timeout: 20min
         undo: { unneeded: "this step undoes the others" }

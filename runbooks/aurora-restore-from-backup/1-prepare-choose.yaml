@@ -149,7 +149,10 @@
   do:
     - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
       register: simulated_file
-    - impact: { backup: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
+    - impact:
+        backup: "{{ inputs.simulated.path }}"
+        sha256: "{{ inputs.simulated.sha256 }}"
+        schedulers: "{{ hosts.schedulers.api_url }}"
       register: simulated_loss
 
 - id: simulated-commit

@@ -128,7 +128,7 @@
   title: Recover the log, or restore a backup?
   why: >-
     {{ outputs.final.reason }}. Firstlight can build one log from what is left, and write it to every host. You
-    then need no backup. Every scheduler is stopped, and its start is blocked.
+    then need no backup. Every scheduler is stopped.
   expect: >-
     If you recover the log, Firstlight renames and keeps the old directories, writes the new log to every host,
     and checks it there. If it is good, this session ends, and its cleanup starts the schedulers. If you restore a
@@ -185,7 +185,7 @@
     when: { text: "{{ inputs.survivor }}", is: [stop here] }
     outcome: >-
       stopped by you: the log can still be recovered from {{ outputs.rebuilt.from }}. Until then, do not
-      initialize a log or start a scheduler; their start is blocked
+      initialize a log or start a scheduler
 
 - id: set-lost-aside
   title: Rename the old logs

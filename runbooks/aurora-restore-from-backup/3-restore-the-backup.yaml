@@ -456,6 +456,7 @@
         sha256: "{{ inputs.backup.sha256 }}"
         staged: "{{ host.api_url }}"
         cluster: "{{ cluster.name }}"
+        plans: replayed
       register: doomed
     # A log that was kept may have the backup's snapshot already. After the commit only a later one counts.
     - replica: {}
@@ -591,7 +592,7 @@
     deleted ended tasks, or replaced partitioned ones.
   by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
   on: { host: "{{ outputs.committed.name }}" }
-  outcome: "{{ outputs.doomed.goes_on }}"
+  outcome: "{{ outputs.restored.jobs }} jobs are back"
   danger: reads
   gates:
     - aurora: { ready: { staged: staged } }

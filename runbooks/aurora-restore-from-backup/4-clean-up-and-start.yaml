@@ -222,7 +222,7 @@
   ends:
     when: has_changed
     outcome: >-
-      {{ cluster.name }} is down. Its schedulers are stopped, and their start is blocked:
+      {{ cluster.name }} is down. Its schedulers are stopped, and must not start:
       {{ outputs.meant.reason }}
 
 - id: copy-damaged-logs

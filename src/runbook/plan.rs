@@ -676,6 +676,7 @@ impl<'a> RowContext<'a> {
     }
 
     fn describe_undo(&self, step: &Step) -> Vec<String> {
+        const ATTEMPT: &str = "<attempt>";
         if let UndoPolicy::Actions(list) = &step.undo {
             return list
                 .iter()
@@ -688,7 +689,6 @@ impl<'a> RowContext<'a> {
         let inverses = step.actions.iter().rev().filter_map(|action| {
             let mut kind = action.kind.clone();
             // The path of a saved original contains the number of the attempt, which is not known yet.
-            const ATTEMPT: &str = "<attempt>";
             kind.assign_attempt_names(ATTEMPT);
             let undo = self.describe_kind(&kind.inverse()?);
             Some(if self.is_on_paper && undo.contains(ATTEMPT) {

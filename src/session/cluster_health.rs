@@ -2,7 +2,7 @@
 //! with this.
 
 use super::{
-    CloseReason, EndReason, Finding, RenderContext, RowStatus, State, StepRow, StepState,
+    CloseReason, EndReason, Finding, RenderContext, RowStatus, Stamp, State, StepRow, StepState,
     StepStatus,
 };
 use runbook::{
@@ -172,6 +172,48 @@ impl State {
             checks,
             cluster,
         })
+    }
+
+    /// When checks first showed that the cluster serves, after the last start. `None` if none has, or before the end.
+    pub fn served_again_at(&self) -> Option<Stamp> {
+        let start = self
+            .service_changes
+            .last()
+            .filter(|last| last.is_start && self.is_over())?;
+        let is_up = |health: ClusterHealth| match health.availability {
+            Availability::Up | Availability::Degraded => true,
+            Availability::Down => false,
+            Availability::Unknown => health.has_passed_cluster_checks(),
+        };
+        if !self.cluster_health().is_none_or(is_up) {
+            return None;
+        }
+        // An earlier step may have made the same checks as the first one about the whole cluster.
+        let local = HostName::from(LOCAL);
+        let wanted = self.health_steps().find_map(|(_, step)| step.row(&local));
+        let first_passes = wanted
+            .into_iter()
+            .flat_map(|row| &row.gates)
+            .filter_map(|wanted| {
+                let gates = self
+                    .all_steps()
+                    .filter_map(|step| step.row(&local))
+                    .flat_map(|row| &row.gates);
+                gates
+                    .filter(|gate| gate.rendered.kind == wanted.rendered.kind)
+                    .filter_map(|gate| gate.observation.as_ref())
+                    .filter(|seen| {
+                        seen.finding == Finding::Holds
+                            && seen.since.utc_ms >= start.finished_at.utc_ms
+                    })
+                    .map(|seen| seen.since)
+                    .min_by_key(|at| at.utc_ms)
+            });
+        let checked = self.step(&start.step).and_then(|step| step.closed_at);
+        first_passes
+            .chain(checked)
+            .chain([start.finished_at])
+            .max_by_key(|at| at.utc_ms)
     }
 
     /// Returns the outcomes of the completed steps, after a colon.

@@ -213,13 +213,7 @@ impl State {
         let mut tasks = Vec::new();
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
-                let caveat = if entry.is_partial {
-                    ", if it is there"
-                } else {
-                    ""
-                };
-                let change = describe_on(&entry.kind, inventory, host);
-                tasks.push(format!("undo this change{caveat}: {change}"));
+                tasks.push(format!("undo this change: {}", entry.by_hand(self)));
             }
         }
         for attempt in &excluded.in_doubt {

@@ -101,8 +101,9 @@ pub use state::{
     StepStatus, UndoEntry, UndoStatus,
 };
 pub use step_status::{
-    Countdown, REPLACED_OUTPUT, StepDisplayStatus, active_countdowns, awaits_recheck,
-    block_reasons, countdowns_after_end, display_status, row_gates, why_cannot_go_back,
+    Countdown, ENFORCED_OUTPUT, REPLACED_OUTPUT, StepDisplayStatus, active_countdowns,
+    awaits_recheck, block_reasons, countdowns_after_end, display_status, row_gates,
+    why_cannot_go_back,
 };
 pub use text::units::Stamp;
 pub use waiver::UnknownCheck;

@@ -123,3 +123,7 @@ impl State {
             || self.has_old_writer && shown.starts_with(&format!("{}: ", self.step_title(step)))
     }
 }
+
+pub(crate) fn is_unenforced_block(report: &str) -> bool {
+    report.ends_with("cannot block a start: tell everyone who could start it")
+}

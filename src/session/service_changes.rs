@@ -61,7 +61,8 @@ impl ServiceChange {
 }
 
 impl State {
-    /// Hosts on which a service stays blocked after the end of this session, until another session unblocks it.
+    /// Hosts on which a service must not start after the end of this session. On those in `unenforced_blocks`, only a
+    /// file says so.
     pub fn hosts_left_blocked(&self) -> Vec<&HostName> {
         let blocking_steps = self.steps_with_models().filter(|(step, model)| {
             step.is_done()
@@ -82,20 +83,15 @@ impl State {
             .collect()
     }
 
-    /// How long this session has stopped a service: its name, the time of the first stop, and the time of the last
-    /// start once the session is over. If the service was already down everywhere, the time counts from the start of
-    /// this session.
+    /// The outage that this session has caused: the service, the time of the first stop, and when the cluster served
+    /// again, once the session is over. If the service was already down everywhere, it counts from the start of this session.
     pub fn outage(&self) -> Option<(&str, Stamp, Option<Stamp>)> {
         let first = self
             .service_changes
             .iter()
             .find(|change| !change.is_start && !change.changed_nothing)?;
         let since = self.downtime().map_or(first.started_at, |(since, _)| since);
-        let last = self
-            .service_changes
-            .last()
-            .filter(|last| last.is_start && self.is_over());
-        Some((&first.service, since, last.map(|last| last.finished_at)))
+        Some((&first.service, since, self.served_again_at()))
     }
 
     /// Since when the cluster is down because of this session, or was found down by it; and whether it still is. A

@@ -116,6 +116,12 @@ impl State {
     pub(super) fn side_action_finished(&mut self, host: &HostName, succeeded: bool, seen: &str) {
         let mut actions = self.side_actions.iter_mut();
         if let Some(action) = actions.find(|action| &action.host == host) {
+            let offer = action
+                .step
+                .as_ref()
+                .and_then(|step| self.session.runbook.step(step)?.offer.as_ref());
+            self.has_taken_offer |=
+                succeeded && offer.is_some_and(|offer| offer.kind.name() == action.kind.name());
             let seen = seen.to_owned();
             action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
         }

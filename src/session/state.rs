@@ -74,6 +74,10 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// True once the action that a step offers has succeeded.
+    pub has_taken_offer: bool,
+    /// Hosts whose service manager could not block a start.
+    pub unenforced_blocks: Vec<HostName>,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// The steps with an agreed answer over which the session has gone back.
@@ -352,6 +356,7 @@ pub struct Attempt {
 
 /// A change by this session that can be undone.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct UndoEntry {
     pub id: UndoId,
     /// The step that made the change.
@@ -365,6 +370,8 @@ pub struct UndoEntry {
     pub is_temporary: bool,
     /// True once someone has started to undo it. It is then unknown how much of the change is left.
     pub undo_started: bool,
+    /// True if its action has failed, so that there may be nothing to undo.
+    pub has_failed: bool,
     /// Whether it is still in place.
     pub status: UndoStatus,
 }

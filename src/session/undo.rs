@@ -74,6 +74,7 @@ impl State {
             is_partial: false,
             is_temporary: false,
             undo_started: false,
+            has_failed: false,
             status: UndoStatus::Open,
         });
         entries.last_mut()
@@ -84,6 +85,20 @@ impl State {
             .iter_mut()
             .find(|entry| entry.id == id && entry.status.is_open())
             .ok_or(ApplyError::Undo(id))
+    }
+}
+
+impl UndoEntry {
+    /// How a person undoes it: a command, if there is one.
+    pub fn by_hand(&self, state: &State) -> String {
+        let command = self.kind.undo_command().unwrap_or_else(|| {
+            runbook::plan::describe_on(&self.kind, state.inventory(), &self.host)
+        });
+        if self.is_partial || self.has_failed {
+            command + "  # after a failed try, if it is there"
+        } else {
+            command
+        }
     }
 }
 

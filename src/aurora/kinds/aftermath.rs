@@ -1,17 +1,15 @@
-//! What a restore leaves for people to do: tell the owners, and stop the updates and drains that resume.
+//! What a restore leaves for people to do: stop the updates and drains that resume.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::{api::change_error, client::SchedulerClient};
 use actions::prelude::*;
 use aurora::{
-    impact::{JobGroup, RevertedChange, RevertedSection},
+    impact::{RevertedChange, RevertedSection},
     types::{JobUpdateQuery, JobUpdateStatus, JobUpdateSummary},
 };
 use text::words::count;
 
-/// The journal keeps the messages. The saved list of tasks has all owners and jobs.
-const LISTED_MAX: usize = 50;
 /// The report lists all paused updates.
 const PAUSED_MAX: usize = 2;
 
@@ -25,11 +23,11 @@ pub(super) fn resumed(section: &RevertedSection) -> Vec<String> {
 }
 
 /// Names the jobs whose updates stay paused, in a sentence. Empty if there are none.
-pub(super) fn describe_paused(updates: &RevertedSection) -> String {
+pub(super) fn describe_paused(updates: &RevertedSection, which: &[RevertedChange]) -> String {
     let paused = updates
         .items
         .iter()
-        .filter(|item| item.change == RevertedChange::Stays);
+        .filter(|item| which.contains(&item.change));
     let jobs: Vec<&str> = paused
         .filter_map(|item| item.name.split(' ').next())
         .collect();
@@ -54,44 +52,6 @@ pub(super) fn drain_commands(cluster: &str, hosts: &[String]) -> String {
             "To end the drains that resumed:\naurora_admin host_activate --hosts={hosts} {cluster}"
         ),
     )
-}
-
-pub(super) fn owner_messages(
-    cluster: &str,
-    affected: &[(&JobGroup, u64)],
-    gone: &[String],
-) -> Vec<Value> {
-    let mut by_owner: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (job, kills) in affected {
-        let name = clean::line(&job.job);
-        let todo = if gone.contains(&name) {
-            "The job is lost: create it again"
-        } else {
-            "Check its instances and its version"
-        };
-        let mut owners: Vec<String> = job.owners.iter().map(clean::line).collect();
-        if owners.is_empty() {
-            owners.push(format!(
-                "the role {}",
-                name.split('/').next().unwrap_or_default()
-            ));
-        }
-        for owner in owners {
-            by_owner
-                .entry(owner)
-                .or_default()
-                .push(format!("- {name}: {}. {todo}.", count(*kills, "task")));
-        }
-    }
-    let mut messages: Vec<Value> = by_owner.iter().take(LISTED_MAX).map(|(to, jobs)| {
-        let more = jobs.len().saturating_sub(LISTED_MAX);
-        let jobs = jobs.iter().take(LISTED_MAX).joined("\n") + &text_if(more > 0, format!("\n- and {more} more"));
-        json!({ "to": to, "text": format!("We are restoring Aurora on {cluster} from a backup. That kills tasks of yours:\n{jobs}") })
-    }).collect();
-    if let more @ 1.. = by_owner.len().saturating_sub(LISTED_MAX) {
-        messages.push(json!({ "to": count(more as u64, "more owner"), "text": "The table of tasks (t) lists them." }));
-    }
-    messages
 }
 
 /// Pauses those of the named updates that are rolling, and reads their state again.

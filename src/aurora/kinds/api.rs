@@ -167,6 +167,16 @@ outputs! {
 }
 
 impl Spec for Aurora {
+    fn undo_command(&self) -> Option<String> {
+        let Self::Unload { url, .. } = self else {
+            return None;
+        };
+        Some(format!(
+            r#"curl -H 'Content-Type: application/x-thrift' -d '[1,"unloadRecovery",1,0,{{}}]' {}"#,
+            quoted(&api_url(url))
+        ))
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         Some(match self {
             // The steps after a lost `stage` or `commit` show whether it happened: they check what is staged, and

@@ -11,13 +11,14 @@ use std::{
 };
 
 use super::{
-    aftermath::{describe_paused, drain_commands, owner_messages, resumed},
+    aftermath::{describe_paused, drain_commands, resumed},
     api::{api_url, fetch_staged_tasks},
     backup_cache::{self, Proof},
     earlier_outputs::own_stops,
     impact_table::{self, save_table},
     kill_count::{KillCount, describe_unknowns},
     master,
+    owner_messages::OwnerMessages,
     task_list::TaskList,
 };
 use crate::inventory_values::MASTER_URLS;
@@ -25,7 +26,7 @@ use actions::prelude::*;
 use aurora::{
     impact::{
         BackupSide, CsvRows, ImpactPrediction, JobGroup, LiveSide, MasterAnswer,
-        RestoreImpact as Assessment, TaskFate, TaskTable, assess, predict,
+        RestoreImpact as Assessment, RevertedChange, TaskFate, TaskTable, assess, predict,
     },
     mesos::state::FrameworkStatus,
 };
@@ -40,16 +41,19 @@ fields! {
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
     ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
     /// - `total`: all killed tasks, for a phrase, such as `7 tasks`
-    /// - `messages`: a `text` for each owner (`to`), which the wizard offers
+    /// - `messages`: a `text` for each owner (`to`), which the wizard offers; `messages_file` has all of them
+    /// - `to_act`: the first owners who have to do something, and what
     /// - `updates`, `updated_jobs`: the updates that resume, for `pause_updates`, and their jobs; `drain_commands`: how to
     ///   end the drains that resume
     /// - `unknown_text`: what is unknown, with the tasks on unreachable agents
     /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
-    /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
+    /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost).
+    ///   `killed_jobs_omitted` counts those that do not fit, and `totals` has the sums of all
     /// - `counts`: tasks by what happens to them
     /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
     /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
-    /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
+    /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks; `goes_on_if_paused`: the
+    ///   same after `pause_updates`
     /// - `master_lists`, `file_on`: as for `recovery_plans`
     /// - `reverted`: other changes that are lost
     /// - `evidence` (JSON), `table`, `tasks_csv`, `jobs_csv`, `text`: files with all details; `list` is the path of
@@ -69,6 +73,10 @@ fields! {
         /// The `kills` that were confirmed. If that is a number, the check fails if there would be more, and is unknown
         /// if the master no longer says.
         pub kills_at_most: Option<Text> = default,
+        /// The register of the `recovery_plans` that may have made the file. Owners of adopted jobs get a message.
+        pub plans: Option<String> = default,
+        /// Base URLs of the schedulers, with commas. If one serves, it names the owners of jobs that the backup lacks.
+        pub schedulers: Option<Text> = default,
     }
 }
 
@@ -78,6 +86,11 @@ outputs! {
         gone: Vec<String>,
         gone_text: String,
         killed_jobs: Vec<Value>,
+        killed_jobs_omitted: usize,
+        totals: Value,
+        to_act: Vec<String>,
+        messages_file: Option<Value>,
+        goes_on_if_paused: String,
         verdict: Value,
         headline: String,
         kills: Value,
@@ -122,6 +135,10 @@ outputs! {
 impl Spec for Impact {
     fn outputs(&self) -> Option<Vec<String>> {
         Some(Outputs::names())
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        self.plans.as_deref().into_iter().collect()
     }
 
     fn first_fields(&self) -> &'static [&'static str] {
@@ -202,7 +219,21 @@ impl Probe for Impact {
             let tasks = fetch_staged_tasks(context, url, self.cluster.as_ref()).await?;
             side = with_staged(&side, &tasks)?.into();
         }
-        let live = fetch_live_side(context, self.master.as_str()).await;
+        let mut live = fetch_live_side(context, self.master.as_str()).await;
+        if let Some(urls) = &self.schedulers {
+            let urls: Vec<_> = urls.as_str().split(',').map(str::to_owned).collect();
+            let inventory = &context.env.inventory;
+            let options =
+                crate::client_options(&inventory.api, &context.env.hosts).unwrap_or_default();
+            live.scheduler = crate::live_scheduler::read_leader(
+                &side,
+                &live.master,
+                &urls,
+                Some(&inventory.cluster),
+                &options,
+            )
+            .await;
+        }
         let master_lists = crate::plans::lists_every_task(&live);
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (impact, prediction) =
@@ -214,15 +245,46 @@ impl Probe for Impact {
         let mut details = Vec::new();
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         outputs.master_lists = master_lists;
+        let messages = OwnerMessages::new(
+            &context.env.inventory.cluster,
+            &impact,
+            &self.adopted_jobs(context),
+        );
+        (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
         // A staged backup no longer needs the host that it came from.
         outputs.file_on = self.staged.as_ref().map(|_| Vec::new());
         // A check that only compares with the confirmed number keeps no evidence.
         if self.kills_at_most.is_none() {
             outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
+            if !outputs.messages.is_empty() {
+                outputs.messages_file = Some(
+                    context
+                        .save_as_output("messages.txt", messages.file().into(), &mut details)
+                        .await,
+                );
+            }
         }
         let text = impact.to_text(TEXT_WIDTH);
         details.extend(text.lines().take(LINES_MAX).map(clean::line));
         Ok(report.with_details(details).with_outputs(outputs.into()))
+    }
+}
+
+impl Impact {
+    fn adopted_jobs<'a>(&'a self, context: &'a Context<'_>) -> Vec<&'a str> {
+        let made = self
+            .plans
+            .as_ref()
+            .and_then(|plans| context.first_result(plans)?["backups"].as_array());
+        let own = made
+            .into_iter()
+            .flatten()
+            .find(|entry| entry["sha256"].as_str() == self.sha256.as_ref().map(Text::as_str));
+        let jobs = own.and_then(|entry| entry.pointer("/amended/deploy_again")?.as_array());
+        jobs.into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .collect()
     }
 }
 
@@ -377,16 +439,20 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Output
         })
     });
     let updates = resumed(&impact.reverted.updates);
+    let (killed_jobs, totals) = killed_jobs_output(&affected, &gone);
+    let paused = |which| describe_paused(&impact.reverted.updates, which);
     Outputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
         gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
         gone_text: describe_lost_jobs(&gone),
-        killed_jobs: killed_jobs_output(&affected, &gone),
+        killed_jobs_omitted: affected.len() - killed_jobs.len(),
+        killed_jobs,
+        totals,
         verdict: json!(impact.verdict),
         headline: clean::line(impact.headline()),
         kills: kills.to_output(),
         total: kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
-        messages: owner_messages(cluster, &affected, &gone),
+
         updated_jobs: updates
             .iter()
             .filter_map(|name| name.split(' ').next())
@@ -395,7 +461,9 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Output
         drain_commands: drain_commands(cluster, &resumed(&impact.reverted.maintenance)),
         kills_text: impact.describe_kills(),
         unknown_text: describe_unknowns(impact),
-        goes_on: (going_on + &describe_paused(&impact.reverted.updates))
+        goes_on_if_paused: impact.describe_resumed(true)
+            + &paused(&[RevertedChange::Stays, RevertedChange::Resumes]),
+        goes_on: (going_on + &paused(&[RevertedChange::Stays]))
             .trim()
             .to_owned(),
         starts: impact.counts.sum(TaskFate::starts_new_task),
@@ -465,12 +533,15 @@ fn describe_lost_jobs(gone: &[String]) -> String {
     }
 }
 
-/// Converts the jobs with kills to the output `killed_jobs`. Lost jobs come first.
-pub(super) fn killed_jobs_output(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
-    let is_gone = |job: &JobGroup| gone.contains(&clean::line(&job.job));
+/// Converts the jobs with kills to the outputs `killed_jobs` and `totals`. Lost jobs come first.
+pub(super) fn killed_jobs_output(
+    affected: &[(&JobGroup, u64)],
+    gone: &[String],
+) -> (Vec<Value>, Value) {
+    let is_gone = |job: &JobGroup| gone.binary_search(&clean::line(&job.job)).is_ok();
     let mut affected = affected.to_vec();
     affected.sort_by_key(|(job, _)| !is_gone(job));
-    let listed = affected.iter().take(GROUPS_MAX).map(|(job, kills)| {
+    let listed = affected.iter().map(|(job, kills)| {
         json!({
             "job": clean::line(&job.job),
             "after": text_if(is_gone(job), "GONE"),
@@ -481,7 +552,10 @@ pub(super) fn killed_jobs_output(affected: &[(&JobGroup, u64)], gone: &[String])
             "owners": job.owners,
         })
     });
-    listed.collect()
+    let mut listed: Vec<_> = listed.collect();
+    let totals = super::losses::predicted_totals(&listed);
+    listed.truncate(GROUPS_MAX);
+    (listed, totals)
 }
 
 /// Returns the owners in one line, each with the number of tasks.

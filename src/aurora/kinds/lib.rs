@@ -32,6 +32,7 @@ mod master;
 mod newest_backup;
 mod other_restore;
 mod outcome;
+mod owner_messages;
 pub mod plans;
 mod progress;
 mod quorum;

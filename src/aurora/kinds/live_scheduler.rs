@@ -29,12 +29,13 @@ pub async fn read_leader(
     master: &MasterAnswer,
     urls: &[String],
     cluster: Option<&str>,
+    options: &ClientOptions,
 ) -> Option<SchedulerSide> {
     for url in urls {
         let options = ClientOptions {
             read_timeout: READ_TIMEOUT,
             total_timeout: CALL_TIMEOUT,
-            ..ClientOptions::default()
+            ..options.clone()
         };
         let Ok(client) = SchedulerClient::new(url, options) else {
             continue;

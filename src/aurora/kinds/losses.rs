@@ -4,7 +4,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use actions::prelude::*;
-use runbook::kind::loss::{JobLoss, Loss, LossLine, RestartCounts};
+use runbook::kind::loss::{JobLoss, Loss, LossLine, LossTotals, RestartCounts};
 use text::words;
 
 /// Most changes of one kind that are listed.
@@ -19,6 +19,14 @@ pub(super) fn predicted(outputs: &Value) -> Loss {
         amount: describe_pending_kills(outputs),
         headline: text(outputs, "headline").to_owned(),
         goes_on: non_empty(text(outputs, "goes_on").trim().trim_end_matches('.')),
+        goes_on_after_offer: non_empty(
+            text(outputs, "goes_on_if_paused")
+                .trim()
+                .trim_end_matches('.'),
+        ),
+        totals: totals(outputs, &predicted_kills(outputs)),
+        to_act: texts(outputs, "to_act").map(str::to_owned).collect(),
+        messages_file: non_empty(text(&outputs["messages_file"], "path")),
         jobs: predicted_kills(outputs),
         to_create: texts(outputs, "gone").map(str::to_owned).collect(),
         changes: reverted_lines(outputs, false),
@@ -43,11 +51,48 @@ pub(super) fn counted(outputs: &Value, predicted: Option<&Value>) -> Loss {
         unknown: non_empty(text(outputs, "unknown")),
         restarts: describe_restarts(outputs),
         is_as_predicted: was_compared(outputs).then(|| text(outputs, "as_predicted") == "yes"),
+        totals: totals(
+            predicted
+                .filter(|_| !was_compared(outputs))
+                .unwrap_or(outputs),
+            &killed_jobs(outputs, predicted),
+        ),
         jobs: killed_jobs(outputs, predicted),
         details: actual_lines(outputs),
         files: saved_files(outputs),
         ..Loss::default()
     }
+}
+
+/// Older journals have only the listed jobs.
+fn totals(outputs: &Value, listed: &[JobLoss]) -> LossTotals {
+    serde::Deserialize::deserialize(&outputs["totals"]).unwrap_or_else(|_| LossTotals::of(listed))
+}
+
+/// The output `totals` for all entries of `killed_jobs`.
+pub(super) fn predicted_totals(jobs: &[Value]) -> Value {
+    let jobs: Vec<_> = jobs
+        .iter()
+        .map(|job| job_loss(job, "kills", None))
+        .collect();
+    json!(LossTotals::of(&jobs))
+}
+
+/// The same for `lost_jobs`.
+pub(super) fn counted_totals(jobs: &[Value]) -> Value {
+    let jobs: Vec<_> = jobs.iter().map(lost_job).collect();
+    json!(LossTotals::of(&jobs))
+}
+
+fn lost_job(job: &Value) -> JobLoss {
+    let fates = RestartCounts {
+        restarted: count_or_zero(job, "again"),
+        restarted_ms: job.get("since_ms").and_then(Value::as_i64),
+        awaited: count_or_zero(job, "awaited"),
+        gone_for_good: count_or_zero(job, "for_good"),
+        unknown: count_or_zero(job, "unknown"),
+    };
+    job_loss(job, "tasks", Some(fates))
 }
 
 fn saved_files(outputs: &Value) -> Vec<String> {
@@ -122,7 +167,10 @@ fn describe_restarts(happened: &Value) -> Option<String> {
         return None;
     }
     let [awaited, unknown] =
-        ["awaited", "unknown"].map(|name| jobs.iter().map(|job| count_or_zero(job, name)).sum());
+        [("awaited", "awaited"), ("undecided", "unknown")].map(|(sum, name)| {
+            count(happened, sum)
+                .unwrap_or_else(|| jobs.iter().map(|job| count_or_zero(job, name)).sum())
+        });
     let fates = [
         (
             count(happened, "again")?,
@@ -158,17 +206,7 @@ fn killed_jobs(happened: &Value, predicted: Option<&Value>) -> Vec<JobLoss> {
     }
     let by_job = list(happened, "lost_jobs");
     if !by_job.is_empty() {
-        let losses = by_job.iter().map(|job| {
-            let fates = RestartCounts {
-                restarted: count_or_zero(job, "again"),
-                restarted_ms: job.get("since_ms").and_then(Value::as_i64),
-                awaited: count_or_zero(job, "awaited"),
-                gone_for_good: count_or_zero(job, "for_good"),
-                unknown: count_or_zero(job, "unknown"),
-            };
-            job_loss(job, "tasks", Some(fates))
-        });
-        return losses.collect();
+        return by_job.iter().map(lost_job).collect();
     }
     // Older journals have only the ids of the tasks. Their jobs and owners are in the prediction.
     let jobs = predicted.iter().flat_map(|outputs| {

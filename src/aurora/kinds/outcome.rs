@@ -22,7 +22,8 @@ fields! {
     ///   `gone_unpredicted`, `restarted`, `not_restarted`, `new`: numbers of tasks
     /// - `lost`: some ids of lost tasks; `lost_text` compares their number with the confirmed one
     /// - `again`, `for_good`: how many of them run again under a new id, and how many are lost for good
-    /// - `lost_jobs`, `owners_text`: the lost tasks by job, and their owners
+    /// - `awaited`, `undecided`: how many are not restarted yet, and for how many that is unknown
+    /// - `lost_jobs`, `owners_text`: the lost tasks of the most affected jobs, and their owners. `totals` counts all
     /// - `unknown`: why more tasks may be lost, if so. The numbers are missing if nothing could be compared
     /// - `evidence`: the file with everything
     pub struct Outcome {
@@ -45,6 +46,9 @@ outputs! {
         again: u64,
         for_good: u64,
         lost_jobs: Vec<Value>,
+        totals: Value,
+        awaited: u64,
+        undecided: u64,
         still_alive: u64,
         kept: u64,
         ended: u64,
@@ -251,7 +255,7 @@ fn observed_outputs(
         let gone = differing.iter().take(IDS_MAX).map(clean::line);
         observed.describe().into_iter().chain(gone).collect()
     };
-    let lost_jobs = observed.lost_jobs.iter().take(JOBS_MAX).map(|lost| {
+    let lost_jobs = observed.lost_jobs.iter().map(|lost| {
         json!({
             "job": clean::line(&lost.job),
             "tasks": lost.tasks,
@@ -271,7 +275,10 @@ fn observed_outputs(
         lost_text: observed.describe_lost(),
         again: observed.lost_sum(|job| job.again),
         for_good: observed.lost_sum(LostJob::lost_for_good),
-        lost_jobs: lost_jobs.collect(),
+        totals: super::losses::counted_totals(&lost_jobs.clone().collect::<Vec<_>>()),
+        awaited: observed.lost_sum(|job| job.awaited),
+        undecided: observed.lost_sum(|job| job.unknown),
+        lost_jobs: lost_jobs.take(JOBS_MAX).collect(),
         still_alive: observed.still_alive.count,
         kept: observed.kept,
         ended: observed.ended,

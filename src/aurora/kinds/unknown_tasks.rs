@@ -28,7 +28,7 @@ fields! {
     /// - `kills_text`: the same in words, with the tasks that are killed later
     /// - `costs`: the same text, but only if tasks are killed or the number is unknown
     /// - `spares`: the same text, but only if no task is killed
-    /// - `killed_jobs`: the jobs, with `first` and `later`
+    /// - `killed_jobs`: the jobs, with `first` and `later`; `killed_jobs_omitted` and `totals` as for `impact`
     /// - `owners_text`: whom to tell
     /// - `when_text`: with `flags_var`, a sentence that says when the first implicit reconciliation comes
     pub struct UnknownTasks {
@@ -44,7 +44,9 @@ fields! {
 }
 
 /// The names of the outputs. Their order depends on the result, so no struct can describe them.
-pub(super) const OUTPUTS: [&str; 6] = [
+pub(super) const OUTPUTS: [&str; 8] = [
+    "killed_jobs_omitted",
+    "totals",
     "kills",
     "kills_text",
     "costs",
@@ -225,9 +227,11 @@ fn adopted_report(impact: &RestoreImpact) -> Report {
     let message = format!("{}. {unknowns}", impact.describe_kills());
     let message = message.trim_end_matches(['.', ' ']).to_owned();
     let spares = text_if(affected.is_empty(), format!("{message}."));
+    let (jobs, totals) = killed_jobs_output(&affected, &lost_jobs(impact));
     let mut outputs = json!({
         "kills": kills.to_output(), "kills_text": message, "spares": spares,
-        "killed_jobs": killed_jobs_output(&affected, &lost_jobs(impact)), "owners_text": describe_owners(&affected),
+        "killed_jobs_omitted": affected.len() - jobs.len(), "killed_jobs": jobs, "totals": totals,
+        "owners_text": describe_owners(&affected),
     });
     if !affected.is_empty() {
         add_member(&mut outputs, "costs", json!(message));

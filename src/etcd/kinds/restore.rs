@@ -64,7 +64,7 @@ fields! {
             had: Text,
         },
         /// List the members of the new cluster: the hosts that are not excluded. Outputs: `cluster` for
-        /// `--initial-cluster`, and the warning `shrinks` if hosts are excluded. It comes after the copy, so
+        /// `--initial-cluster`, `members` in words, and the warning `shrinks` if hosts are excluded. It comes after the copy, so
         /// `copied_to` names the same hosts.
         Members {
             /// The group of the members.
@@ -133,7 +133,7 @@ impl Spec for EtcdRestore {
     fn outputs(&self) -> Option<Vec<String>> {
         let names: &[&str] = match self {
             Self::SaveData { .. } => &["revision", "replayed", "apart", "old", "old_log"],
-            Self::Members { .. } => &["cluster", "shrinks", "copied_to"],
+            Self::Members { .. } => &["cluster", "members", "shrinks", "copied_to"],
             Self::Load { .. } => &["marked"],
             Self::WaitForKubernetes { .. } => &["ready", "seen"],
             Self::Lost { .. } => &["lost"],
@@ -167,7 +167,7 @@ impl Spec for EtcdRestore {
                 bump,
             } => {
                 format!(
-                    "etcdutl snapshot restore {file} --initial-cluster {cluster} --initial-cluster-token {token} --bump-revision {bump} --mark-compacted"
+                    "restore {file} for the members {cluster}, with the token {token}; raise the revision by {bump} if the host's program can"
                 )
             }
             Self::Write {} => "etcdctl alarm disarm; etcdctl lease grant 10".to_owned(),
@@ -256,7 +256,12 @@ impl ActionImpl for EtcdRestore {
                     .iter()
                     .filter_map(|host| context.env.inventory.host_text(host, "member"))
                     .joined(",");
-                let outputs = json!({ "cluster": cluster, "copied_to": hosts, "shrinks": shrink_warning(context, among).unwrap_or_default() });
+                let members = format!(
+                    "{} ({})",
+                    text::words::count(hosts.len() as u64, "member"),
+                    hosts.iter().joined(", ")
+                );
+                let outputs = json!({ "cluster": cluster, "members": members, "copied_to": hosts, "shrinks": shrink_warning(context, among).unwrap_or_default() });
                 Ok(Report::passes(hosts.iter().joined(", ")).with_outputs(outputs))
             }
             Self::WaitForKubernetes { among } => {
@@ -302,8 +307,9 @@ impl ActionImpl for EtcdRestore {
                     printed.has("raised"),
                 );
                 let seen = format!(
-                    "restored with {tool}{}",
-                    text_if(!is_raised, ", which cannot raise the revision")
+                    "restored with {tool}{}{}",
+                    text_if(!is_raised, ", which cannot raise the revision"),
+                    phrase(": ", printed.get("ran"), "")
                 );
                 Ok(Report::passes(clean::line(seen))
                     .with_outputs(json!({ "marked": yes_no(is_raised) })))

@@ -24,7 +24,7 @@ fields! {
     /// Outputs:
     /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
     ///   `revision`, `keys`, `written`, `age`, `origin`, `installation`, `lacks` (revisions), the numbers `brings_back`, `removes` and
-    ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title` and `restore.note`. For
+    ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title`, `restore.result` and `restore.note`. For
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
@@ -296,6 +296,12 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
             .map(|warning| format!("{warning}. "))
             .collect(),
     ];
+    // Any other loss has a line of its own.
+    let result = if judged.lacks == Some(0) {
+        format!("; lost: {}", judged.loss)
+    } else {
+        phrase("; back: ", &back, "")
+    };
     let is_fit = judged.obstacles.is_empty();
     let now_ms = std::time::UNIX_EPOCH
         .elapsed()
@@ -326,11 +332,11 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
         "choice": choice,
         "path": source.path,
         "sha256": database.sha256,
-        "detail_members": ["loss", "you_get_back", "origin", "host", "revision", "written"],
+        "detail_members": ["loss", "you_get_back", "host", "revision", "written"],
         "name": source.name,
         "rank": rank,
         "never_first": !judged.may_be_default,
         "last_resort": is_last_resort,
-        "restore": { "bump": judged.bump, "title": title, "note": note.concat().trim_end() },
+        "restore": { "bump": judged.bump, "title": title, "result": result, "note": note.concat().trim_end() },
     })
 }

@@ -1,5 +1,9 @@
 //! What a kind tells the report about a predicted or a counted loss. The report does not read such outputs itself.
 
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use serde::{Deserialize, Serialize};
+
 /// The outputs of a kind with a [`ReportRole`](super::ReportRole), for people.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Loss {
@@ -13,9 +17,17 @@ pub struct Loss {
     pub restarts: Option<String>,
     /// A warning about work that goes on, and can lose more.
     pub goes_on: Option<String>,
+    /// The same once the engineer has taken the offer of a waiting step.
+    pub goes_on_after_offer: Option<String>,
     /// Whether a count equals its prediction; `None` if they were not compared.
     pub is_as_predicted: Option<bool>,
+    /// The most affected jobs.
     pub jobs: Vec<JobLoss>,
+    pub totals: LossTotals,
+    /// The owners who have to do something, each with that work.
+    pub to_act: Vec<String>,
+    /// The file with a message for every owner.
+    pub messages_file: Option<String>,
     /// Jobs that somebody has to create again.
     pub to_create: Vec<String>,
     /// Other changes that act without a person.
@@ -58,4 +70,53 @@ pub enum LossLine {
     Named(String, String, String),
     /// A warning, and the rest of its line.
     Warning(String, String),
+}
+
+/// Sums over all jobs, taken before any list is cut.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct LossTotals {
+    pub tasks: u64,
+    pub jobs: usize,
+    pub owners: usize,
+    /// Owners whose tasks do not come back are first.
+    pub by_owner: Vec<OwnerLoss>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct OwnerLoss {
+    pub owner: String,
+    pub tasks: u64,
+    pub gone_for_good: u64,
+    pub restarted: u64,
+}
+
+impl LossTotals {
+    /// The journal keeps this many owners.
+    const OWNERS_MAX: usize = 1_000;
+
+    pub fn of(jobs: &[JobLoss]) -> Self {
+        let mut owners: BTreeMap<&str, OwnerLoss> = BTreeMap::new();
+        for job in jobs {
+            let fates = job.restarts.unwrap_or_default();
+            let nobody = job.owners.is_empty().then_some("unknown owners");
+            for owner in job.owners.iter().map(String::as_str).chain(nobody) {
+                let sum = owners.entry(owner).or_insert_with(|| OwnerLoss {
+                    owner: owner.to_owned(),
+                    ..OwnerLoss::default()
+                });
+                sum.tasks += job.tasks;
+                sum.gone_for_good += fates.gone_for_good;
+                sum.restarted += fates.restarted;
+            }
+        }
+        let (owners, mut by_owner) = (owners.len(), owners.into_values().collect::<Vec<_>>());
+        by_owner.sort_by_key(|sum| Reverse(sum.gone_for_good));
+        by_owner.truncate(Self::OWNERS_MAX);
+        Self {
+            tasks: jobs.iter().map(|job| job.tasks).sum(),
+            jobs: jobs.len(),
+            owners,
+            by_owner,
+        }
+    }
 }

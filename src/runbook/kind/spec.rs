@@ -47,6 +47,11 @@ pub trait Spec: Fields + ErasedSpec {
         self.describe()
     }
 
+    /// A shell command that does the same as this undo, if its description is none.
+    fn undo_command(&self) -> Option<String> {
+        None
+    }
+
     /// Replaces the description in a plan for work without a session, if that names a file that only a session creates.
     fn describe_on_paper(&self) -> Option<String> {
         None

@@ -110,7 +110,11 @@ impl State {
             Outcome::Failed { why, cause } => {
                 self.mark_acted(&attempt, &Value::Null)?;
                 // A failed action may have made a part of its change.
+                let known = self.undo.len();
                 self.register_undo(&attempt, false);
+                if let Some(entry) = Arc::make_mut(&mut self.undo).get_mut(known) {
+                    entry.has_failed = true;
+                }
                 self.begin_recheck();
                 self.stop_row(&attempt, why.clone(), false)?;
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
@@ -174,6 +178,14 @@ impl State {
         }
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
+        }
+        if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role() {
+            self.unenforced_blocks.retain(|host| *host != attempt.host);
+            if report.outputs.get(crate::ENFORCED_OUTPUT) == Some(&Value::Bool(false))
+                || crate::old_journals::is_unenforced_block(&report.seen)
+            {
+                self.unenforced_blocks.push(attempt.host.clone());
+            }
         }
         let service_change = ServiceChange::from_action(
             &attempt.kind,

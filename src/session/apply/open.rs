@@ -75,6 +75,8 @@ impl State {
 
             is_paused: false,
             side_actions: Vec::new(),
+            has_taken_offer: false,
+            unenforced_blocks: Vec::new(),
             resumed_at: None,
             // Numbers are those of the journal.
             seq: 1,

@@ -17,6 +17,14 @@ const NONE: &str = "no step has found an owner to tell";
 
 /// Recipients and texts, from the last step that has such an output.
 pub fn owner_messages(state: &State) -> Vec<(&str, &str)> {
+    // They would announce a restore that has not happened.
+    if matches!(
+        state.end_reason(),
+        Some(session::EndReason::Abandoned { .. })
+    ) && state.passed_point_of_no_return().is_none()
+    {
+        return Vec::new();
+    }
     let registers = state
         .runbook()
         .all_steps()
@@ -31,12 +39,23 @@ pub fn owner_messages(state: &State) -> Vec<(&str, &str)> {
         .collect()
 }
 
+fn describe_file(state: &State) -> Option<String> {
+    let path = crate::report::status::Losses::new(state)
+        .predicted()?
+        .loss
+        .messages_file
+        .clone()?;
+    Some(format!("All messages are in {path}"))
+}
+
 /// All of them, for line mode.
 pub fn messages_text(state: &State) -> String {
     let all = owner_messages(state)
         .into_iter()
         .map(|(to, text)| Theme::PLAIN_TEXT.clean(&format!("To {to}:\n{text}")));
-    non_empty(&all.joined("\n\n")).unwrap_or(NONE).to_owned()
+    non_empty(&all.chain(describe_file(state)).joined("\n\n"))
+        .unwrap_or(NONE)
+        .to_owned()
 }
 
 #[derive(Clone)]
@@ -70,6 +89,10 @@ impl DialogContent for OwnerMessages {
             doc.width,
             Some(PageItem::ListEntry(self.selected)),
         );
+        if let Some(file) = describe_file(scene.state()) {
+            doc.text(TextRole::Dim, &file);
+            doc.gap();
+        }
         for (index, (to, text)) in owner_messages(scene.state()).into_iter().enumerate() {
             doc.item(
                 PageItem::ListEntry(index),

@@ -319,7 +319,7 @@ fn write_record(report: &SessionReport, page: &mut ReportPage) {
         let end = match &presence.left {
             Some(why) => &format!("left: {why}"),
             None if report.summary.over => "to the end",
-            None => "ended without leaving",
+            None => "still open, or interrupted",
         };
         let away = only_if(
             presence.away_ms > 0,

@@ -84,6 +84,9 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("runs", describe_services(state, summary, now)),
         line("lost", describe_losses(state, &status, now)),
         line("to tell", describe_owners(losses)),
+        line("to act", losses.to_act.join("; ")),
+        line("messages", losses.messages_file.clone().unwrap_or_default()),
+        line("watch", summary.watch.clone().unwrap_or_default()),
         line("to create", losses.to_create.clone()),
         line("to deploy", losses.to_deploy()),
         line("overridden", join_first_few(failed.collect())),
@@ -97,6 +100,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         );
     }
     out += &line("at risk", describe_risks(state, &status, now));
+    out.extend(summary.describe_blocks().map(|text| line("no start", text)));
     for follow_up in state.follow_ups() {
         let host = &follow_up.host;
         for (number, todo) in (1..).zip(&follow_up.tasks) {
@@ -116,7 +120,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
 /// A line of the status; nothing without a text. Instructions are never cut.
 fn line(label: &str, text: String) -> String {
     let mut text = clean::line(text);
-    if !matches!(label, "to do" | "next")
+    if !matches!(label, "to do" | "next" | "to tell" | "to act")
         && let Some((end, _)) = text.char_indices().nth(LINE_MAX)
     {
         text.truncate(end);
@@ -134,14 +138,15 @@ fn line(label: &str, text: String) -> String {
 fn ending_line(state: &State, summary: &SessionSummary) -> String {
     if summary.over {
         // The line "runs" has the reasons.
-        let short = summary.service.as_ref().and_then(|service| {
-            Some(format!(
-                "{}; {}",
-                service.headline,
-                service.besides.as_ref()?
-            ))
-        });
-        return line("ended", short.unwrap_or(summary.outcome.clone()));
+        let health = summary
+            .service
+            .as_ref()
+            .filter(|service| service.besides.is_some())
+            .map(|service| &service.headline);
+        return line(
+            "ended",
+            health.into_iter().chain([&summary.ending]).joined("; "),
+        );
     }
     match state.end_reason() {
         Some(EndReason::Abandoned { reason }) => {
@@ -316,6 +321,9 @@ fn describe_losses(
     if !summary.over {
         return String::new();
     }
+    if !losses.by_step.is_empty() {
+        return losses.describe_found();
+    }
     if summary.no_way_back.is_none() {
         let ahead = summary.coming.iter().find_map(|clock| {
             Some(format!(
@@ -353,11 +361,11 @@ fn describe_owners(
         to_tell, spared, ..
     }: &Losses,
 ) -> String {
-    if !spared.is_empty() {
+    if !spared.jobs.is_empty() {
         return impact::describe_by_owner(spared) + ": these tasks will not be killed after all";
     }
     only_if(
-        !to_tell.is_empty(),
+        !to_tell.jobs.is_empty(),
         format!(
             "{}: {}",
             impact::describe_by_owner(to_tell),
@@ -472,7 +480,7 @@ fn describe_risks(
         && let Some(predicted) = losses.predicted()
     {
         if let Some(title) = &summary.no_way_back {
-            if losses.happened().is_none() && !losses.to_tell.is_empty() {
+            if losses.happened().is_none() && !losses.to_tell.jobs.is_empty() {
                 risks.push(format!(
                     "{}, since \u{201c}{title}\u{201d} was done",
                     predicted.loss.amount

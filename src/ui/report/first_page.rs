@@ -103,13 +103,21 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             strong("The session is not over").plain(format!(": {}.", summary.outcome)),
         );
     }
+    for (label, text) in [
+        ("Found:", summary.cause.clone().unwrap_or_default()),
+        ("Lost:", report.losses.describe_found()),
+    ] {
+        if !text.is_empty() {
+            page.text(strong(label).plain(format!(" {}.", text.trim_end_matches('.'))));
+        }
+    }
     if let Some((service, from, to)) = &summary.outage {
         let until = to.as_ref().unwrap_or(&report.last);
         let lasted = duration(ms_between(from.utc_ms, until.utc_ms));
         let (from, until) = (report.clock(from), report.clock(until));
         page.text(strong("Stopped by this session:").plain(match to {
-            Some(_) => format!(" {service}, from {from} to {until} ({lasted})."),
-            None if summary.over => format!(" {service}, since {from}. It was still stopped when the session ended, {lasted} later."),
+            Some(_) => format!(" {service}, from {from}. It served again at {until}, after {lasted}."),
+            None if summary.over => format!(" {service}, since {from}. No check had seen it serve again when the session ended, {lasted} later."),
             None if report.remains.left_stopped.is_none() => format!(" {service}, from {from}. It has been started again."),
             None => format!(" {service}, since {from} ({lasted} so far)."),
         }));
@@ -276,21 +284,15 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
             what.plain(why).code(&resume).plain(" checks it."),
         );
     }
-    if !summary.held_down.is_empty() {
-        let what = strong(format!(
-            "Starts are blocked on {}",
-            summary.held_down.iter().joined(", ")
-        ));
-        let why = ": the service cannot start there until the next session unblocks it. To do that by hand, read the .held \
-                   file next to its log.";
-        page.notice(Tone::Bad, what.plain(why));
+    for text in summary.describe_blocks() {
+        page.notice(Tone::Bad, plain(text + "."));
     }
     let open = remains.changed.iter().rev().filter(|entry| entry.open);
     let to_undo: Vec<_> = open
         .map(|entry| {
             let why = only_if(entry.status != STILL_CHANGED, format!(": {}", entry.status));
             plain(format!("on {}: ", entry.host))
-                .code(&entry.undo)
+                .code(&entry.by_hand)
                 .plain(format!(" ({}){why}", entry.step))
         })
         .collect();

@@ -1,7 +1,5 @@
 //! The predicted and the actual effect of a restore on the tasks, the differences, and the owners to tell.
 
-use std::{cmp::Reverse, collections::BTreeMap};
-
 use serde::Serialize;
 use serde_json::Value;
 
@@ -16,7 +14,7 @@ use crate::{
 use runbook::{
     kind::{
         ReportRole,
-        loss::{JobLoss, Loss, LossLine},
+        loss::{Loss, LossLine},
     },
     model::HostName,
 };
@@ -25,6 +23,8 @@ use text::words::{self, utc_time};
 
 /// Most jobs that are listed; the saved lists have all of them.
 const JOBS_MAX: usize = 50;
+/// Most owners or jobs in one line.
+const NAMED_MAX: usize = 6;
 
 pub const PREDICTED: &str = "predicted";
 pub const HAPPENED: &str = "happened";
@@ -160,35 +160,30 @@ pub fn sweep_time(state: &State) -> Option<i64> {
         .filter(|at_ms| *at_ms <= state.last_event_at.utc_ms)
 }
 
-/// The owners with their numbers of tasks, in one line. Owners whose tasks do not come back are first.
-pub fn describe_by_owner(jobs: &[JobLoss]) -> String {
-    let mut owners: BTreeMap<&str, (u64, u64, u64)> = BTreeMap::new();
-    for job in jobs {
-        let fates = job.restarts.unwrap_or_default();
-        let nobody = job.owners.is_empty().then_some("unknown owners");
-        for owner in job.owners.iter().map(String::as_str).chain(nobody) {
-            let (tasks, gone, again) = owners.entry(owner).or_default();
-            *tasks += job.tasks;
-            *gone += fates.gone_for_good;
-            *again += fates.restarted;
-        }
-    }
-    let mut owners = Vec::from_iter(owners);
-    owners.sort_by_key(|(_, (_, gone, _))| Reverse(*gone));
-    let parts = owners.into_iter().map(|(owner, (tasks, gone, again))| {
-        let fate = match gone {
-            0 => only_if(again == tasks, ", running again"),
-            _ if gone == tasks => " GONE FOR GOOD",
-            _ => &format!(", {gone} of them GONE FOR GOOD"),
+/// The first owners with their numbers of tasks, in one line.
+pub fn describe_by_owner(loss: &Loss) -> String {
+    describe_owners(loss, NAMED_MAX).joined(", ")
+}
+
+fn describe_owners(loss: &Loss, max: usize) -> impl Iterator<Item = String> {
+    let owners = loss.totals.by_owner.iter().take(max).map(|sum| {
+        let fate = match sum.gone_for_good {
+            0 => only_if(sum.restarted == sum.tasks, ", running again"),
+            gone if gone == sum.tasks => " GONE FOR GOOD",
+            gone => &format!(", {gone} of them GONE FOR GOOD"),
         };
-        format!("{owner} ({}{fate})", words::count(tasks, "task"))
+        format!("{} ({}{fate})", sum.owner, words::count(sum.tasks, "task"))
     });
-    parts.joined(", ")
+    let more = loss.totals.owners.saturating_sub(owners.len()) as u64;
+    owners.chain((more > 0).then(|| format!("and {}", words::count(more, "more owner"))))
 }
 
 /// The jobs with their numbers of tasks, in one line: first the tasks that are gone for good, then those that run
 /// again, then those that nobody has checked.
-pub fn describe_by_job(losses: &[JobLoss]) -> String {
+pub fn describe_by_job(all: &Loss) -> String {
+    if all.totals.jobs > NAMED_MAX {
+        return format!("{} jobs", all.totals.jobs);
+    }
     let mut groups = [
         "GONE FOR GOOD: ",
         "not restarted yet: ",
@@ -197,7 +192,7 @@ pub fn describe_by_job(losses: &[JobLoss]) -> String {
         "",
     ]
     .map(|fate| (fate, Vec::new()));
-    for loss in losses {
+    for loss in &all.jobs {
         let Some(fates) = loss.restarts else {
             let [.., (_, unchecked)] = &mut groups;
             unchecked.push(format!("{} ({})", loss.job, loss.tasks));
@@ -295,7 +290,7 @@ fn write_at_start(
     };
     page.notice(Tone::Warn, what);
     write_table(report, heading, page);
-    if !report.losses.to_tell.is_empty() {
+    if !report.losses.to_tell.jobs.is_empty() {
         page.text(plain(
             "If one of these jobs is newer than the log, someone has to create it again.",
         ));
@@ -332,7 +327,7 @@ fn write_happened(report: &SessionReport, loss: &Loss, page: &mut ReportPage) {
 
 /// Adds the table of the jobs whose owners have to be told.
 fn write_table(report: &SessionReport, heading: &'static str, page: &mut ReportPage) {
-    let jobs = &report.losses.to_tell;
+    let Loss { jobs, totals, .. } = &report.losses.to_tell;
     let is_checked = jobs.iter().any(|job| job.restarts.is_some());
     let mut head = vec!["Job", heading];
     if is_checked {
@@ -361,13 +356,29 @@ fn write_table(report: &SessionReport, heading: &'static str, page: &mut ReportP
         });
         rows.push(cells);
     }
-    if jobs.len() > JOBS_MAX {
-        let mut more = vec![plain(format!("and {} more", jobs.len() - JOBS_MAX))];
+    let omitted = totals.jobs.saturating_sub(rows.len());
+    if omitted > 0 {
+        let mut more = vec![plain(format!("and {omitted} more"))];
         more.resize(head.len(), ReportLine::default());
         rows.push(more);
     }
     if !rows.is_empty() {
         page.push(ReportBlock::Table(head, rows));
+    }
+    if omitted > 0 {
+        page.text(plain(format!("The owners of all {} jobs:", totals.jobs)));
+        page.list(
+            describe_owners(&report.losses.to_tell, usize::MAX)
+                .map(plain)
+                .collect(),
+        );
+    }
+    if !report.losses.to_act.is_empty() {
+        page.text(strong("These owners have to act:"));
+        page.list(report.losses.to_act.iter().map(plain).collect());
+    }
+    if let Some(path) = &report.losses.messages_file {
+        page.text(plain("A message for every owner, as predicted: ").code(path));
     }
 }
 

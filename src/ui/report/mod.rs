@@ -33,7 +33,7 @@ pub use html::html;
 pub(crate) use impact::{describe_by_job, describe_by_owner, describe_unchecked};
 pub use markdown::markdown;
 pub use sentence::{EventNames, describe_event, title};
-pub use status::outcome;
+pub use status::{StatusReport, outcome};
 
 /// The report as a JSON object.
 pub fn json(report: &SessionReport) -> serde_json::Value {

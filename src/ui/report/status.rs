@@ -1,5 +1,5 @@
-//! The status of a session. The last page of the wizard, the first page of the report and the brief all take their
-//! facts from here, and only choose the words. Lists that the session keeps ready, such as its notes, are not repeated.
+//! The outcome of a session, from the results of its steps. The last page, the report, the brief and the debrief take
+//! their facts from here, and only choose the words. Lists that the session keeps ready, such as its notes, are not repeated.
 //!
 //! The three parts are members of the JSON report, except for the fields with `serde(skip)`.
 
@@ -19,7 +19,7 @@ use crate::{
     model::{self, is_done},
 };
 use runbook::{
-    kind::{ReportRole, loss::JobLoss},
+    kind::{ReportRole, loss::Loss},
     model::{Danger, DecisionScreen, HostName, Step},
     plan::describe_on,
 };
@@ -75,10 +75,16 @@ pub struct SessionSummary {
     /// The consequences of the first of them, if they are known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub means: Option<String>,
-    /// Hosts on which a service stays blocked after the end.
+    /// Hosts on which a service must not start after the end.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub held_down: Vec<HostName>,
-    /// The service that the session stopped, since when, and until when.
+    /// Those of them on which nothing prevents a start.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub may_start: Vec<HostName>,
+    /// The first diagnosis.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// The service that the session stopped, since when, and when the cluster served again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<(String, Moment, Option<Moment>)>,
     /// Events that are still to come, because nobody waited for them.
@@ -130,6 +136,17 @@ impl SessionSummary {
             .as_ref()
             .and_then(|service| service.besides.as_ref());
         let (ending, watch) = impact::split_warning(&losses.radius, besides.unwrap_or(&outcome));
+        let watch = match losses
+            .predicted()
+            .filter(|_| state.passed_point_of_no_return().is_some())
+        {
+            Some(predicted) if state.has_taken_offer => {
+                predicted.loss.goes_on_after_offer.clone().or(watch)
+            }
+            Some(predicted) => predicted.loss.goes_on.clone(),
+            None => watch,
+        };
+        let held_down: Vec<_> = state.hosts_left_blocked().into_iter().cloned().collect();
         let is_down = service.as_ref().is_some_and(|service| !service.is_up());
         let past_return = state.passed_point_of_no_return();
         let permanent = past_return
@@ -154,7 +171,15 @@ impl SessionSummary {
                 .map(|clock| (clock.title.clone(), clock.at_ms))
                 .collect(),
             means: coming.first().and_then(|clock| clock.consequences.clone()),
-            held_down: state.hosts_left_blocked().into_iter().cloned().collect(),
+            may_start: held_down
+                .iter()
+                .filter(|host| state.unenforced_blocks.contains(host))
+                .cloned()
+                .collect(),
+            held_down,
+            cause: diagnoses(state)
+                .next()
+                .map(|(_, decision)| RenderContext::local(state).display(&decision.headline)),
             outage: state
                 .outage()
                 .map(|(name, from, to)| (name.to_owned(), from.into(), to.map(Moment::from))),
@@ -166,6 +191,19 @@ impl SessionSummary {
             diagnosis,
             next: (over && is_down).then(|| recommend(state)),
         }
+    }
+
+    /// Says where a service must not start, and whether anything prevents it.
+    pub fn describe_blocks(&self) -> impl Iterator<Item = String> {
+        let blocked = self
+            .held_down
+            .iter()
+            .filter(|host| !self.may_start.contains(host))
+            .joined(", ");
+        let open = self.may_start.iter().joined(", ");
+        let blocked = non_empty(&blocked).map(|hosts| format!("Starts are blocked on {hosts} until the next session. To unblock them by hand, read the .held file next to the data"));
+        let open = non_empty(&open).map(|hosts| format!("NOTHING PREVENTS A START on {hosts}: the service manager cannot block it. Tell everyone who could start it"));
+        open.into_iter().chain(blocked)
     }
 
     /// Whether the cluster is up, once the session is over.
@@ -195,6 +233,10 @@ pub fn outcome(state: &State) -> String {
 
 /// The last diagnosis: a decision that has evidence and changes nothing itself.
 pub fn diagnosis(state: &State) -> Option<(&StepState, &DecisionScreen)> {
+    diagnoses(state).last()
+}
+
+fn diagnoses(state: &State) -> impl Iterator<Item = (&StepState, &DecisionScreen)> {
     let reached = model::steps(state).filter(|(step, model)| {
         step.status != StepStatus::Locked
             && !model::is_not_needed(step)
@@ -209,7 +251,6 @@ pub fn diagnosis(state: &State) -> Option<(&StepState, &DecisionScreen)> {
                     .render(&decision.headline)
                     .is_ok()
         })
-        .last()
 }
 
 fn diagnosis_text(state: &State) -> Option<String> {
@@ -362,8 +403,10 @@ pub struct ChangeEntry {
     /// The step's title.
     pub step: String,
     pub host: HostName,
-    /// The command that undoes it.
+    /// The action that undoes it.
     pub undo: String,
+    /// The same for a person, as a command if there is one.
+    pub by_hand: String,
     /// True if it is still in place and should not stay.
     pub open: bool,
     pub status: String,
@@ -398,6 +441,7 @@ impl ChangeEntry {
             step: title(state, &entry.step),
             host: entry.host.clone(),
             undo: describe_on(&entry.kind, state.inventory(), &entry.host),
+            by_hand: entry.by_hand(state),
             open,
             status,
         }
@@ -416,10 +460,16 @@ pub struct Losses {
     /// The jobs whose tasks were killed, most tasks first. Before anybody has checked, the prediction counts, if the
     /// commit has begun.
     #[serde(skip)]
-    pub to_tell: Vec<JobLoss>,
+    pub to_tell: Loss,
+    /// The owners who have to do something, each with that work.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub to_act: Vec<String>,
+    /// The file with a message for every owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub messages_file: Option<String>,
     /// The jobs whose owners were warned before the session was aborted: none of their tasks is killed after all.
     #[serde(skip)]
-    pub spared: Vec<JobLoss>,
+    pub spared: Loss,
     /// Jobs that were not in the restored backup: someone has to create them again.
     #[serde(skip)]
     pub to_create: String,
@@ -457,10 +507,14 @@ impl Losses {
         });
         Self {
             to_tell: match impact::last(&radius, HAPPENED) {
-                Some(happened) => happened.loss.jobs.clone(),
-                None => expected.map(|loss| loss.jobs.clone()).unwrap_or_default(),
+                Some(happened) => happened.loss.clone(),
+                None => expected.cloned().unwrap_or_default(),
             },
-            spared: spared.map(|loss| loss.jobs.clone()).unwrap_or_default(),
+            to_act: committed
+                .map(|loss| loss.to_act.clone())
+                .unwrap_or_default(),
+            messages_file: committed.and_then(|loss| loss.messages_file.clone()),
+            spared: spared.cloned().unwrap_or_default(),
             to_create: committed
                 .iter()
                 .flat_map(|loss| &loss.to_create)
@@ -470,6 +524,17 @@ impl Losses {
             at_start,
             radius,
         }
+    }
+
+    /// What the checks after the recovery found to be lost; empty if there was none.
+    pub fn describe_found(&self) -> String {
+        let losses = self.by_step.iter().map(|(step, loss)| match loss {
+            StepLoss::Described(description) => description.clone(),
+            StepLoss::Counted(0) => "no running task".to_owned(),
+            StepLoss::Counted(count) => format!("{count}, found by “{step}”"),
+            StepLoss::Unknown => format!("unknown: “{step}” was not completed"),
+        });
+        losses.joined("; ")
     }
 
     /// The jobs whose running tasks were adopted.

@@ -259,7 +259,18 @@ pub fn write_table_rows(
             doc.fact(&format!("    {name}  "), text);
         }
     }
-    if entries.len() > max_rows {
+    let outputs = state
+        .outputs
+        .get(&table.from)
+        .into_iter()
+        .flat_map(|hosts| hosts.values());
+    let omitted: u64 = outputs
+        .filter_map(|outputs| outputs.get(format!("{}_omitted", table.list))?.as_u64())
+        .sum();
+    if omitted > 0 {
+        let more = omitted + entries.len().saturating_sub(max_rows) as u64;
+        doc.text(TextRole::Dim, &format!("  and {more} more"));
+    } else if entries.len() > max_rows {
         doc.text(
             TextRole::Dim,
             &format!("  and {} more: {hint}", entries.len() - max_rows),

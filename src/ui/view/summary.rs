@@ -14,7 +14,7 @@ use crate::{
     },
     theme::TextRole,
 };
-use runbook::{model::Danger, plan};
+use runbook::model::Danger;
 use session::{
     Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepStatus,
     UndoStatus,
@@ -33,6 +33,14 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         TextRole::Strong,
         &format!("The session is over. {}", capitalized(&summary.ending)),
     );
+    if let Some(cause) = summary.cause.as_ref().filter(|_| summary.next.is_none()) {
+        doc.fact(
+            "found    ",
+            cause
+                .split_once(": ")
+                .map_or(cause, |(headline, _)| headline),
+        );
+    }
     if let Some(watch) = &summary.watch {
         doc.warning("watch    ", watch);
     }
@@ -87,10 +95,10 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     write_remaining_changes(state, &status, doc);
     write_directories(&status.remains, doc);
     let mut took = duration(summary.took_ms);
-    if let Some((service, from, Some(to))) = state.outage() {
+    if let Some((_, from, Some(to))) = &summary.outage {
         took = format!(
-            "{took}; {service} was stopped for {}",
-            duration(to.since(from))
+            "{took}; {} from the stop until it served again",
+            duration(ms_between(from.utc_ms, to.utc_ms))
         );
     }
     doc.fact("took     ", &took);
@@ -263,20 +271,20 @@ fn write_losses(
     doc: &mut Doc,
 ) {
     const LOST: &str = "lost     ";
-    for (step, loss) in &losses.by_step {
-        let (role, text) = match loss {
-            StepLoss::Described(description) => (TextRole::Warn, description.clone()),
-            StepLoss::Counted(0) => (TextRole::Good, format!("nothing ({step})")),
-            StepLoss::Counted(count) => (
-                TextRole::Warn,
-                format!("{count} ({step}); the report lists them"),
-            ),
-            StepLoss::Unknown => (
-                TextRole::Warn,
-                format!("unknown: \u{201c}{step}\u{201d} was not completed"),
-            ),
-        };
-        doc.labelled(LOST, role, &text);
+    let is_nothing = losses
+        .by_step
+        .iter()
+        .all(|(_, loss)| matches!(loss, StepLoss::Counted(0)));
+    if let Some(found) = non_empty(&losses.describe_found()) {
+        doc.labelled(
+            LOST,
+            if is_nothing {
+                TextRole::Good
+            } else {
+                TextRole::Warn
+            },
+            found,
+        );
     }
     if losses.by_step.is_empty() {
         if let Some(step) = &summary.no_way_back {
@@ -285,19 +293,23 @@ fn write_losses(
             let jobs = prefixed(": ", non_empty(&describe_by_job(&losses.to_tell)));
             let text = describe_unchecked(&at_start.loss) + &jobs;
             doc.labelled(LOST, TextRole::Warn, &text);
-        } else if summary.outage.is_some() {
+        } else if matches!(summary.outage, Some((.., Some(_)))) {
             doc.fact(LOST, "no check found a loss");
         }
     }
+    // Older journals do not say who has to act.
+    let [to_create, to_deploy] = [losses.to_create.clone(), losses.to_deploy()]
+        .map(|jobs| only_if(losses.to_act.is_empty(), jobs));
     for (label, who, suffix) in [
+        ("to act   ", &losses.to_act.join("; "), ""),
         (
             "gone     ",
-            &losses.to_create,
+            &to_create,
             ": not in the backup; someone has to create it again",
         ),
         (
             "adopted  ",
-            &losses.to_deploy(),
+            &to_deploy,
             ": deploy it again; its configuration may be outdated",
         ),
         (
@@ -315,6 +327,12 @@ fn write_losses(
             doc.labelled(label, TextRole::Warn, &format!("{who}{suffix}"));
         }
     }
+    if losses.messages_file.is_some() {
+        doc.fact(
+            "messages ",
+            "one for each owner: O shows them, and the report names their file",
+        );
+    }
 }
 
 fn write_remaining_changes(
@@ -329,7 +347,7 @@ fn write_remaining_changes(
             "{}, step {}; to undo it: {}",
             entry.host,
             model::step_number(state, &entry.step),
-            plan::describe(&entry.kind)
+            entry.by_hand(state)
         )
     });
     let open: Vec<_> = open.collect();
@@ -359,10 +377,8 @@ fn write_remaining_changes(
             &format!("the services that \u{201c}{step}\u{201d} stopped are still stopped"),
         );
     }
-    if !summary.held_down.is_empty() {
-        let text = model::host_list(&summary.held_down)
-            + ": the service cannot start until the next session unblocks it; to do that by hand, read the .held file next to its log";
-        doc.marked(TextRole::Bad, "blocked  ", TextRole::Strong, &text);
+    for text in summary.describe_blocks() {
+        doc.marked(TextRole::Bad, "no start ", TextRole::Strong, &text);
     }
     let has_remaining = write_problems(
         doc,

@@ -293,6 +293,23 @@ impl Spec for Files {
         }
     }
 
+    fn undo_command(&self) -> Option<String> {
+        let word = |path| quoted(trim_slashes(path));
+        Some(match self {
+            Self::MoveBack {
+                to, absent: true, ..
+            } => format!("sudo mv -T {0} {0}.replaced", word(to)),
+            // The contents of a mount point were moved into a directory inside it.
+            Self::MoveBack { from, to, .. }
+                if !std::path::Path::new(from.as_str()).starts_with(to.as_str()) =>
+            {
+                format!("sudo mv -T --backup=numbered {} {}", word(from), word(to))
+            }
+            Self::Remove { path, .. } => format!("sudo rm -r {}", word(path)),
+            _ => return None,
+        })
+    }
+
     fn inverse_after(&self, outputs: &Value) -> Option<Kind> {
         let inverse = match self {
             Self::MoveAside { path, .. } => Self::MoveBack {

@@ -331,8 +331,7 @@ pub async fn block_service(
             "{path} is written, but the service manager would still start {name}"
         )),
         None if templates.hold.is_empty() => Ok(Report::passes(format!(
-            "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it"
-        ))),
+            "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it" )).with_outputs(json!({ session::ENFORCED_OUTPUT: false }))),
         None => Ok(Report::passes(format!(
             "told the service manager to block the start of {name}; {path} says why"
         ))),
@@ -620,6 +619,12 @@ pub async fn check_blocked(
         (Some(_), Some(false)) => Report::fails(format!(
             "{lock_path} exists, but the service manager would start {name}"
         )),
+        (Some(block), None) if context.env.service(name)?.hold.is_empty() => {
+            Report::passes(format!(
+                "{lock_path} of session {} says not to start {name}; nothing enforces that",
+                block.session
+            ))
+        }
         (Some(block), _) => Report::passes(format!(
             "the start of {name} is blocked: {}",
             block.describe()

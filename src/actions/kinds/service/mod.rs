@@ -267,7 +267,7 @@ impl Spec for Service {
             ),
             Self::Release { beside, .. } => describe_block_change(
                 &line(&templates.release),
-                &format!("remove {}", lock_file_path(beside)),
+                &format!("sudo rm {}", quoted(&lock_file_path(beside))),
             ),
             _ => self.describe(),
         }

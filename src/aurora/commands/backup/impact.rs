@@ -205,6 +205,7 @@ fn read_live_side(
             &master,
             &addresses.schedulers,
             addresses.cluster.as_deref(),
+            &aurora_kinds::client::ClientOptions::default(),
         )
         .await;
         LiveSide {

@@ -73,21 +73,26 @@ impl RestoreImpact {
                 )
             }
         };
+        (later, self.describe_resumed(false))
+    }
+
+    /// Names the updates and drains that go on, in a sentence after a space. Empty if there are none.
+    pub fn describe_resumed(&self, are_updates_paused: bool) -> String {
         let resumed: Vec<String> = [
             ("updating", &self.reverted.updates),
             ("draining", &self.reverted.maintenance),
         ]
         .into_iter()
+        .skip(are_updates_paused.into())
         .filter_map(|(verb, section)| Some(format!("{verb} {}", resumed_names(section)?)))
         .collect();
         if resumed.is_empty() {
-            return (later, String::new());
+            return String::new();
         }
-        let resumed = format!(
+        format!(
             " Aurora will resume {}, which may kill more tasks.",
             resumed.join(" and ")
-        );
-        (later, resumed)
+        )
     }
 
     /// Names the jobs with tasks on unreachable agents, in a sentence. Empty if there are none.

@@ -258,6 +258,17 @@ impl Spec for Flags {
         }
     }
 
+    fn undo_command(&self) -> Option<String> {
+        let Self::Restore { file, keep, .. } = self else {
+            return None;
+        };
+        Some(format!(
+            "sudo cp {} {}",
+            quoted(keep.as_str()),
+            quoted(file.as_str())
+        ))
+    }
+
     fn first_fields(&self) -> &'static [&'static str] {
         match self {
             Self::Edit { .. } => &["file", "form", "service", "log", "url", "keep"],

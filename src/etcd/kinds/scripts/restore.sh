@@ -24,8 +24,10 @@ if "$tool" snapshot restore --help 2>&1 | grep -q -e --mark-compacted; then
   set -- "$@" --bump-revision "$bump" --mark-compacted
   echo "raised yes"
 fi
-"$tool" snapshot restore "$file" "$@" --name "${MEMBER%%=*}" --initial-advertise-peer-urls "${MEMBER#*=}" \
-  --initial-cluster "$cluster" --initial-cluster-token "$token" --data-dir "$new" >&2 || exit 1
+set -- "$tool" snapshot restore "$file" "$@" --name "${MEMBER%%=*}" --initial-advertise-peer-urls "${MEMBER#*=}" \
+  --initial-cluster "$cluster" --initial-cluster-token "$token" --data-dir "$new"
+"$@" >&2 || exit 1
+echo "ran $*"
 chown -R --reference="$DATA_DIR" "$new" && chmod 700 "$DATA_DIR" || exit 1
 if [ -n "$WAL_DIR" ]; then
   # The old log was renamed. Files that are here now are from an earlier attempt.

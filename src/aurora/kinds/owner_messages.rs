@@ -1,0 +1,150 @@
+//! A message for each owner who loses tasks in a restore, or has to do something after it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::impact::{jobs_with_kills, lost_jobs};
+use actions::prelude::*;
+use aurora::impact::{RestoreImpact, RevertedChange};
+use text::words::count;
+
+/// The journal keeps this many messages, and lines of each. The saved file has all.
+const LISTED_MAX: usize = 50;
+
+#[derive(Clone, Copy)]
+enum Duty {
+    Check { kills: u64 },
+    Create { kills: u64 },
+    ResumeUpdate,
+    CheckUpdate,
+    Deploy,
+}
+
+impl Duty {
+    fn sentence(self, cluster: &str, job: &str) -> String {
+        match self {
+            Self::Check { kills } => format!("{} killed. Check its instances and its version", count(kills, "task")),
+            Self::Create { kills } => format!("{} killed. The job is lost: create it again", count(kills, "task")),
+            Self::ResumeUpdate => format!("its update is paused until you run `aurora update resume {cluster}/{job}`"),
+            Self::CheckUpdate => format!("its update goes on, unless we pause it. Check it with `aurora update info {cluster}/{job}`"),
+            Self::Deploy => "its tasks keep running, but Aurora may have an older configuration. Deploy it again".to_owned(),
+        }
+    }
+
+    /// `None` if Aurora needs no help.
+    fn verb(self) -> Option<&'static str> {
+        Some(match self {
+            Self::Check { .. } => return None,
+            Self::Create { .. } => "create",
+            Self::ResumeUpdate => "resume the update of",
+            Self::CheckUpdate => "check the update of",
+            Self::Deploy => "deploy",
+        })
+    }
+}
+
+pub(super) struct OwnerMessages<'a> {
+    cluster: &'a str,
+    by_owner: BTreeMap<String, Vec<(String, Duty)>>,
+}
+
+impl<'a> OwnerMessages<'a> {
+    pub fn new(cluster: &'a str, impact: &RestoreImpact, adopted: &[&str]) -> Self {
+        let mut gone = BTreeSet::from_iter(lost_jobs(impact));
+        let mut duties: Vec<(&str, Duty)> = Vec::new();
+        for (job, kills) in jobs_with_kills(impact) {
+            duties.push((
+                &job.job,
+                if gone.remove(&job.job) {
+                    Duty::Create { kills }
+                } else {
+                    Duty::Check { kills }
+                },
+            ));
+        }
+        duties.extend(
+            gone.iter()
+                .map(|job| (job.as_str(), Duty::Create { kills: 0 })),
+        );
+        duties.extend(impact.reverted.updates.items.iter().filter_map(|update| {
+            let duty = match update.change {
+                RevertedChange::Stays => Duty::ResumeUpdate,
+                RevertedChange::Resumes => Duty::CheckUpdate,
+                _ => return None,
+            };
+            Some((update.name.split(' ').next()?, duty))
+        }));
+        duties.extend(adopted.iter().map(|job| (*job, Duty::Deploy)));
+
+        let owners: BTreeMap<_, _> = impact
+            .by_job
+            .iter()
+            .map(|job| (job.job.as_str(), job.owners.as_slice()))
+            .collect();
+        let mut by_owner: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (job, duty) in duties {
+            let role = [format!(
+                "the role {}",
+                job.split('/').next().unwrap_or_default()
+            )];
+            for owner in owners
+                .get(job)
+                .copied()
+                .filter(|known| !known.is_empty())
+                .unwrap_or(&role)
+            {
+                by_owner
+                    .entry(clean::line(owner))
+                    .or_default()
+                    .push((clean::line(job), duty));
+            }
+        }
+        Self { cluster, by_owner }
+    }
+
+    fn text(&self, duties: &[(String, Duty)], lines_max: usize) -> String {
+        let cluster = self.cluster;
+        let lines = duties
+            .iter()
+            .map(|(job, duty)| format!("- {job}: {}.", duty.sentence(cluster, job)));
+        let more = duties.len().saturating_sub(lines_max);
+        format!(
+            "We are restoring Aurora on {cluster} from a backup. For your jobs, that means:\n{}{}",
+            lines.take(lines_max).joined("\n"),
+            text_if(more > 0, format!("\n- and {more} more"))
+        )
+    }
+
+    /// The output `messages`.
+    pub fn listed(&self) -> Vec<Value> {
+        let first = self.by_owner.iter().take(LISTED_MAX);
+        let first =
+            first.map(|(to, duties)| json!({ "to": to, "text": self.text(duties, LISTED_MAX) }));
+        let more = self.by_owner.len().saturating_sub(LISTED_MAX) as u64;
+        first.chain((more > 0).then(|| json!({ "to": count(more, "more owner"), "text": "The file has their messages." }))).collect()
+    }
+
+    /// The output `to_act`.
+    pub fn to_act(&self) -> Vec<String> {
+        const SHOWN_MAX: usize = 3;
+        let mut all = self.by_owner.iter().flat_map(|(owner, duties)| {
+            duties
+                .iter()
+                .filter_map(move |(job, duty)| Some(format!("{owner}: {} {job}", duty.verb()?)))
+        });
+        let mut shown: Vec<_> = all.by_ref().take(SHOWN_MAX).collect();
+        shown.extend(
+            Some(all.count())
+                .filter(|more| *more > 0)
+                .map(|more| format!("and {more} more")),
+        );
+        shown
+    }
+
+    /// Empty if nobody has to be told.
+    pub fn file(&self) -> String {
+        self.by_owner
+            .iter()
+            .map(|(to, duties)| format!("To {to}:\n{}\n", self.text(duties, usize::MAX)))
+            .joined("\n")
+    }
+}
