@@ -92,6 +92,25 @@ impl DecisionDraft<'_> {
         self.continue_after(&Cause::HostUnreachable { host: host.clone() })
     }
 
+    /// The steps that ran again may have stopped the service, or reached the host, that a refusal names. Its guards decide anew.
+    pub(super) fn continue_after_rerun(&mut self) -> DecideResult {
+        let rows = self
+            .state
+            .current_step()
+            .into_iter()
+            .flat_map(|step| &step.rows);
+        let causes = rows.filter_map(StepRow::stop_cause).filter(|cause| {
+            matches!(
+                cause,
+                Cause::ServiceRuns { .. } | Cause::HostUnreachable { .. }
+            )
+        });
+        let causes: Vec<_> = causes.cloned().collect();
+        causes
+            .iter()
+            .try_for_each(|cause| self.continue_after(cause))
+    }
+
     /// Runs the actions again that a cause has stopped, now that it is gone. An old confirmation starts nothing.
     pub(super) fn continue_after(&mut self, cause: &Cause) -> DecideResult {
         let Some(step) = self.state.current_step() else {

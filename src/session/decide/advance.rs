@@ -206,6 +206,7 @@ impl DecisionDraft<'_> {
         self.emit(Event::StepDone { step: id.clone() })?;
         if was_reopened {
             self.check_all_gates();
+            self.continue_after_rerun()?;
         } else {
             self.start_watch(model);
         }
