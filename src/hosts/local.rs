@@ -58,7 +58,7 @@ impl LocalHost {
         {
             Some(full_file) => {
                 let why = format!(
-                    "No space left on device. This is practice: delete {} to free space",
+                    "No space left on device. In this practice, {} fills it",
                     full_file.display()
                 );
                 Err(HostError::io("write", path, why))

@@ -17,6 +17,8 @@ pub enum Cause {
         host: HostName,
         service: String,
     },
+    /// The action was cut off, and a check has shown that it has not happened.
+    Interrupted,
     IgnoresStop,
     /// Programs that later steps need are not installed.
     MissingPrograms,

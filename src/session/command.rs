@@ -50,6 +50,8 @@ pub enum Command {
     StopService { host: HostName, service: String },
     /// Run the action that this step offers while it waits.
     TakeOffer { step: StepId },
+    /// On a practice cluster: have this host switched on, or its disk freed.
+    AskColleague { host: HostName },
     /// Go back to a completed step. Possible until something has been changed since.
     GoBack { step: StepId, reason: String },
     /// Skip a step.

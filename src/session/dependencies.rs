@@ -20,7 +20,7 @@ impl State {
     }
 
     /// True if a later step relies on a check of a completed one.
-    pub(super) fn relies_on_any_gate(&self) -> bool {
+    pub fn relies_on_any_gate(&self) -> bool {
         self.required_gates(|step| self.is_relied_on(step))
             .next()
             .is_some()

@@ -156,7 +156,7 @@ impl State {
             _ => "first override its checks (o), if the other hosts show that it has happened",
         };
         Some(format!(
-            "“{title}” ran on {host} and must not run twice: {advice}"
+            "“{title}” was started for {host} and must not run twice: {advice}"
         ))
     }
 

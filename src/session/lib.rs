@@ -31,6 +31,7 @@ mod ending;
 mod event;
 mod excluded_hosts;
 mod failed_answers;
+mod favours;
 mod force_stop;
 mod gate;
 mod ids;

@@ -58,6 +58,19 @@ impl State {
         Some(self.with_remedies(step, model, (kind, detail), now))
     }
 
+    /// True while the first check of an action in doubt is under way. It usually leaves nothing to ask.
+    pub fn is_checking_doubt(&self) -> bool {
+        self.attempts.values().any(|attempt| {
+            let has_rule = attempt.undoes.is_none()
+                && self
+                    .runbook_step(&attempt.step)
+                    .is_some_and(|model| model.in_doubt.is_some());
+            attempt.doubt.is_some()
+                && !attempt.was_checked
+                && (has_rule || attempt.kind.happened_check().is_some())
+        })
+    }
+
     fn with_remedies(
         &self,
         step: &StepState,
@@ -111,7 +124,7 @@ impl State {
                     let detail = match (failure, self.exclusion(host)) {
                     (Some(why), _) => format!("It could not be stopped: {why}"),
                     (None, Some(_)) => {
-                        "It was excluded, and still has its old data. It could outvote the others."
+                        "It was excluded, so nobody has prepared it. With its old state, it could undo the recovery."
                             .to_owned()
                     }
                     (None, None) => format!(
@@ -156,10 +169,23 @@ impl State {
         let in_doubt = step.rows.iter().find_map(|row| match &row.status {
             RowStatus::InDoubt { attempt, why } => Some((
                 ProblemKind::InDoubt(row.host.clone(), *attempt),
-                why.clone(),
+                match self.attempts.get(attempt) {
+                    Some(open) if open.is_host_silent => {
+                        format!("{} stopped answering while it ran.", row.host)
+                    }
+                    _ => why.clone(),
+                },
             )),
             _ => None,
         });
+        // Earlier steps were checked after the resume. Only the guards can tell whether an older refusal still applies.
+        let is_stale = step
+            .rows
+            .iter()
+            .filter(|row| row.status.is_stopped())
+            .all(|row| row.stopped_before_resume);
+        let service_runs =
+            service_runs.filter(|_| !is_stale || self.running_excluded_host().is_some());
         let silent = self.silent_host_problem(step);
         // The checks of earlier steps may show the real cause. They cannot while a host is silent.
         if in_doubt.is_none()
@@ -226,6 +252,9 @@ impl State {
                 host,
             )
             .unwrap_or_else(|| format!("A check for “{title}” has no result{}", on(host))),
+            ProblemKind::Stopped(host, Some(Cause::Interrupted)) => {
+                format!("“{title}” was interrupted{}", on(host))
+            }
             ProblemKind::Stopped(host, cause) => cause_headline(cause.as_ref(), host)
                 .unwrap_or_else(|| format!("“{title}” has stopped{}", on(host))),
             ProblemKind::Gate {
@@ -266,7 +295,10 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
         Cause::PermissionDenied => format!("Permission is denied{on}"),
         Cause::UnusableFile => "The chosen file cannot be used".to_owned(),
         Cause::TimeLimit { ms } => format!("There was no answer within {}{on}", duration(*ms)),
-        Cause::HostUnreachable { .. } | Cause::ServiceRuns { .. } | Cause::NoResult => return None,
+        Cause::HostUnreachable { .. }
+        | Cause::ServiceRuns { .. }
+        | Cause::NoResult
+        | Cause::Interrupted => return None,
     })
 }
 
@@ -282,7 +314,18 @@ fn stopped_problem(row: &StepRow) -> Option<(ProblemKind, String)> {
         Some(_) => ProblemKind::UnknownCheck(row.host.clone()),
         None => ProblemKind::Stopped(row.host.clone(), row.cause.clone()),
     };
-    Some((kind, why.clone()))
+    Some((
+        kind,
+        match row.cause {
+            Some(Cause::Interrupted) => {
+                "Firstlight has checked: it has not happened there, so it can run now.".to_owned()
+            }
+            _ if row.stopped_before_resume => {
+                format!("This was found before the resume, and may be solved: {why}")
+            }
+            _ => why.clone(),
+        },
+    ))
 }
 
 fn gate_problem(model: &Step, row: &StepRow, now: Stamp) -> Option<(ProblemKind, String)> {

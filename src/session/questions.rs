@@ -166,11 +166,11 @@ impl State {
             .chain(in_doubt_checks)
             .chain(model.undo.actions().iter().map(|action| &action.kind))
             .chain(pending_undo)
-            .any(|kind| mentions_secret(kind, secret))
+            .any(|kind| mentions_input(kind, secret))
     }
 }
 
-fn mentions_secret(kind: &Kind, secret: &InputId) -> bool {
+pub(super) fn mentions_input(kind: &Kind, secret: &InputId) -> bool {
     let placeholder = secret_placeholder(secret.as_str());
     let mut is_used = false;
     kind.clone().visit_texts(&mut |slot| {

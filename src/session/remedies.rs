@@ -4,7 +4,7 @@ use super::{
     AttemptId, Cause, Command, Finding, MissingValue, ProblemKind, RowStatus, Stamp, State,
     StepState, decide, last_answered_step, plans::DataLocations,
 };
-use runbook::model::{HostName, InputKind, Step, StepId};
+use runbook::model::{Confirm, HostName, InputId, InputKind, Step, StepId};
 use text::words::{count, duration};
 
 #[derive(Debug, Clone, PartialEq)]
@@ -35,6 +35,9 @@ pub enum RemedyAction {
     /// Continue without an unknown check.
     Waive(HostName),
     ChooseAgain(StepId),
+    /// Give another answer to a question of the step.
+    AnswerAgain(InputId),
+    AskColleague(HostName),
     /// Read the inventory again, after a person has edited it. No command does this.
     CorrectInventory,
     ByHand,
@@ -53,6 +56,7 @@ impl RemedyAction {
                 | Self::StopService(..)
                 | Self::CheckAgain(_)
                 | Self::ChooseAgain(_)
+                | Self::AskColleague(_)
                 | Self::CorrectInventory
         )
     }
@@ -113,6 +117,11 @@ impl RemedyAction {
                 step,
                 reason: "the chosen entry cannot be used".to_owned(),
             },
+            Self::AnswerAgain(input) => Command::Answer {
+                input,
+                given: super::GivenAnswer::Text(reason),
+            },
+            Self::AskColleague(host) => Command::AskColleague { host },
             Self::ByHand => Command::ByHand {
                 step,
                 host: None,
@@ -165,12 +174,6 @@ impl State {
             _ if self.passed_point_of_no_return().is_some() => {
                 "cleans up; what is permanent stays".to_owned()
             }
-            _ if let ProblemKind::ServiceRuns { host, .. } = kind
-                && self.exclusion(host).is_some()
-                && self.may_have_best_data(host) =>
-            {
-                format!("if {host} may have better data: a new session reads it")
-            }
             0 => "ends the session; shows first what that does".to_owned(),
             changes => format!(
                 "undoes {}; shows them first",
@@ -178,6 +181,15 @@ impl State {
             ),
         };
         remedies.push(remedy(RemedyAction::Abort, "Abort", undoes));
+        // It comes last, so that the other answers have the same numbers as on a real cluster.
+        let favour = self.favours().next();
+        remedies.extend(favour.map(|favour| {
+            remedy(
+                RemedyAction::AskColleague(favour.host),
+                "Ask a colleague",
+                favour.say,
+            )
+        }));
         remedies.retain(|remedy| self.accepts(step, model, &remedy.action, now));
         if let Some(first) = remedies.first_mut() {
             first.is_recommended = first.action.may_be_recommended();
@@ -188,6 +200,7 @@ impl State {
     fn accepts(&self, step: &StepState, model: &Step, action: &RemedyAction, now: Stamp) -> bool {
         match action {
             RemedyAction::EnterValue(_) => true,
+            RemedyAction::AnswerAgain(input) => self.why_answer_is_final(input).is_none(),
             // The front end asks for the confirmation.
             RemedyAction::Retry(hosts)
                 if step.needs_phrase_again() || step.is_unconfirmed(model) =>
@@ -269,7 +282,11 @@ impl State {
             ProblemKind::Outdated => vec![remedy(
                 Do::Rerun,
                 format!("{} again", model.title.trim_end_matches(" again")),
-                "you confirm it first",
+                if matches!(model.confirm, Confirm::Phrase(_)) || model.decision.is_some() {
+                    "you confirm it first"
+                } else {
+                    "runs it now"
+                },
             )],
             ProblemKind::ServiceRuns { host, service } => vec![
                 remedy(
@@ -298,6 +315,14 @@ impl State {
                     "check it yourself; needs a reason and a phrase",
                 ),
                 inventory,
+            ],
+            ProblemKind::Stopped(_, Some(Cause::Interrupted)) => vec![
+                remedy(
+                    Do::Retry(stopped.clone()),
+                    "Continue",
+                    "checks again, and runs it",
+                ),
+                by_hand,
             ],
             ProblemKind::Stopped(host, Some(Cause::IgnoresStop)) => vec![
                 remedy(
@@ -372,12 +397,31 @@ impl State {
             "the check FAILS; needs a reason and a phrase"
         };
         let mut remedies = self.choose_again(model, cause);
+        let mut typed = model
+            .inputs
+            .iter()
+            .filter(|input| !matches!(input.kind, InputKind::Secret | InputKind::Pick { .. }));
+        let rejected = typed.find(|input| {
+            finding == Finding::Fails
+                && model
+                    .gates
+                    .get(gate)
+                    .is_some_and(|gate| super::questions::mentions_input(&gate.kind, &input.id))
+        });
+        remedies.extend(rejected.map(|input| {
+            remedy(
+                Do::AnswerAgain(input.id.clone()),
+                "Give another answer",
+                &input.title,
+            )
+        }));
         remedies.extend(may_rerun.then_some(again));
-        remedies.push(remedy(
-            Do::Wait,
-            "Wait longer",
-            "continues when the check passes",
-        ));
+        remedies.push(match cause {
+            Some(Cause::LoginRefused) => {
+                remedy(Do::Wait, "Correct the login", "each check reads it again")
+            }
+            _ => remedy(Do::Wait, "Wait longer", "continues when the check passes"),
+        });
         remedies.push(remedy(
             Do::Override(host.clone(), gate),
             "Continue anyway",

@@ -195,6 +195,17 @@ impl DecisionDraft<'_> {
             succeeded,
             seen: seen.clone(),
         })?;
+        if succeeded && self.state.favours().any(|favour| favour.kind == kind) {
+            let doubts = self
+                .state
+                .attempts
+                .iter()
+                .filter(|(_, open)| open.is_host_silent);
+            for attempt in doubts.map(|(id, _)| *id).collect::<Vec<_>>() {
+                self.check_if_it_happened(attempt)?;
+            }
+            return self.continue_after(&Cause::DiskFull);
+        }
         let Some(service) = kind.stopped_service().filter(|_| succeeded) else {
             return Ok(());
         };

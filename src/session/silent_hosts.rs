@@ -57,17 +57,18 @@ impl DecisionDraft<'_> {
             .into_iter()
             .filter(|host| !polled.contains(host))
         {
-            self.poll_silent_host(host);
+            let is_resumed = self.state.resumed_at == Some(self.now);
+            self.poll_silent_host(host, if is_resumed { 0 } else { POLL_INTERVAL_MS });
         }
     }
 
-    fn poll_silent_host(&mut self, host: HostName) {
+    fn poll_silent_host(&mut self, host: HostName, delay_ms: u64) {
         self.push_effect(Effect::Check(CheckRequest {
             purpose: CheckPurpose::HostAnswers { host: host.clone() },
             host,
             kind: (catalog().built_in.host_answers)(),
             earlier_outputs: EarlierOutputs::new(),
-            delay_ms: POLL_INTERVAL_MS,
+            delay_ms,
             timeout_ms: CHECK_TIMEOUT_MS,
         }));
     }
@@ -83,7 +84,7 @@ impl DecisionDraft<'_> {
             self.continue_after_silence(host)?;
         }
         if self.state.silent_hosts().contains(host) {
-            self.poll_silent_host(host.clone());
+            self.poll_silent_host(host.clone(), POLL_INTERVAL_MS);
         }
         Ok(())
     }

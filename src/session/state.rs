@@ -82,6 +82,8 @@ pub struct State {
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// The steps with an agreed answer over which the session has gone back.
     pub(super) revisited: Vec<StepId>,
+    /// The step that the session last went back to.
+    pub went_back_to: Option<StepId>,
     /// Where the best data was before the session last went back. It counts until the plans are compared again.
     pub(super) needed_before: Vec<Vec<HostName>>,
     /// The limits in the runbook of this state are this many times those in its file.
@@ -228,6 +230,8 @@ pub struct StepRow {
     pub doubt_count: u8,
     /// How often an action has used up its time. Each time doubles the limit of the next try.
     pub time_outs: u8,
+    /// True if an earlier process has found what stops it.
+    pub stopped_before_resume: bool,
 }
 
 /// How often an action runs again without asking after an unknown result, counted since the last resume. The limit
@@ -352,6 +356,8 @@ pub struct Attempt {
     pub is_host_silent: bool,
     /// True once its host was asked for a saved result.
     pub host_was_asked: bool,
+    /// True once a check of its doubt has ended, since the last resume.
+    pub was_checked: bool,
 }
 
 /// A change by this session that can be undone.

@@ -24,6 +24,8 @@ const LINES_MAX: usize = 5_000;
 pub struct Doc {
     pub theme: Theme,
     pub width: u16,
+    /// The lines that are visible, if the page should adapt to them.
+    pub height: Option<usize>,
     /// The key to press before a letter, while a text field takes the letters.
     pub key_prefix: &'static str,
     /// Columns for the mark of the selection.

@@ -6,7 +6,6 @@ use std::time::Duration;
 use crossterm::event::{KeyEvent, KeyEventKind};
 
 use super::{
-    compose::prefixed,
     dialog::{self, Choices, DialogKind, ReasonFor},
     evidence_files::SavedFile,
     exclusion, go_back,
@@ -216,7 +215,9 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     let has_changed = state
         .relevant_drift()
         .any(|drift| drift.finding == session::Finding::Fails);
+    // With decisions, the page of the problem says the same.
     if has_changed
+        && !pending_decision::has_decisions(state)
         && drift_count > ui.drift_shown
         && ui.dialog.is_none()
         && model::is_in_progress(state)
@@ -229,16 +230,9 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     }
     secret::ask_for_lost(situation, ui);
     dialog::ProblemPage::follow(situation, ui);
-    let is_rechecking = !state.rechecking.is_empty();
-    if ui.is_rechecking && !is_rechecking && ui.is_showing(messages::RESUMED) {
-        let is_reopened = state
-            .current_step()
-            .is_some_and(|step| step.reopen_reason.is_some());
-        let down = prefixed(". ", state.describe_downtime());
-        ui.message = (drift_count == 0 && !is_reopened)
-            .then(|| format!("resumed: the results of earlier steps are unchanged{down}"));
+    if state.rechecking.is_empty() && ui.is_showing(messages::RESUMED) {
+        ui.message = Some(messages::resumed(state));
     }
-    ui.is_rechecking = is_rechecking;
     if ui.is_showing(messages::CHOOSE_AN_ANSWER) && !pending_decision::is_undecided(situation, ui) {
         ui.message = None;
     }
@@ -271,11 +265,12 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         }
         Intent::Checklist => ui.open_dialog(dialog::Checklist::new(situation)),
         Intent::Owners => dialog::OwnerMessages::open(state, ui),
+        Intent::AskColleague => ask_colleague(state, ui),
         Intent::TakeOffer => dialog::TakeOffer::open(state, ui),
         Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => (ui.shows_details, ui.scroll) = (!ui.shows_details, 0),
         Intent::Activate if pending_decision::shows_progress(situation, ui) => ui.show_message("Firstlight is working, and needs no answer now"),
         Intent::Palette => ui.open_dialog(dialog::Palette::new(situation, ui)),
-        Intent::Help => ui.open_dialog(dialog::Help),
+        Intent::Help => ui.open_dialog(dialog::Help::new(situation, ui)),
         Intent::Brief => ui.open_dialog(dialog::Brief(report::brief(state, situation.now, true))),
         Intent::Note if secret::may_be_typed(state) => ui.show_message(messages::NO_NOTES_YET),
         Intent::Note => dialog::ask_reason(situation, ui, ReasonFor::Note),
@@ -325,6 +320,17 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
     }
 }
 
+pub fn ask_colleague(state: &State, ui: &mut UiState) {
+    let Some(favour) = state.favours().next() else {
+        return ui.show_message(&messages::not_available("colleague"));
+    };
+    ui.show_message(&format!(
+        "you have asked a colleague {}; that takes some seconds",
+        favour.say
+    ));
+    ui.send(Command::AskColleague { host: favour.host });
+}
+
 /// Leaves at once if no action is running, else as soon as none is.
 pub fn leave_when_idle(situation: Situation<'_>, ui: &mut UiState) {
     ui.is_leaving = situation.state.is_busy();
@@ -358,6 +364,9 @@ fn handle_interrupt(situation: Situation<'_>, ui: &mut UiState, read_at: Duratio
 
 /// Switches between the page of a step and its decision or the progress.
 fn toggle_details(situation: Situation<'_>, ui: &mut UiState) {
+    if ui.dismissed_problem.is_some() && dialog::ProblemPage::reopen(situation, ui) {
+        return;
+    }
     let shows_details = !ui.shows_details;
     if shows_details
         && ui.viewing.is_none()

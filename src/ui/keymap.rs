@@ -64,7 +64,7 @@ commands! {
     Understand "See more before you decide":
         Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
     Trouble "Solve a problem":
-        Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost ReloadInventory;
+        Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost AskColleague ReloadInventory;
     Record "Report and take notes":
         Note Brief Owners Copy;
     Stop "Stop, go back, leave":
@@ -195,11 +195,12 @@ table! {
     Run ['r'] [Plan Running] "run"
         "Start the session, or run the step that is ready. A step that changes something asks first.";
     Acknowledge [' '] [Plan Running] "tick"
-        "Accept a consequence; tick or untick an item of the checklist.";
+        "Accept the consequences; tick or untick an item of the checklist.";
     Activate [Enter] PAGES "open"
         "Go on: choose the selected answer, tick the box, run the step, or open what is selected.";
     TakeOffer ['P'] RUNNING "offer"
         "Run the action that a waiting step offers, such as pausing updates. Asks first.";
+    AskColleague ['C'] RUNNING "colleague" "In a practice: ask a colleague to switch a dead host on, or to free its disk.";
     ToggleDetails ['m'] RUNNING "more"
         "Show the details of the step, with every command and check. The same key goes back.";
     SelectNumber ['1' '2' '3' '4' '5' '6' '7' '8' '9'] RUNNING "choose"
@@ -225,7 +226,7 @@ table! {
     Checklist ['L'] STARTED "checklist"
         "Show the checklist. Enter opens the steps of an item.";
     Owners ['O'] STARTED "owners"
-        "Show a message for each owner of a killed task, ready to paste.";
+        "Show a message for each owner who is affected, ready to paste.";
     Skip ['s'] RUNNING "skip"
         "Skip the step, if the runbook allows it. Asks for a reason.";
     Drift ['D'] RUNNING "changed since"

@@ -33,6 +33,28 @@ pub const LEAVING: &str =
 pub const RESUMED: &str =
     "resumed: checking the results of earlier steps; any that changed will be listed";
 
+/// Where a resumed session was, and what has changed since.
+pub fn resumed(state: &State) -> String {
+    let place = crate::model::steps(state)
+        .filter(|(step, _)| step.is_done())
+        .last()
+        .map(|(_, model)| format!(" after “{}”", model.title));
+    let is_reopened = state
+        .current_step()
+        .is_some_and(|step| step.reopen_reason.is_some());
+    let since = match state.relevant_drift().next() {
+        _ if is_reopened => ": the cluster has changed since",
+        Some(_) => ": not all earlier results could be confirmed",
+        None if state.relies_on_any_gate() => ": the results of earlier steps are unchanged",
+        None => "",
+    };
+    format!(
+        "resumed{}{since}{}",
+        place.unwrap_or_default(),
+        crate::compose::prefixed(". ", state.describe_downtime())
+    )
+}
+
 /// The mode, for the top line.
 pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
     match (practice, mode) {

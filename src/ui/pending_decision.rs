@@ -66,6 +66,24 @@ impl ConfirmationTracker {
         }
     }
 
+    /// Lets the steps that only read run again without a question, from this one up to the next decision.
+    pub fn cover_reading_from(&mut self, state: &State, first: &StepId) {
+        let steps = state
+            .runbook()
+            .all_steps()
+            .skip_while(|model| model.id != *first);
+        let before = steps.take_while(|model| {
+            model.danger == Danger::Reads
+                && !model
+                    .inputs
+                    .iter()
+                    .any(|input| matches!(input.kind, InputKind::Pick { .. }))
+        });
+        before
+            .flat_map(|model| &model.with)
+            .for_each(|with| self.confirmed.push(with.clone()));
+    }
+
     /// Records that the answer to a question of an earlier step is being corrected.
     pub fn record_correction(&mut self, model: &Step, input: &InputId, value: &str) {
         self.confirmed = session::Confirmations::for_step(model);
@@ -117,8 +135,10 @@ pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<Pe
     else {
         return None;
     };
-    let decision = model.decision.as_ref()?;
-    if step.reopen_reason.is_none() && ui.confirmations.confirmed.covers(state, model) {
+    let decision = decision_of(state, model)?;
+    if step.reopen_reason.is_none() && ui.confirmations.confirmed.covers(state, model)
+        || model.decision.is_none() && session::awaits_recheck(state, model)
+    {
         return None;
     }
     // A decision has one answer. If more are needed, the page of the step asks for all of them.
@@ -131,6 +151,28 @@ pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<Pe
         model,
         decision,
     })
+}
+
+/// A step that is usually confirmed with an earlier one gets a decision of its own, for the time after a resume.
+pub fn decision_of<'a>(state: &State, model: &'a Step) -> Option<&'a DecisionScreen> {
+    static CONTINUE: DecisionScreen = DecisionScreen {
+        headline: runbook::text::Text(String::new()),
+        warns: false,
+        means: None,
+        costs: None,
+        evidence: Vec::new(),
+        table: None,
+    };
+    let is_plain = || {
+        // After going back to a question, the engineer wants to change its answer.
+        let is_revisited =
+            !model.inputs.is_empty() && state.went_back_to.as_ref() == Some(&model.id);
+        !(model.with.is_empty() || model.is_manual() || is_revisited) && has_decisions(state)
+    };
+    model
+        .decision
+        .as_ref()
+        .or_else(|| is_plain().then_some(&CONTINUE))
 }
 
 pub fn has_decisions(state: &State) -> bool {
@@ -151,13 +193,19 @@ pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
     };
     match display_status(state, step, situation.now) {
         StepDisplayStatus::Running | StepDisplayStatus::Verifying => !step.is_unconfirmed(model),
+        StepDisplayStatus::InDoubt if state.is_checking_doubt() => true,
         // The page of the problem follows, once the other hosts and the checks of earlier steps have answered.
-        StepDisplayStatus::Failed => {
+        StepDisplayStatus::Failed | StepDisplayStatus::InDoubt | StepDisplayStatus::Blocked => {
             (state.is_busy() || !state.rechecking.is_empty())
                 && ui.dismissed_problem.is_none()
                 && state.problem(situation.now).is_none()
         }
         // The session is about to start it.
+        StepDisplayStatus::Ready
+            if model.decision.is_none() && session::awaits_recheck(state, model) =>
+        {
+            true
+        }
         StepDisplayStatus::Ready => {
             step.reopen_reason.is_none()
                 && block_reasons(state, &step.id, situation.now).is_empty()
@@ -216,6 +264,7 @@ pub fn question_with_offers<'a>(
 
 /// The question of a decision.
 pub fn decision_question<'a>(state: &'a State, model: &'a Step) -> Option<&'a Input> {
+    model.decision.as_ref()?;
     state.questions_of(model).find(|input| {
         matches!(
             input.kind,

@@ -38,6 +38,15 @@ pub fn require_current_step<'a>(
 
 /// Runs the current step, or opens the dialog that shows what will run.
 pub fn run(situation: Situation<'_>, ui: &mut UiState) {
+    run_step(situation, ui, false);
+}
+
+/// The same after an answer that has chosen this step. Only a phrase is still asked for.
+pub fn run_chosen(situation: Situation<'_>, ui: &mut UiState) {
+    run_step(situation, ui, true);
+}
+
+fn run_step(situation: Situation<'_>, ui: &mut UiState, is_chosen: bool) {
     let state = situation.state;
     if state.lifecycle == SessionLifecycle::Opening {
         if dialog::check_command(situation, ui, &Command::Begin) {
@@ -59,8 +68,8 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
     }
     let is_decision = pending_decision::pending_decision(situation, ui).is_some();
     // A decision has already shown what will run.
-    let asks_first =
-        model::needs_confirmation(state, model) && !(is_decision && model.confirm == Confirm::Key);
+    let asks_first = model::needs_confirmation(state, model)
+        && !((is_decision || is_chosen && !model.is_manual()) && model.confirm == Confirm::Key);
     let has_phrase = matches!(model.confirm, Confirm::Phrase(_));
     if is_waiting && (has_phrase || !asks_first) && send_proposed_answers(state, ui, model) {
         return;

@@ -65,8 +65,7 @@ pub struct UiState {
     pub is_leaving: bool,
     /// True once a corrected inventory is accepted: the caller resumes the session with it after the wizard has ended.
     pub has_new_inventory: bool,
-    /// True while the results of earlier steps are checked after a resume.
-    pub is_rechecking: bool,
+
     /// How many changed results were already listed in a dialog.
     pub drift_shown: usize,
     /// The problem whose page the engineer has closed.

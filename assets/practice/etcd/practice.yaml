@@ -23,6 +23,8 @@ groups:
           session_dir: "{{ practice.dir }}/m1"
           settings_file: "{{ practice.dir }}/m1/settings"
           off_file: "{{ practice.dir }}/m1/machine.off"
+          full_file: "{{ practice.dir }}/m1/disk.full"
+          switch_on: "'{{ practice.dir }}/member' on m1"
       - name: m2
         reach: local
         vars:
@@ -33,6 +35,8 @@ groups:
           session_dir: "{{ practice.dir }}/m2"
           settings_file: "{{ practice.dir }}/m2/settings"
           off_file: "{{ practice.dir }}/m2/machine.off"
+          full_file: "{{ practice.dir }}/m2/disk.full"
+          switch_on: "'{{ practice.dir }}/member' on m2"
       - name: m3
         reach: local
         vars:
@@ -43,3 +47,5 @@ groups:
           session_dir: "{{ practice.dir }}/m3"
           settings_file: "{{ practice.dir }}/m3/settings"
           off_file: "{{ practice.dir }}/m3/machine.off"
+          full_file: "{{ practice.dir }}/m3/disk.full"
+          switch_on: "'{{ practice.dir }}/member' on m3"

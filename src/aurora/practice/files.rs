@@ -169,7 +169,7 @@ fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
         },
         "groups": {
             "schedulers": {
-                "hosts": plan.schedulers.iter().map(|scheduler| inventory_host(layout, scheduler)).collect::<Vec<_>>(),
+                "hosts": plan.schedulers.iter().map(|scheduler| inventory_host(layout, plan, scheduler)).collect::<Vec<_>>(),
             },
         },
     });
@@ -177,9 +177,18 @@ fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
     format!("# A practice cluster, made by `firstlight practice`.\n{body}")
 }
 
-fn inventory_host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
+fn inventory_host(layout: &Layout, plan: &ClusterPlan, scheduler: &PlannedScheduler) -> Value {
     let home = layout.home(&scheduler.name);
     let port = scheduler.http_port;
+    let switch_on = shlex::try_join([
+        &*plan.program.to_string_lossy(),
+        "practice",
+        "machine",
+        "on",
+        &scheduler.name,
+        "--dir",
+        &layout.dir().to_string_lossy(),
+    ]);
     json!({
         "name": scheduler.name,
         "reach": "local",
@@ -197,6 +206,7 @@ fn inventory_host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
             "home": home.dir(),
             "off_file": home.off_file(),
             "full_file": home.full_file(),
+            "switch_on": switch_on.unwrap_or_default(),
         },
     })
 }

@@ -23,6 +23,7 @@ const HELP: &str = "\
 :B               a short status, for the incident channel
 :L               the checklist;  :O  a message for each owner
 :P               run the action that a waiting step offers
+:C               in a practice: ask a colleague to switch a dead host on
 :hand WHY        you did it by hand; Firstlight still runs the checks
 :retry [HOST]    run again what failed
 :kill HOST WHY   end with SIGKILL a service that ignores its stop command
@@ -296,6 +297,9 @@ fn parse_step_command(
             }),
             None => print("name the host and the reason, as in `:kill s2 it deadlocked`"),
         },
+        "C" | "colleague" => send(Command::AskColleague {
+            host: state.favours().next()?.host,
+        }),
         "P" | "offer" => send(Command::TakeOffer { step: id }),
         "skip" => send(Command::Skip { step: id, reason }),
         "hand" if model.is_question_only() => {
@@ -464,6 +468,7 @@ fn choose_remedy(state: &State, line: &str, now: Stamp) -> ParsedInput {
         }
         RemedyAction::Abort => ask(abandon_text(state, question::WIDTH), "WHY"),
         RemedyAction::ByHand => ask(by_hand_text(state, step, UNWRAPPED_WIDTH), "WHAT YOU DID"),
+        RemedyAction::AnswerAgain(_) => ask(format!("{label}."), "ANSWER"),
         RemedyAction::EnterValue(value) => ask(format!("Find out {}.", value.describe()), "VALUE"),
         _ => ask(format!("{label}: the record needs your reason."), "WHY"),
     }

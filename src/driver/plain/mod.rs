@@ -166,7 +166,8 @@ struct Dialogue {
 
 impl Dialogue {
     fn print(&self, text: &str) {
-        (self.terminal.print)(text);
+        // Texts name this key of the wizard, which is a command here.
+        (self.terminal.print)(&text.replace("abort (A)", "abort (:A)"));
     }
 
     fn report_activity(&self, activity: Activity) {

@@ -153,6 +153,10 @@ impl PracticeCluster for RunningSystem {
         result.map(drop)
     }
 
+    fn free_disk(&self, host: &str) -> bool {
+        fs::remove_file(self.dir.join(host).join("disk.full")).is_ok()
+    }
+
     fn trigger(&self, surprise: &Surprise) -> Result<Option<String>> {
         match surprise.what {
             SurpriseKind::SessionKilled => Ok(None),

@@ -46,6 +46,7 @@ impl State {
             ));
         }
         (row.stopped_by, row.cause) = (None, None);
+        row.stopped_before_resume = false;
         row.status = RowStatus::Running {
             attempt: *attempt,
             since: at,
@@ -69,6 +70,7 @@ impl State {
                 doubt: None,
                 is_host_silent: false,
                 host_was_asked: false,
+                was_checked: false,
             },
         );
         Ok(())
@@ -268,6 +270,7 @@ impl State {
         attempt.doubt = Some(why.to_owned());
         attempt.host_was_asked = host_was_asked;
         attempt.is_host_silent = is_host_silent;
+        attempt.was_checked = !is_new;
         let attempt = attempt.clone();
         let was_checked = !(is_new || host_was_asked || is_host_silent);
         self.count_answer(&attempt.step, was_checked.then_some(Failure::Doubt(id)));
@@ -319,7 +322,10 @@ impl State {
             &attempt,
             format!("it had not happened: {explanation}"),
             auto_retry,
-        )
+        )?;
+        self.row_mut(&attempt.step, &attempt.row_host)?.cause =
+            (was_checked && !by_person).then_some(Cause::Interrupted);
+        Ok(())
     }
 
     pub(super) fn row_done_by_hand(

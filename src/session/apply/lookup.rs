@@ -61,6 +61,7 @@ impl StepRow {
             has_acted: false,
             doubt_count: 0,
             time_outs: 0,
+            stopped_before_resume: false,
         }
     }
 

@@ -202,7 +202,9 @@ impl State {
             }
             Event::RowStopped { step, host, why } => {
                 let row = self.row_mut(step, host)?;
-                (row.stopped_by, row.cause) = (None, None);
+                (row.stopped_by, row.stopped_before_resume) = (None, false);
+                row.cause
+                    .take_if(|cause| *cause != crate::Cause::Interrupted);
                 row.status = RowStatus::Stopped {
                     why: why.clone(),
                     auto_retry: false,
@@ -334,9 +336,14 @@ impl State {
                 self.is_paused = false;
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
-                self.attempts
-                    .values_mut()
-                    .for_each(|attempt| attempt.host_was_asked = false);
+                self.attempts.values_mut().for_each(|attempt| {
+                    (attempt.host_was_asked, attempt.was_checked) = (false, false)
+                });
+                if let Some(id) = self.current_step().map(|step| step.id.clone()) {
+                    for row in &mut self.step_mut(&id)?.rows {
+                        row.stopped_before_resume = row.status.is_stopped();
+                    }
+                }
                 Arc::make_mut(&mut self.answers)
                     .retain(|_, answer| *answer != RecordedAnswer::Secret);
                 self.drift.clear();

@@ -67,6 +67,7 @@ impl State {
             recovered_results: Vec::new(),
             answered_failures: Arc::default(),
             revisited: Vec::new(),
+            went_back_to: None,
             needed_before: Vec::new(),
             time_factor: 1,
             failed_entries: Arc::default(),

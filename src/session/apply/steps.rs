@@ -121,6 +121,7 @@ impl State {
     pub(super) fn went_back(&mut self, id: &StepId) -> ApplyResult {
         let position = self.position(id).ok_or_else(|| unknown_step(id))?;
         self.count_going_back();
+        self.went_back_to = Some(id.clone());
         self.needed_before = self.needed_hosts();
         let runbook = self.session.runbook.clone();
         // An earlier step may have an output of the same name, which counts again.

@@ -203,6 +203,7 @@ impl<'a> DecisionDraft<'a> {
             Command::Retry { step, host } => self.retry(step, host),
             Command::Kill { step, host, reason } => self.kill(step, host, reason),
             Command::StopService { host, service } => self.stop_service(host, service),
+            Command::AskColleague { host } => self.ask_colleague(host),
             Command::TakeOffer { step } => self.take_offer(step),
             Command::Skip { step, reason } => self.skip(step, reason),
             Command::GoBack { step, reason } => self.go_back(step, reason),

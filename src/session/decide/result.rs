@@ -261,7 +261,7 @@ impl DecisionDraft<'_> {
         Ok(())
     }
 
-    pub(super) fn check_if_it_happened(&mut self, id: AttemptId) -> DecideResult {
+    pub(crate) fn check_if_it_happened(&mut self, id: AttemptId) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Err(Refusal::NoSuch(format!(
                 "action {id} with an unknown result"

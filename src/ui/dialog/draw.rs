@@ -50,14 +50,10 @@ pub fn draw(scene: Scene<'_>, dialog: &Dialog, area: Rect, canvas: &mut Canvas<'
 /// Draws a dialog in the place of the page, without its title.
 pub fn draw_as_page(scene: Scene<'_>, dialog: &Dialog, area: Rect, canvas: &mut Canvas<'_>) {
     let mut doc = Doc::new(scene.theme, text_width(area));
+    let footer = DialogFooter::new(scene, dialog, area);
+    doc.height = Some(usize::from(area.height).saturating_sub(footer.doc.len()));
     dialog.kind.content().show(scene, &mut doc);
-    draw_contents(
-        dialog,
-        &doc,
-        &DialogFooter::new(scene, dialog, area),
-        (area, area),
-        canvas,
-    );
+    draw_contents(dialog, &doc, &footer, (area, area), canvas);
 }
 
 fn draw_contents(

@@ -368,7 +368,7 @@ impl Dialog {
         {
             return None;
         } else if self.options().allows_fast_typing && self.was_drawn_before(pressed) {
-            "that key came before your text was shown; read it, then press it again"
+            "Press Enter to confirm"
         } else if is_readable {
             messages::NOT_DRAWN
         } else {

@@ -21,8 +21,8 @@ use crate::{
 };
 use session::{Problem, ProblemKind, RemedyAction};
 
-/// Lines of the host's own message. The step's page has all of it.
-const DETAIL_LINES_MAX: usize = 3;
+/// The host's own message is cut only to keep the answers visible, and not below this. The step's page has all of it.
+const DETAIL_LINES_MIN: usize = 3;
 
 #[derive(Clone)]
 pub struct ProblemPage {
@@ -190,7 +190,15 @@ fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
 }
 
 fn current_problem(Situation { state, now, .. }: Situation<'_>) -> Option<Problem> {
-    state.problem(now).or_else(|| state.rerun_problem(now))
+    let is_checked = |problem: &Problem| match problem.kind {
+        ProblemKind::InDoubt(..) => !state.is_checking_doubt(),
+        ProblemKind::Outdated => state.rechecking.is_empty(),
+        _ => true,
+    };
+    state
+        .problem(now)
+        .or_else(|| state.rerun_problem(now))
+        .filter(is_checked)
 }
 
 impl DialogContent for ProblemPage {
@@ -204,14 +212,21 @@ impl DialogContent for ProblemPage {
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        *doc = Doc::with_selection(
-            doc.theme,
-            doc.width,
-            self.has_selection
-                .then_some(PageItem::ListEntry(self.selected)),
-        );
-        doc.text(TextRole::Bad, &self.problem.headline);
-        write_problem(&self.problem, doc, DETAIL_LINES_MAX);
+        let page = |detail_lines| {
+            let mut page = Doc::with_selection(
+                doc.theme,
+                doc.width,
+                self.has_selection
+                    .then_some(PageItem::ListEntry(self.selected)),
+            );
+            page.text(TextRole::Bad, &self.problem.headline);
+            write_problem(&self.problem, &mut page, detail_lines);
+            page
+        };
+        let room = doc
+            .height
+            .map_or(usize::MAX, |height| height.saturating_sub(page(0).len()));
+        *doc = page(room.max(DETAIL_LINES_MIN));
         format!(
             "Problem: {}",
             model::title(scene.state(), &self.problem.step)
@@ -241,8 +256,10 @@ impl DialogContent for ProblemPage {
             RemedyAction::Include(host) => ReasonFor::IncludeHost(host),
             RemedyAction::Rerun => {
                 (ui.dialog, ui.dismissed_problem) = (None, Some(ProblemKind::Outdated));
-                if pending_decision(situation, ui).is_none() {
-                    step_keys::run(situation, ui);
+                if pending_decision(situation, ui)
+                    .is_none_or(|pending| pending.model.decision.is_none())
+                {
+                    step_keys::run_chosen(situation, ui);
                 }
                 return;
             }
@@ -270,9 +287,18 @@ impl DialogContent for ProblemPage {
                     secret::retry(situation, ui, &step, hosts);
                 };
             }
-            RemedyAction::StopService(..)
-            | RemedyAction::CheckAgain(_)
-            | RemedyAction::ChooseAgain(_) => {
+            RemedyAction::AnswerAgain(input) => {
+                return step_keys::open_answer(situation, ui, &input);
+            }
+            RemedyAction::ChooseAgain(ref target) => {
+                action
+                    .commands(&step, "", "")
+                    .into_iter()
+                    .for_each(|command| ui.send_and_wait(command));
+                return ui.confirmations.cover_reading_from(situation.state, target);
+            }
+            RemedyAction::AskColleague(_) => return handlers::ask_colleague(situation.state, ui),
+            RemedyAction::StopService(..) | RemedyAction::CheckAgain(_) => {
                 return action
                     .commands(&step, "", "")
                     .into_iter()
@@ -282,16 +308,19 @@ impl DialogContent for ProblemPage {
         // The problem is the reason for these answers. Others need the engineer's own words.
         let is_obvious = matches!(
             (&reason, &self.problem.kind),
-            (ReasonFor::ExcludeHost(_), ProblemKind::SilentHost(_)) | (ReasonFor::Kill(..), _)
+            (
+                ReasonFor::ExcludeHost(_),
+                ProblemKind::SilentHost(_) | ProblemKind::InDoubt(..)
+            ) | (ReasonFor::Kill(..), _)
         );
         propose_reason(
             situation,
             ui,
             reason,
-            if is_obvious {
-                &self.problem.headline
-            } else {
-                ""
+            match self.problem.kind {
+                _ if !is_obvious => "",
+                ProblemKind::InDoubt(..) => self.problem.detail.trim_end_matches('.'),
+                _ => &self.problem.headline,
             },
         );
         if let Some(dialog) = ui.dialog.as_mut().filter(|_| is_obvious) {

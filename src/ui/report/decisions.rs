@@ -191,11 +191,18 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             format!("Switched to the inventory {name}"),
             &differs.join("; "),
         ),
+        Event::SideActionStarted { kind, .. } => (
+            format!(
+                "Asked a colleague {}",
+                state.favours().find(|favour| favour.kind == *kind)?.say
+            ),
+            "",
+        ),
         Event::SideActionFinished {
             host,
             succeeded,
             seen,
-        } => {
+        } if !(*succeeded && state.inventory().practice && host.as_str() == LOCAL) => {
             let verb = if *succeeded { "Ran" } else { "Tried" };
             (
                 format!("{verb} an offered action{}: {seen}", on_host(host)),

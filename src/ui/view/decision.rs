@@ -1,6 +1,10 @@
 //! The page of a decision: the situation, the findings, and the possible answers with their consequences.
 
-use super::{Scene, offers::write_offers, step_page};
+use super::{
+    Scene,
+    offers::{write_offers, write_selected_details},
+    step_page,
+};
 use crate::{
     compose::{max_chars, only_if},
     correction,
@@ -52,6 +56,17 @@ pub fn build_page(
     height: usize,
 ) -> Doc {
     let mut page = build_with_limits(scene, pending, empty, FULL_LIMITS, ALL);
+    if let spare @ 1.. = height.saturating_sub(page.len())
+        && height < ALL
+    {
+        page = build_with_limits(
+            scene,
+            pending,
+            empty,
+            (FULL_LIMITS.0 + spare, FULL_LIMITS.1, ALL),
+            ALL,
+        );
+    }
     for limits in SHRINKING_LIMITS {
         if page.len() <= height {
             break;
@@ -66,6 +81,11 @@ pub fn build_page(
                 ENTRIES_MIN + height - page.len(),
             );
         }
+    }
+    if height < ALL
+        && let Some(input) = pending_decision::decision_question(scene.state(), pending.model)
+    {
+        write_selected_details(scene.state(), &mut page, input, height);
     }
     page
 }
@@ -123,7 +143,7 @@ fn build_with_limits(
 /// The question of a step as text of this width: its decision if the runbook has one, else the step itself.
 pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
     Doc::render_text(width, |doc| match model::step(state, id) {
-        Some((step, model)) if let Some(decision) = &model.decision => {
+        Some((step, model)) if let Some(decision) = pending_decision::decision_of(state, model) => {
             write_body(
                 state,
                 PendingDecision {
@@ -163,7 +183,11 @@ fn write_body(
     } else {
         TextRole::Strong
     };
-    doc.text(role, context.display(&decision.headline).trim_end());
+    if model.decision.is_some() {
+        doc.text(role, context.display(&decision.headline).trim_end());
+    } else {
+        write_continuation(state, pending, doc);
+    }
     if let Some(why) = &step.reopen_reason {
         doc.warning("again, because ", why);
     }
@@ -221,9 +245,44 @@ fn write_body(
         );
     }
     let covered = pending_decision::covered_step_titles(state, &model.id);
-    if !covered.is_empty() && model.danger > Danger::Reads {
+    if !covered.is_empty() && model.decision.is_some() && model.danger > Danger::Reads {
         doc.labelled("then  ", TextRole::Dim, &covered.join(" \u{b7} "));
     }
+}
+
+/// Says what Enter does at a step that has no decision of its own.
+fn write_continuation(
+    state: &State,
+    PendingDecision { step, model, .. }: PendingDecision<'_>,
+    doc: &mut Doc,
+) {
+    doc.text(
+        TextRole::Strong,
+        &format!("Continue with “{}”", model.title),
+    );
+    doc.text(
+        TextRole::Plain,
+        RenderContext::local(state).display(&model.why).trim(),
+    );
+    doc.gap();
+    let mut hosts = model::step_hosts(state, step, model);
+    hosts.retain(|host| host.as_str() != LOCAL);
+    doc.fact(
+        "does  ",
+        &format!(
+            "{}{}",
+            if model.danger == Danger::Reads {
+                "only reads"
+            } else {
+                "changes the cluster"
+            },
+            only_if(
+                !hosts.is_empty(),
+                format!(", on {}", model::host_list(&hosts))
+            )
+        ),
+    );
+    doc.fact("then  ", "goes on by itself, up to the next decision");
 }
 
 /// Adds the table of the decision with at most this many rows. If all rows are wanted, each of them is followed by
@@ -298,7 +357,7 @@ fn write_evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: 
             0 => doc.labelled(
                 &label,
                 TextRole::Dim,
-                &format!("{}e shows it", doc.key_prefix),
+                &format!("(press {}e)", doc.key_prefix),
             ),
             _ => doc.text(
                 TextRole::Dim,

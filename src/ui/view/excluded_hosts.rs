@@ -34,16 +34,6 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
                 todo,
             );
         }
-        if !have_returned && let Some(directory) = state.inventory().practice_directory() {
-            doc.text(
-                TextRole::Dim,
-                "  Practice: switch it on from another terminal:",
-            );
-            doc.text(
-                TextRole::Plain,
-                &format!("  firstlight practice machine on {host} --dir {directory}"),
-            );
-        }
         doc.gap();
     }
     doc.len() > before

@@ -101,7 +101,9 @@ impl KeyHints<'_> {
             | Intent::SelectNumber
             | Intent::Help
             | Intent::Leave => false,
-            Intent::Acknowledge if scene.decision().is_some() => false,
+            Intent::Acknowledge if scene.decision().is_some() || context == KeyContext::Plan => {
+                false
+            }
             // The details of a decision show how to do it by hand.
             Intent::ByHand if scene.decision().is_some() => false,
             // On the page of a step, Enter opens the evidence.
@@ -149,6 +151,9 @@ impl KeyHints<'_> {
             Intent::ExcludeHost if let Some(label) = exclusion::key_label(situation, ui) => {
                 return format!("[{}] {label}", binding.key_name());
             }
+            Intent::AskColleague if let Some(favour) = situation.state.favours().next() => {
+                return format!("[C] ask {}", favour.say);
+            }
             Intent::Activate if matches!(scene.page(), PageKind::Debrief(_)) => "result",
             Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => "debrief",
             Intent::Activate | Intent::Submit
@@ -160,7 +165,7 @@ impl KeyHints<'_> {
             Intent::NextField if scene.phrase_field().is_some() => "messages to owners",
             Intent::Close if scene.phrase_field().is_some() => "back, abort, more",
             Intent::Close if scene.problem_page().is_some() => "details",
-            Intent::Acknowledge if context == KeyContext::Plan => "accept",
+
             Intent::Activate if matches!(self.selected, Some(PageItem::Question(_))) => "answer",
             Intent::Run | Intent::Activate if context == KeyContext::Plan => "start",
             Intent::Activate if let Some(pending) = scene.decision() => {
