@@ -59,7 +59,7 @@ branches:
 host_columns:
   - title: data
     on: members
-    after: { members: "{{ outputs.member.data }}", aside: renamed, start: copied }
+    after: { seen: { from: seen, list: rows, show: [data] }, aside: renamed, start: copied }
 
 phases:
   - id: look

@@ -89,7 +89,7 @@ branches:
 host_columns:
   - title: data
     on: members
-    after: { members: "{{ outputs.member.data }}", aside: renamed, restore: restored, put-back: "" }
+    after: { seen: { from: seen, list: rows, show: [data] }, aside: renamed, restore: restored, put-back: "" }
   - title: revision
     on: members
     after:

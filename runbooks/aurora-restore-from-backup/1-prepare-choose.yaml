@@ -72,6 +72,7 @@
         - choice: restore
           shown: "{{ outputs.plans.first.name }}"
           means: "{{ outputs.plans.first.what }}: {{ outputs.plans.first.costs }}"
+          details: "{{ outputs.plans.first.details }}"
           # A dead host may still have what the others lost: only the engineer can weigh that.
           advised:
             all:
@@ -85,6 +86,7 @@
         - choice: adopt
           shown: and adopt tasks
           means: "{{ outputs.plans.adopt.costs }}; guesses their release"
+          details: "{{ outputs.plans.adopt.details }}"
           when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
         - choice: log
           shown: the log as it is
@@ -93,6 +95,7 @@
         - choice: backup
           shown: the backup alone
           means: "{{ outputs.plans.backup.costs }}"
+          details: "{{ outputs.plans.backup.details }}"
           when: { text: "{{ outputs.plans.backup.costs }}", known: true }
         - choice: undo a mistake
           means: such as “{{ outputs.plans.suspect.change }}”

@@ -189,6 +189,9 @@ fn parse() -> Result<Cli, clap::Error> {
     let other = super::cluster_arg::other_form(args.clone());
     let matches = match other.and_then(|args| help::command().try_get_matches_from(args).ok()) {
         Some(matches) => matches,
+        None if args.get(1).is_some_and(|first| first == "-h") => help::command()
+            .override_help(help::short())
+            .try_get_matches_from(&args)?,
         None => help::command().try_get_matches_from(&args)?,
     };
     let cli = Cli::from_arg_matches(&matches)?;

@@ -49,6 +49,28 @@ pub fn command() -> Command {
     command.help_template(template)
 }
 
+/// The text of `-h`, which fits on one screen.
+pub fn short() -> String {
+    let command = Cli::command();
+    let listed = [
+        "resume", "practice", "drill", "doctor", "plan", "backup", "log", "brief", "report",
+        "manual",
+    ];
+    let lines: String = listed
+        .iter()
+        .filter_map(|name| {
+            Some(format!(
+                "  {name:<10}{}\n",
+                about(command.find_subcommand(name)?)
+            ))
+        })
+        .collect();
+    format!(
+        "{}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\nOther commands:\n{lines}\n`firstlight --help` lists all commands, options and exit codes.",
+        about(&command)
+    )
+}
+
 /// The command line for `man`, which prints no template.
 pub fn for_man() -> Command {
     let command = command();

@@ -23,7 +23,7 @@ use engine::journal::SessionStore;
 #[derive(clap::Args)]
 pub struct ResumeArgs {
     /// The session's id, the beginning or end of it, or `last` for the newest unfinished one. Without it, you
-    /// choose from a list.
+    /// choose from a list, if there are several.
     id: Option<String>,
     /// Continue with a corrected inventory: the cluster's name, or a path.
     #[arg(long, value_name = "FILE")]
@@ -108,6 +108,9 @@ fn choose_session(sessions: &SessionStore, args: &ResumeArgs) -> anyhow::Result<
         return Ok(sessions.resolve_to_resume(args.id.as_deref().unwrap_or("last"))?);
     }
     let open = list_unfinished(sessions)?;
+    if let [only] = open.as_slice() {
+        return Ok(only.id.clone());
+    }
     match choose_unfinished(sessions, &open)? {
         Some(id) => Ok(id),
         None if open.is_empty() => {

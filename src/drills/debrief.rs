@@ -8,7 +8,7 @@ use super::{
     activity::{self, ActivityEntry},
     fault::{DrillFault, DrillSystem, LeastLoss},
     participants::{Participants, WaitTimes},
-    reactions::{Incident, list_incidents},
+    reactions::{AskedFavour, Incident, list_incidents},
     record::{DrillRecord, DrillResult},
     rules::{register_outputs, str_member},
     surprise::TriggeredSurprise,
@@ -17,7 +17,7 @@ use engine::journal::JournalRecord;
 use runbook::model::{Confirm, Input, InputKind, Step, StepId};
 use session::{Availability, Event, RecordedAnswer, RenderContext, State};
 use text::units::Stamp;
-use ui::report::title;
+use ui::report::{StatusReport, title};
 
 /// No person decides faster than this. Shorter times belong to Firstlight itself.
 const PERSON_MS_MIN: u64 = 200;
@@ -38,6 +38,10 @@ pub struct Debrief {
     pub lost: DrillLoss,
     /// The loss of the best recovery, as far as the session's own checks show it.
     pub best_loss: Option<u64>,
+    /// The same for a recovery that guesses.
+    pub loss_by_guessing: Option<u64>,
+    /// Excluded hosts that still need work.
+    pub to_repair: Vec<String>,
     pub decisions: Vec<TimedDecision>,
     pub deviations: Vec<Deviation>,
     /// Overridden checks, skipped steps, and answers that contradicted the evidence.
@@ -153,6 +157,8 @@ pub fn compute_debrief(
         decisions: Vec::new(),
         deviations: Vec::new(),
         overrides: Vec::new(),
+        favours: Vec::new(),
+        has_complaint: !fault.complaint.is_empty(),
     };
     for record in rest {
         reader.push(record);
@@ -167,28 +173,47 @@ pub fn compute_debrief(
             reader.overrides.push((String::new(), description));
         }
     }
+    let (outage, status) = (
+        compute_outage(state, system, fault),
+        StatusReport::new(state, state.last_event_at),
+    );
     Some(Debrief {
         began_ms: began.utc_ms,
         took_ms: ended_at(records)
             .unwrap_or(state.last_event_at)
             .since(began),
         diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
-        outage: compute_outage(state, system, fault),
+        outage,
+        loss_by_guessing: system.rules().loss_by_guessing(state),
+        to_repair: status
+            .remains
+            .left_out
+            .iter()
+            .filter(|out| !out.todo.is_empty())
+            .map(|out| out.host.to_string())
+            .collect(),
         lost: match system.loss_unit() {
             None => DrillLoss::Unknown,
+            // A plan that was given up has lost nothing, and saved nothing.
+            Some(_)
+                if outage == Outage::Ongoing
+                    || outage == Outage::None && !fault.complaint.is_empty() =>
+            {
+                DrillLoss::Unknown
+            }
             Some(_) if !state.has_changed_anything() && state.outage().is_none() => {
                 DrillLoss::Counted(0)
             }
             Some(_) => system.rules().loss(state),
         },
-        best_loss: if fault.least_loss == LeastLoss::Nothing {
-            Some(0)
-        } else {
-            system
+        best_loss: match fault.least_loss {
+            LeastLoss::Nothing => Some(0),
+            LeastLoss::Found => system
                 .rules()
-                .smallest_loss(state, &|entry| is_usable(entry, happened))
+                .smallest_loss(state, &|entry| is_usable(entry, happened)),
+            LeastLoss::Uncountable => None,
         },
-        incidents: list_incidents(records, state, happened),
+        incidents: list_incidents(records, state, happened, &reader.favours),
         speed: state.inventory().vars.get("speed").and_then(Value::as_f64),
         decisions: reader.decisions,
         deviations: reader.deviations,
@@ -209,6 +234,8 @@ struct DebriefBuilder<'a> {
     decisions: Vec<TimedDecision>,
     deviations: Vec<Deviation>,
     overrides: Vec<OverrideNote>,
+    favours: Vec<AskedFavour>,
+    has_complaint: bool,
 }
 
 impl DebriefBuilder<'_> {
@@ -256,7 +283,31 @@ impl DebriefBuilder<'_> {
                     ));
                 }
             }
-            Event::WentBack { step, .. } => {
+            Event::Abandoned { .. } => self.add_answer(at, "Abort".to_owned()),
+            Event::SideActionStarted { host, kind, .. } => {
+                let favour = self.state.favours().find(|favour| favour.kind == *kind);
+                if let Some(favour) = favour {
+                    let what = format!("Ask a colleague {}", favour.say);
+                    self.favours.push((at.utc_ms, favour.host, what.clone()));
+                    self.add_answer(at, what);
+                } else if let Some(service) = kind.stopped_service() {
+                    self.add_reaction(current, at, format!("Stop the {service} on {host}"));
+                }
+            }
+            Event::AttemptStarted { step, host, .. }
+                if let Some(row) = self
+                    .state
+                    .row(step, host)
+                    .filter(|row| row.status.is_stopped()) =>
+            {
+                let what = match row.silent_host() {
+                    Some(silent) => format!("Wait for {silent}"),
+                    None => format!("Try again: {}", title(&self.state, step)),
+                };
+                self.add_reaction(Some(step), at, what);
+            }
+            // A watch goes back by itself.
+            Event::WentBack { step, .. } if !self.is_watched(step) => {
                 self.add_reaction(
                     current,
                     at,
@@ -280,6 +331,29 @@ impl DebriefBuilder<'_> {
             }
             _ => {}
         }
+    }
+
+    fn is_watched(&self, target: &StepId) -> bool {
+        let mut watching = self
+            .state
+            .runbook()
+            .all_steps()
+            .filter(|model| model.watch.is_some());
+        self.state
+            .excluded_hosts
+            .iter()
+            .any(session::Exclusion::has_returned)
+            && watching
+                .any(|model| &model.id == target || model.again_from.as_ref() == Some(target))
+    }
+
+    /// Adds a decision that only a person makes, however fast.
+    fn add_answer(&mut self, at: Stamp, what: String) {
+        let took_ms = self
+            .state
+            .current_step()
+            .map_or(0, |step| self.waits.take_ms(&step.id));
+        self.add_decision(took_ms, at, what, Vec::new());
     }
 
     fn on_confirmed(&mut self, model: &Step, at: Stamp) {
@@ -314,7 +388,9 @@ impl DebriefBuilder<'_> {
                 .any(|choice| choice.advised.is_some());
             // A procedure of the user may recommend no answer.
             is_diagnosis |= (has_advice || is_own) && model.decision.is_some();
-            let recommended = other_recommendation(&context, input, &answer, &self.drill.happened);
+            // Firstlight does not know the complaint.
+            let recommended = other_recommendation(&context, input, &answer, &self.drill.happened)
+                .filter(|_| !self.has_complaint);
             self.deviations
                 .extend(recommended.map(|recommended| Deviation {
                     by: self.people.current.clone(),
@@ -453,7 +529,7 @@ fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Ou
             Outage::Ongoing
         }
         (Some(true), _) if !was_stopped => Outage::None,
-        (Some(was_up), _) if is_up => match (state.outage(), last_started_at(state)) {
+        (Some(was_up), _) if is_up => match (state.outage(), state.served_again_at()) {
             (Some((_, from, _)), Some(to)) if was_up => Outage::Ended(to.since(from), false),
             // Nothing was left to stop if every process was already gone.
             (_, Some(to)) => Outage::Ended(to.since(state.session.opened_at), true),
@@ -462,20 +538,6 @@ fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Ou
         (Some(false), _) if !was_stopped => Outage::Ongoing,
         _ => Outage::Unknown,
     }
-}
-
-/// When the cluster was started for the last time, and the checks of that step had passed.
-fn last_started_at(state: &State) -> Option<Stamp> {
-    let last = state
-        .service_changes
-        .last()
-        .filter(|last| last.is_start && state.is_over())?;
-    let checked = state.step(&last.step).and_then(|step| step.closed_at);
-    Some(
-        checked
-            .filter(|at| at.utc_ms > last.finished_at.utc_ms)
-            .unwrap_or(last.finished_at),
-    )
 }
 
 #[cfg(test)]
@@ -533,7 +595,10 @@ mod tests {
     fn the_page_fits_a_terminal() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
         let fault = Scenario::LostQuorum.into();
-        let page = super::super::page::render(&drill(&[]), &fault, &debrief, None, &[]);
+        let page = crate::drills::page::render(
+            &drill(&[]),
+            &crate::drills::page::lines(&drill(&[]), &fault, &debrief, None, &[]),
+        );
         assert!(page.lines().count() <= 24, "{page}");
         assert!(
             page.lines().all(|line| line.chars().count() <= 80),

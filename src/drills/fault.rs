@@ -36,6 +36,8 @@ pub struct DrillFault {
     /// With a seed of its own, it is never drawn by chance.
     pub own_seed: Option<u64>,
     pub has_dead_host: bool,
+    /// What users report, if the cluster itself looks healthy.
+    pub complaint: &'static str,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -44,7 +46,7 @@ pub enum LeastLoss {
     /// The session's own checks show it.
     #[default]
     Found,
-    /// Nothing may be left to compare a backup with. The recommended answers are the best ones then.
+    /// Numbers do not show which recovery is the best.
     Uncountable,
 }
 

@@ -84,8 +84,8 @@ pub struct DrillArgs {
     /// The people who take part, separated by commas. Without it, you are asked.
     #[arg(long)]
     names: Option<String>,
-    /// More things that go wrong: a file, or host-dies, helpful-colleague, damaged-backup, full-disk, next-person, bad-day
-    /// or random. Join several names with commas.
+    /// More things that go wrong: a file, or host-dies, helpful-colleague, damaged-backup, full-disk, next-person, bad-day.
+    /// `any` draws one of these, and `random` one of the first two. Join several names with commas.
     #[arg(long, value_name = "FILE|NAME")]
     surprises: Option<String>,
     /// Start nothing, and print a command for the trainee that names neither the fault nor an included surprise.
@@ -138,7 +138,7 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
             });
         }
     }
-    record.names = welcome(args, &dir, has_person)?;
+    record.names = welcome(args, &record.fault()?, has_person)?;
     let answers = (!has_person)
         .then(|| headless_answers(&record))
         .transpose()?;
@@ -176,13 +176,15 @@ fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
 }
 
 /// Explains the drill, and asks who takes part.
-fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
+fn welcome(args: &DrillArgs, fault: &DrillFault, has_person: bool) -> anyhow::Result<Vec<String>> {
     let mut page = TextPage::default();
     page.paragraph(
         "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
          end you see what it was, and how long each decision took.",
     );
-    args.system.rules().explain(dir, &mut page);
+    if !fault.complaint.is_empty() {
+        page.paragraph(fault.complaint);
+    }
     write!(stderr(), "{}", page.text())?;
     match &args.names {
         Some(names) => Ok(split_names(names)),
@@ -357,8 +359,13 @@ pub fn is_drill(session_dir: &std::path::Path) -> bool {
 }
 
 /// The debrief for the wizard. [`finish`] reports a record that cannot be read.
-pub fn debrief_of(id: &str) -> Option<String> {
-    debrief_page(&locate::sessions().ok()?, id, false).ok()
+pub fn debrief_of(id: &str) -> Option<Vec<ui::DebriefLine>> {
+    let sessions = locate::sessions().ok()?;
+    Some(
+        render_debrief(&sessions, id, &require_drill(&sessions, id).ok()?, false)
+            .ok()??
+            .0,
+    )
 }
 
 /// Prints and saves the debrief, if this session is a drill that is over.
@@ -374,6 +381,7 @@ fn write_debrief(sessions: &SessionStore, id: &str) -> anyhow::Result<()> {
         && let Some((page, result)) = render_debrief(sessions, id, &record, false)?
     {
         record.result = Some(result);
+        let page = page::render(&record, &page);
         save_debrief(dir.path(), &record, &page)?;
         driver::write_report::rewrite(sessions, id, &HOOKS);
         print(&format!("\n{page}"))?;
@@ -397,7 +405,7 @@ fn render_debrief(
     id: &str,
     record: &DrillRecord,
     reveal: bool,
-) -> anyhow::Result<Option<(String, DrillResult)>> {
+) -> anyhow::Result<Option<(Vec<ui::DebriefLine>, DrillResult)>> {
     let (records, _) = sessions.open_read_only(id)?;
     if !reveal && debrief::ended_at(&records).is_none() {
         return Ok(None);
@@ -408,7 +416,7 @@ fn render_debrief(
     let activity = activity::read(sessions.dir(id)?.path());
     let result = debrief.result(&fault, activity.as_deref());
     let earlier = list::describe_earlier(sessions, id, &result.scenario)?;
-    let page = page::render(record, &fault, &debrief, activity.as_deref(), &earlier);
+    let page = page::lines(record, &fault, &debrief, activity.as_deref(), &earlier);
     Ok(Some((page, result)))
 }
 
@@ -436,7 +444,7 @@ fn debrief_page(sessions: &SessionStore, id: &str, reveal: bool) -> anyhow::Resu
         return Ok(page);
     }
     match render_debrief(sessions, id, &record, reveal)? {
-        Some((page, _)) => Ok(page),
+        Some((lines, _)) => Ok(page::render(&record, &lines)),
         None => Err(bad_input(format!(
             "the drill {id} is not finished. `firstlight resume {id}` continues it; --reveal shows its fault"
         ))),

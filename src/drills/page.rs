@@ -2,66 +2,180 @@
 
 use super::{
     activity::{self, ActivityEntry},
-    debrief::{Debrief, Deviation, DrillLoss, Outage, TimedDecision},
-    fault::{DrillFault, LeastLoss},
+    debrief::{Debrief, Deviation, DrillLoss, Outage},
+    fault::DrillFault,
     reactions::{Incident, Reaction},
     record::DrillRecord,
     surprise::SurpriseKind,
 };
-use driver::page::{ColumnAlign, TextPage};
+use driver::page::TextPage;
 use text::words::{clock, count, duration, utc_time};
+use ui::{DebriefLine, TextRole};
 
-/// Decisions on the page. The report has all of them.
-const DECISIONS_MAX: usize = 6;
+#[derive(Default)]
+struct Lines(Vec<DebriefLine>);
 
-pub fn render(
+impl Lines {
+    fn add(&mut self, label: &str, role: TextRole, text: impl Into<String>) {
+        self.0.push(DebriefLine {
+            label: label.to_owned(),
+            text: text.into(),
+            role,
+        });
+    }
+
+    fn field(&mut self, name: &str, text: impl Into<String>) {
+        self.add(&format!("  {name:<12}"), TextRole::Plain, text);
+    }
+
+    fn heading(&mut self, title: &str) {
+        self.add("", TextRole::Plain, "");
+        self.add("", TextRole::Strong, title);
+    }
+
+    fn section(&mut self, title: &str, role: TextRole, lines: &[String]) {
+        if !lines.is_empty() {
+            self.heading(title);
+        }
+        for line in lines {
+            self.add("  - ", role, line);
+        }
+    }
+}
+
+pub fn lines(
     record: &DrillRecord,
     fault: &DrillFault,
     debrief: &Debrief,
     activity: Option<&[ActivityEntry]>,
     earlier: &[String],
-) -> String {
-    let mut page = TextPage::default();
+) -> Vec<DebriefLine> {
+    let mut page = Lines::default();
     let with = if debrief.people.is_empty() {
         ""
     } else {
         " with "
     };
     let (names, began) = (debrief.people.join(", "), utc_time(debrief.began_ms));
-    page.paragraph(&format!("DEBRIEF of the drill{with}{names}, {began}"));
-    page.field("fault", &format!("{} ({})", fault.description, fault.name));
+    page.add(
+        "",
+        TextRole::Dim,
+        format!("DEBRIEF of the drill{with}{names}, {began}"),
+    );
+    let (role, verdict) = verdict(record, fault, debrief);
+    page.add("", role, verdict);
+    page.field("fault", format!("{} ({})", fault.description, fault.name));
     page.field(
         "diagnosis",
-        &match debrief.diagnosis_ms {
+        match debrief.diagnosis_ms {
             Some(ms) => format!("{} until you decided what to do", duration(ms)),
             None => "nobody decided what to do".to_owned(),
         },
     );
-    page.field("outage", &describe_outage(debrief.outage));
+    page.field("outage", describe_outage(debrief.outage));
     if let Some(unit) = record.system.loss_unit() {
-        page.field("lost", &describe_loss(unit, debrief));
+        page.field("lost", describe_loss(unit, debrief));
     }
-    add_decisions(&mut page, debrief);
-    if let Some(activity) = activity {
-        page.hanging("Mistyped phrases: ", &activity::mistyped_phrases(activity));
-        page.hanging("Help opened: ", &activity::help_pages(activity));
+    if !fault.best_recovery.is_empty() {
+        page.field("best way", describe_best_recovery(fault, debrief));
     }
-    add_section(
-        &mut page,
-        "Not as recommended:",
+    add_timeline(&mut page, debrief);
+    page.section(
+        "Not as recommended",
+        TextRole::Warn,
         &ignored_recommendations(debrief),
     );
-    let happenings: Vec<String> = debrief.incidents.iter().map(describe_incident).collect();
-    add_section(&mut page, "Events:", &happenings);
-    add_section(&mut page, "Earlier drills with this fault:", earlier);
-    let better = describe_best_recovery(record, fault, debrief);
-    if !better.is_empty() {
-        page.hanging("Best recovery: ", &better);
+    page.section("Earlier drills with this fault", TextRole::Plain, earlier);
+    page.add("", TextRole::Plain, "");
+    if let Some(activity) = activity {
+        page.add(
+            "Mistyped phrases: ",
+            TextRole::Plain,
+            activity::mistyped_phrases(activity),
+        );
+        page.add(
+            "Help opened: ",
+            TextRole::Plain,
+            activity::help_pages(activity),
+        );
     }
-    page.hanging("Not judged: ", &describe_not_judged(debrief));
+    page.add(
+        "Not judged: ",
+        TextRole::Plain,
+        describe_not_judged(debrief),
+    );
+    page.0
+}
+
+/// The same as text, with the command that repeats the drill.
+pub fn render(record: &DrillRecord, lines: &[DebriefLine]) -> String {
+    let mut page = TextPage::default();
+    for line in lines {
+        if line.text.is_empty() {
+            page.blank();
+        } else {
+            page.hanging(&line.label, &line.text);
+        }
+    }
     page.line("Repeat it with:");
     page.quoted_command(&record.repeat_command());
     page.text().to_owned()
+}
+
+fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (TextRole, String) {
+    let excess = debrief
+        .lost
+        .number()
+        .zip(debrief.best_loss)
+        .map(|(lost, best)| lost.saturating_sub(best));
+    let (role, text) = match (debrief.outage, excess.zip(record.system.loss_unit())) {
+        (Outage::Ongoing, _) => {
+            return (
+                TextRole::Bad,
+                "NOT RECOVERED: the cluster was still down at the end.".to_owned(),
+            );
+        }
+        (Outage::Unknown, _) => {
+            return (
+                TextRole::Warn,
+                "It is UNKNOWN whether the cluster is up.".to_owned(),
+            );
+        }
+        (Outage::None, _) if !fault.complaint.is_empty() => (
+            TextRole::Bad,
+            "NOT RECOVERED: the cluster is up, but the mistake was not undone.".to_owned(),
+        ),
+        (Outage::None, _) => (
+            TextRole::Good,
+            format!(
+                "RIGHT: the cluster needed no restore, and stayed up.{}",
+                fault.follow_up
+            ),
+        ),
+        (Outage::Ended(..), _) if fault.is_false_alarm() => (
+            TextRole::Warn,
+            "NOT NEEDED: you stopped a healthy cluster.".to_owned(),
+        ),
+        (_, Some((0, _))) => (
+            TextRole::Good,
+            "RECOVERED, with the smallest loss that was possible without guessing.".to_owned(),
+        ),
+        (_, Some((more, unit))) => (
+            TextRole::Warn,
+            format!(
+                "RECOVERED, but {} could have been saved.",
+                count(more, unit)
+            ),
+        ),
+        (_, None) => (TextRole::Good, "RECOVERED: the cluster is up.".to_owned()),
+    };
+    match debrief.to_repair.as_slice() {
+        [] => (role, text),
+        hosts => (
+            role,
+            format!("{text} Still to repair: {}.", hosts.join(", ")),
+        ),
+    }
 }
 
 fn describe_outage(outage: Outage) -> String {
@@ -76,74 +190,65 @@ fn describe_outage(outage: Outage) -> String {
 
 fn describe_loss(unit: &str, debrief: &Debrief) -> String {
     let lost = match debrief.lost {
+        _ if debrief.outage == Outage::Ongoing => "not known before the recovery".to_owned(),
         DrillLoss::Counted(lost) => count(lost, unit),
         DrillLoss::Predicted(lost) => format!("{} (predicted)", count(lost, unit)),
         DrillLoss::Unknown => "unknown".to_owned(),
     };
-    // The best recovery never uses a backup that a surprise damaged.
-    let has_other_surprises = debrief.incidents.iter().any(|happening| {
-        !matches!(
-            happening.kind,
-            None | Some(SurpriseKind::NewestBackupDamaged)
-        )
-    });
-    let caveat = if has_other_surprises {
-        " (surprises not counted)"
-    } else {
-        ""
-    };
-    match debrief.best_loss {
-        Some(best) => format!("{lost}; the best recovery loses {best}{caveat}"),
-        None => format!("{lost}; the loss of the best recovery is unknown"),
-    }
+    let best = debrief
+        .best_loss
+        .map(|best| format!("; the best recovery loses {best}"));
+    let guess = debrief
+        .loss_by_guessing
+        .filter(|guess| Some(*guess) < debrief.best_loss);
+    let guess =
+        guess.map(|guess| format!(", or {guess} if you adopt tasks, which guesses their release"));
+    lost + &best.unwrap_or_default() + &guess.unwrap_or_default()
 }
 
-/// Lists the decisions that took longest, in their order.
-fn add_decisions(page: &mut TextPage, debrief: &Debrief) {
-    let all = &debrief.decisions;
-    if all.is_empty() {
-        return;
-    }
-    let mut longest: Vec<&TimedDecision> = all.iter().collect();
-    longest.sort_by_key(|decision| std::cmp::Reverse(decision.took_ms));
-    longest.truncate(DECISIONS_MAX);
-    longest.sort_by_key(|decision| decision.at_ms);
-    let took = duration(all.iter().map(|decision| decision.took_ms).sum());
-    page.line(&if all.len() > DECISIONS_MAX {
-        format!(
-            "All {} decisions took {took}. The longest (time since the start, duration):",
-            all.len()
-        )
-    } else {
-        format!("The decisions took {took} (time since the start, duration):")
-    });
-    let rows: Vec<_> = longest
-        .iter()
-        .map(|decision| {
-            let colon = match (decision.answers.is_empty(), decision.title.ends_with('?')) {
-                (true, _) => "",
-                (_, true) => " ",
-                _ => ": ",
-            };
-            let mut cells = vec![clock(decision.at_ms), duration(decision.took_ms)];
-            cells.extend(debrief.was_handed_over.then(|| decision.by.clone()));
-            cells.push(format!(
-                "{}{colon}{}",
+/// Lists the decisions and the surprises in their order.
+fn add_timeline(page: &mut Lines, debrief: &Debrief) {
+    let decisions = debrief.decisions.iter().map(|decision| {
+        let colon = match (decision.answers.is_empty(), decision.title.ends_with('?')) {
+            (true, _) => "",
+            (_, true) => " ",
+            _ => ": ",
+        };
+        let by = if debrief.was_handed_over {
+            format!("{}, ", decision.by)
+        } else {
+            String::new()
+        };
+        (
+            decision.at_ms,
+            TextRole::Plain,
+            format!(
+                "{}{colon}{} ({by}{})",
                 decision.title,
-                decision.answers.join(", ")
-            ));
-            cells
-        })
-        .collect();
-    page.table(
-        &[
-            ColumnAlign::Left,
-            ColumnAlign::Right,
-            ColumnAlign::Left,
-            ColumnAlign::Left,
-        ],
-        &rows,
-    );
+                decision.answers.join(", "),
+                duration(decision.took_ms)
+            ),
+        )
+    });
+    let incidents = debrief
+        .incidents
+        .iter()
+        .map(|incident| (incident.at_ms, TextRole::Warn, describe_incident(incident)));
+    let mut entries: Vec<_> = decisions.chain(incidents).collect();
+    entries.sort_by_key(|(at_ms, ..)| *at_ms);
+    page.heading(&format!(
+        "Timeline: the decisions took {}",
+        duration(
+            debrief
+                .decisions
+                .iter()
+                .map(|decision| decision.took_ms)
+                .sum()
+        )
+    ));
+    for (at_ms, role, text) in entries {
+        page.add(&format!("  - {}  ", clock(at_ms)), role, text);
+    }
 }
 
 fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
@@ -162,7 +267,7 @@ fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
 }
 
 fn describe_incident(event: &Incident) -> String {
-    let text = format!("{} {}.", clock(event.at_ms), event.description);
+    let text = format!("{}.", event.description);
     let (noticed, missed) = match event.kind {
         Some(SurpriseKind::SessionKilled) => {
             ("The next person continued it", "Nobody continued it")
@@ -189,34 +294,17 @@ fn describe_incident(event: &Incident) -> String {
     text + &notice + &reaction
 }
 
-fn add_section(page: &mut TextPage, title: &str, lines: &[String]) {
-    if !lines.is_empty() {
-        page.line(title);
-    }
-    for line in lines {
-        page.hanging("  - ", line);
-    }
-}
-
-fn describe_best_recovery(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> String {
-    let is_up = matches!(debrief.outage, Outage::Ended(..) | Outage::None);
-    let is_best = match (debrief.lost.number(), debrief.best_loss) {
-        (Some(lost), Some(best)) => lost <= best,
-        (None, None) => fault.least_loss == LeastLoss::Uncountable && debrief.deviations.is_empty(),
-        _ => false,
-    };
-    if let Some(unit) = record.system.loss_unit().filter(|_| is_up && is_best) {
-        return format!(
-            "yours. No known recovery loses fewer {unit}s.{}",
-            fault.follow_up
-        );
-    }
-    let best = &fault.best_recovery;
-    let mut happened = debrief.incidents.iter();
-    if happened.any(|happening| happening.kind == Some(SurpriseKind::NewestBackupDamaged)) {
-        return format!("{best} The damaged backup does not count.");
-    }
-    best.to_owned()
+fn describe_best_recovery(fault: &DrillFault, debrief: &Debrief) -> String {
+    let is_damaged = debrief
+        .incidents
+        .iter()
+        .any(|incident| incident.kind == Some(SurpriseKind::NewestBackupDamaged));
+    fault.best_recovery.clone()
+        + if is_damaged {
+            " The damaged backup does not count."
+        } else {
+            ""
+        }
 }
 
 fn describe_not_judged(debrief: &Debrief) -> String {

@@ -32,31 +32,44 @@ pub struct Reaction {
     pub description: String,
 }
 
+/// When a colleague was asked, about which host, and for what.
+pub type AskedFavour = (i64, HostName, String);
+
 /// Lists them in the order of the surprises, and then the hosts that came back.
 pub fn list_incidents(
     records: &[JournalRecord],
     state: &State,
     happened: &[TriggeredSurprise],
+    favours: &[AskedFavour],
 ) -> Vec<Incident> {
     let began_ms = state.session.opened_at.utc_ms;
-    let surprises = happened.iter().map(|surprise| {
-        let noticed = records_since(records, surprise.at_ms)
-            .find(|record| reveals(records, &record.event, surprise));
-        Incident {
-            kind: Some(surprise.what),
-            description: surprise.describe(),
-            at_ms: elapsed_ms(began_ms, surprise.at_ms),
-            noticed_ms: noticed.map(|record| elapsed_ms(surprise.at_ms, record.at.utc_ms)),
-            reaction: first_reaction(records, state, surprise),
-            needs_reaction: surprise.what == SurpriseKind::HostDies && surprise.failed.is_none(),
-        }
-    });
-    let mut returned_hosts = Vec::new();
+    let surprises = happened
+        .iter()
+        .filter(|surprise| surprise.failed.is_some() || !was_dead(records, happened, surprise))
+        .map(|surprise| {
+            let noticed = records_since(records, surprise.at_ms)
+                .find(|record| reveals(records, &record.event, surprise));
+            Incident {
+                kind: Some(surprise.what),
+                description: surprise.describe(),
+                at_ms: elapsed_ms(began_ms, surprise.at_ms),
+                noticed_ms: noticed.map(|record| elapsed_ms(surprise.at_ms, record.at.utc_ms)),
+                reaction: first_reaction(records, state, surprise, favours),
+                needs_reaction: surprise.what == SurpriseKind::HostDies
+                    && surprise.failed.is_none(),
+            }
+        });
+    let planned = happened
+        .iter()
+        .filter(|surprise| surprise.what == SurpriseKind::HostReturns);
+    let mut returned_hosts: Vec<_> = planned
+        .filter_map(|surprise| surprise.host.as_deref())
+        .collect();
     let returned = records.iter().filter_map(|record| match &record.event {
         Event::ExcludedHostObserved { host, finding, .. }
-            if *finding != Finding::Unknown && !returned_hosts.contains(&host) =>
+            if *finding != Finding::Unknown && !returned_hosts.contains(&host.as_str()) =>
         {
-            returned_hosts.push(host);
+            returned_hosts.push(host.as_str());
             let at_ms = record.at.utc_ms;
             let reaction = records_since(records, at_ms).find_map(|record| {
                 Some(Reaction {
@@ -87,6 +100,42 @@ pub fn list_incidents(
     surprises.chain(returned).collect()
 }
 
+/// True if a host was to die that was dead already.
+fn was_dead(
+    records: &[JournalRecord],
+    all: &[TriggeredSurprise],
+    surprise: &TriggeredSurprise,
+) -> bool {
+    let planned = all
+        .iter()
+        .take_while(|other| other.number != surprise.number)
+        .filter(|other| other.host == surprise.host);
+    let planned = planned.filter_map(|other| match other.what {
+        SurpriseKind::HostDies => Some((other.at_ms, true)),
+        SurpriseKind::HostReturns => Some((other.at_ms, false)),
+        _ => None,
+    });
+    let seen = records
+        .iter()
+        .take_while(|record| record.at.utc_ms < surprise.at_ms)
+        .filter_map(|record| {
+            let (host, is_dead) = match &record.event {
+                Event::HostExcluded { host, .. } => (host, true),
+                Event::ExcludedHostObserved { host, finding, .. } => {
+                    (host, *finding == Finding::Unknown)
+                }
+                Event::HostIncluded { host, .. } | Event::RowDone { host, .. } => (host, false),
+                _ => return None,
+            };
+            (surprise.host.as_deref() == Some(host.as_str())).then_some((record.at.utc_ms, is_dead))
+        });
+    surprise.what == SurpriseKind::HostDies
+        && planned
+            .chain(seen)
+            .max()
+            .is_some_and(|(_, is_dead)| is_dead)
+}
+
 fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
     u64::try_from(to_ms - from_ms).unwrap_or(0)
 }
@@ -102,6 +151,7 @@ fn first_reaction(
     records: &[JournalRecord],
     state: &State,
     happened: &TriggeredSurprise,
+    favours: &[AskedFavour],
 ) -> Option<Reaction> {
     let host = happened.host.as_deref();
     let mut is_noticed = false;
@@ -120,9 +170,33 @@ fn first_reaction(
             }
             // Space was freed.
             Event::RowRestarted { step, host: row }
-                if happened.what == SurpriseKind::DiskFills && host == Some(row.as_str()) =>
+            | Event::AttemptStarted {
+                step, host: row, ..
+            } if is_noticed
+                && happened.what == SurpriseKind::DiskFills
+                && host == Some(row.as_str()) =>
             {
-                Some(ui::report::title(state, step))
+                Some(format!("Try again: {}", ui::report::title(state, step)))
+            }
+            Event::Abandoned { .. }
+                if is_noticed && happened.what != SurpriseKind::SessionKilled =>
+            {
+                Some("Abort".to_owned())
+            }
+            Event::SideActionStarted { .. }
+                if let Some((.., what)) = favours.iter().find(|(at_ms, on, _)| {
+                    *at_ms == record.at.utc_ms && host == Some(on.as_str())
+                }) =>
+            {
+                Some(what.clone())
+            }
+            // The host works again, so later events have other causes.
+            Event::RowDone { host: row, .. }
+                if is_noticed
+                    && happened.what == SurpriseKind::HostDies
+                    && host == Some(row.as_str()) =>
+            {
+                Some(format!("Wait for {row}"))
             }
             Event::Answered {
                 input,

@@ -9,7 +9,7 @@ use crate::practice_clusters::{
     PracticeCluster,
     scripted::{PracticeSystem, RunningSystem},
 };
-use driver::{headless::AnswersFile, locate::RunbookSource, page::TextPage};
+use driver::{headless::AnswersFile, locate::RunbookSource};
 use session::State;
 
 pub use super::{
@@ -36,9 +36,6 @@ pub trait DrillRules: Sync {
     /// The answers for a drill without a person.
     fn answers(&self, fault: &DrillFault) -> Result<AnswersFile>;
 
-    /// Adds to the first page.
-    fn explain(&self, _cluster_dir: &Path, _: &mut TextPage) {}
-
     /// `None` if its only surprises are its own damages.
     fn surprise_names(&self) -> Option<SurpriseNames> {
         None
@@ -59,6 +56,11 @@ pub trait DrillRules: Sync {
         DrillLoss::Unknown
     }
 
+    /// The loss of an offered recovery that guesses, and so is never recommended.
+    fn loss_by_guessing(&self, _: &State) -> Option<u64> {
+        None
+    }
+
     /// The smallest loss among everything that the session found.
     fn smallest_loss(&self, _: &State, _is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
         None
@@ -71,7 +73,6 @@ pub struct SurpriseNames {
     pub hosts: [&'static str; 3],
     /// The steps that stop the service, that prepare its hosts, that choose a backup, and the last question before its copy.
     pub steps: [&'static str; 4],
-    pub can_fill_disks: bool,
 }
 
 impl DrillRules for PracticeSystem {

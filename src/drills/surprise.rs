@@ -49,6 +49,8 @@ const BUILTIN: [(&str, &str); 6] = [
 ];
 /// The value of `--surprises` that lets the seed choose.
 const RANDOM: &str = "random";
+/// The same, among all included ones.
+const ANY: &str = "any";
 /// The only included one that every system has.
 const NEXT_PERSON: &str = "next-person";
 /// The text that `firstlight new --drill` writes.
@@ -66,7 +68,7 @@ pub enum SurpriseKind {
     ColleagueStartsScheduler,
     /// The second half of the newest backup is missing.
     NewestBackupDamaged,
-    /// A disk is full until someone deletes a file. Only Aurora's practice cluster can do this without root.
+    /// A disk is full until someone deletes a file.
     DiskFills,
     /// The trainee's session is killed, and the next person takes over.
     SessionKilled,
@@ -170,7 +172,7 @@ impl TriggeredSurprise {
         let host = self.host.as_deref().unwrap_or("a host");
         let sentence = match self.what {
             SurpriseKind::HostDies => format!("{host} died"),
-            SurpriseKind::HostReturns => format!("{host} returned with its old log"),
+            SurpriseKind::HostReturns => format!("{host} returned with its old data"),
             SurpriseKind::ColleagueStartsScheduler => format!("A colleague started {host}"),
             SurpriseKind::NewestBackupDamaged => "The newest backup was damaged".to_owned(),
             SurpriseKind::DiskFills => format!("The disk of {host} filled up"),
@@ -271,18 +273,28 @@ fn renamed(mut surprise: Surprise, from: SurpriseNames, to: SurpriseNames) -> Op
 
 fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
     if let DrillSystem::Own(_) = system
-        && [RANDOM, NEXT_PERSON].contains(&word)
+        && [RANDOM, ANY, NEXT_PERSON].contains(&word)
     {
-        return own_system_surprises(system, seed, word == RANDOM);
+        return own_system_surprises(system, seed, word != NEXT_PERSON);
     }
     if word == RANDOM {
         return random_surprises(system, seed);
+    }
+    if word == ANY {
+        let mut all = BUILTIN
+            .iter()
+            .map(|(name, _)| find_one(name, system, seed))
+            .collect::<anyhow::Result<Vec<_>>>()?;
+        // Without a second host there would be no quorum.
+        let may_die = !DrillFault::from_seed(system, seed)?.has_dead_host;
+        all.retain(|set| may_die || set.iter().all(|one| one.what != SurpriseKind::HostDies));
+        return Ok(all.swap_remove(usize::try_from(seed)? % all.len()));
     }
     let bytes = match BUILTIN.iter().find(|(name, _)| *name == word) {
         Some(&(_, text)) => text.into(),
         None => driver::input_file::read_yaml(word).with_context(|| {
             let names = BUILTIN.map(|(name, _)| name).join(", ");
-            format!("reading the surprises {word} (included are {names}, and {RANDOM} chooses one)")
+            format!("reading the surprises {word} (included are {names}, and {ANY} chooses one)")
         })?,
     };
     let (file_system, surprises) = load_surprises(word, &bytes)?;
@@ -294,13 +306,6 @@ fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
         && from != to
         && BUILTIN.iter().any(|(name, _)| *name == word)
     {
-        anyhow::ensure!(
-            to.can_fill_disks
-                || surprises
-                    .iter()
-                    .all(|surprise| surprise.what != SurpriseKind::DiskFills),
-            "the disks of this practice cluster cannot fill up: choose another surprise than {word}"
-        );
         return Ok(surprises
             .into_iter()
             .filter_map(|surprise| renamed(surprise, from, to))
@@ -470,10 +475,7 @@ impl ValidNames {
         let runbook = locate::parse_runbook(&system.rules().runbook()?)?;
         let mut events = SurpriseKind::ALL.map(|what| (what.name(), what)).to_vec();
         let hosts = match system.rules().surprise_names() {
-            Some(names) => {
-                events.retain(|(_, what)| names.can_fill_disks || *what != SurpriseKind::DiskFills);
-                names.hosts.to_vec()
-            }
+            Some(names) => names.hosts.to_vec(),
             None => {
                 events = damage_names(&system)?
                     .into_iter()

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{
     debrief::{Debrief, Outage, compute_debrief},
     fault::{DrillFault, DrillSystem},
-    page::render,
+    page::{lines, render},
     reactions::Reaction,
     record::{DrillRecord, LateParticipant},
     surprise::{Surprise, SurpriseKind, SurpriseTrigger, TriggeredSurprise, why_person_is_needed},
@@ -229,7 +229,10 @@ impl Drill {
     }
 
     fn page(&self) -> String {
-        render(&self.record, &self.fault(), &self.debrief(), None, &[])
+        render(
+            &self.record,
+            &lines(&self.record, &self.fault(), &self.debrief(), None, &[]),
+        )
     }
 }
 

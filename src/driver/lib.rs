@@ -53,7 +53,7 @@ pub struct Hooks {
     /// Returns the observer of a person's activity in the session with this directory.
     pub observer: fn(&Path) -> Option<OnActivity>,
     /// Returns a page to show at the end of the session with this id.
-    pub debrief: fn(&str) -> Option<String>,
+    pub debrief: fn(&str) -> Option<Vec<ui::DebriefLine>>,
     /// Builds the report. The path is the directory of all sessions.
     pub build_report: fn(&Path, &[JournalRecord], &State) -> SessionReport,
 }

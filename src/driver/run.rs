@@ -241,7 +241,7 @@ pub enum Frontend {
     },
 }
 
-/// Runs a session, and then prints the paths of its record and its report.
+/// Runs a session, and then prints the paths of its record and its report, unless a person has left it.
 pub fn run_and_print_paths(
     sessions: &SessionStore,
     session: OpenSession,
@@ -249,7 +249,11 @@ pub fn run_and_print_paths(
     hooks: &'static Hooks,
 ) -> Result<Exit> {
     let (id, dir) = (session.id.clone(), session.dir.clone());
+    let has_person = !matches!(frontend, Frontend::Headless { .. });
     let exit = run_session(sessions, session, frontend, hooks)?;
+    if has_person && exit == Exit::Left {
+        return Ok(exit);
+    }
     tell!("session: {id} in {}", dir.path().display());
     tell!("report:  {}", write_report::describe_paths(&dir));
     Ok(exit)

@@ -106,6 +106,14 @@ fn remaining_work(root: &Path, listing: &SessionListing) -> Option<String> {
         return None;
     }
     match load(root, &listing.id) {
+        // A newer practice cluster has taken its place, or it is gone.
+        Ok((_, state))
+            if state.inventory().practice
+                && state.is_over()
+                && !has_same_inventory_file(&state) =>
+        {
+            None
+        }
         Ok((_, state)) => {
             let work: Vec<String> = remaining_changes(&state)
                 .into_iter()
@@ -118,6 +126,13 @@ fn remaining_work(root: &Path, listing: &SessionListing) -> Option<String> {
             clean::line(error.to_string())
         )),
     }
+}
+
+fn has_same_inventory_file(state: &State) -> bool {
+    let name = &state.session.opened.inventory_name;
+    let now = super::input_file::read_regular_yaml(name)
+        .and_then(|bytes| runbook::inventory::load_inventory(name, &bytes).ok());
+    now.as_ref() == Some(state.inventory())
 }
 
 /// Describes what a session has left on its cluster: changes that are not undone, a service that it stopped.
@@ -182,6 +197,24 @@ pub fn listing_line(listing: &SessionListing, needs_repair: bool) -> String {
         );
     }
     let status = match &listing.status {
+        StoredStatus::Ended { outcome }
+            if !needs_repair
+                && listing
+                    .header
+                    .as_ref()
+                    .is_some_and(|header| header.practice) =>
+        {
+            format!(
+                "ended: {}",
+                clean::line(
+                    session::OutcomeParts {
+                        to_repair: Vec::new(),
+                        ..outcome.clone()
+                    }
+                    .describe()
+                )
+            )
+        }
         StoredStatus::Ended { outcome } if !needs_repair => {
             format!("ended: {}", clean::line(outcome.describe_repaired()))
         }

@@ -44,6 +44,23 @@ pub struct LeaderDisplay {
     pub running_members: Option<RunningMembers>,
 }
 
+impl LeaderDisplay {
+    pub fn without_leader(description: String, phase: LeaderPhase) -> Self {
+        let now = crate::system_clock();
+        Self {
+            description,
+            host: None,
+            phase,
+            since: now,
+            began_earlier: false,
+            last_checked: now,
+            last_leader: None,
+            elections: 0,
+            running_members: None,
+        }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunningMembers {
     pub description: String,

@@ -4,6 +4,7 @@ pub mod backup;
 mod discover;
 mod practice;
 pub mod survey;
+mod watch;
 
 use std::{fs::File, path::Path};
 
@@ -48,6 +49,10 @@ impl System for Etcd {
 
     fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
         Some(Box::new(practice::open_old(dir)?))
+    }
+
+    fn watch(&self, running: &driver::run::RunningSession) -> Option<tokio::task::JoinHandle<()>> {
+        watch::spawn(running)
     }
 
     fn drills(&self) -> Option<&'static dyn DrillRules> {

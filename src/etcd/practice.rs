@@ -20,6 +20,7 @@ use driver::{headless::AnswersFile, locate::RunbookSource};
 use session::{RecordedAnswer, RenderContext, State};
 
 const ALL_LOST: &str = "all-lost";
+const DELETED_NAMESPACE: &str = "deleted-namespace";
 const LOST_MEMBER: &str = "lost-member";
 
 pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
@@ -54,14 +55,16 @@ pub fn open_old(dir: &Path) -> Option<RunningSystem> {
 impl DrillRules for Etcd {
     fn faults(&self) -> Result<Vec<DrillFault>> {
         let mut faults = PRACTICE.faults()?;
-        // A drill says nothing about its fault, and this one shows only in a complaint.
-        faults.retain(|fault| fault.name != "deleted-namespace");
         for fault in &mut faults {
-            fault.least_loss = if fault.name == ALL_LOST {
+            fault.least_loss = if [ALL_LOST, DELETED_NAMESPACE].contains(&fault.name.as_str()) {
                 LeastLoss::Uncountable
             } else {
                 LeastLoss::Nothing
             };
+            if fault.name == DELETED_NAMESPACE {
+                fault.own_seed = Some(5_281_937_460);
+                fault.complaint = "The billing team reports that its namespace is gone.";
+            }
             if fault.name == LOST_MEMBER {
                 fault.follow_up = " The lost member still has to be replaced: firstlight start etcd-replace-member.";
             }
@@ -108,7 +111,6 @@ impl DrillRules for Etcd {
         Some(SurpriseNames {
             hosts: ["m1", "m2", "m3"],
             steps: ["stop", "hold", "choose", "stop"],
-            can_fill_disks: false,
         })
     }
 

@@ -119,10 +119,12 @@ fn run_then_stop(
     let down = cluster.stop();
     let exit = result?;
     down.context("stopping the practice cluster")?;
-    tell!(
-        "cluster: stopped; its files are in {}",
-        cluster.dir().display()
-    );
+    if exit != Exit::Left {
+        tell!(
+            "cluster: stopped; its files are in {}",
+            cluster.dir().display()
+        );
+    }
     Ok(exit)
 }
 
@@ -158,9 +160,7 @@ fn open_session(
 /// Prints how to continue a session that was left before its end.
 pub fn print_resume_hint(exit: Exit, id: &str) {
     if exit == Exit::Left {
-        tell!(
-            "It is not finished. `firstlight resume {id}` continues it and restarts its cluster."
-        );
+        tell!("It is not finished. `firstlight resume {id}` continues it.");
     }
 }
 

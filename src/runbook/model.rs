@@ -748,6 +748,8 @@ pub struct Choice {
     pub shown: Option<Text>,
     /// Its consequences and costs, in a few words.
     pub means: Option<Text>,
+    /// More about it, shown while it is selected if the window has room.
+    pub details: Option<Text>,
     /// Not offered unless this is true.
     pub when: Option<Condition>,
     /// Recommended if this is true. The first recommended answer is selected, and used if the engineer continues.

@@ -235,6 +235,7 @@ impl<'a> NameChecker<'a, '_> {
                     for (path, choice) in path.list("choices", choices) {
                         self.check_texts(&choice.shown, &path.key("shown"), &scope);
                         self.check_texts(&choice.means, &path.key("means"), &scope);
+                        self.check_texts(&choice.details, &path.key("details"), &scope);
                         self.check_condition_texts(&choice.when, &path.key("when"), &scope);
                         self.check_condition_texts(&choice.advised, &path.key("advised"), &scope);
                     }

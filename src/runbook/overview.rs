@@ -129,7 +129,7 @@ pub struct HostColumn {
 pub enum HostCell {
     /// A word or two.
     Text(Text),
-    /// The entry of a list whose member `host` names the host.
+    /// The entry of a list whose member `host` names the host. Its member `fit`, `yes` or `no`, colours the host.
     Entry(DecisionTable),
 }
 

@@ -22,7 +22,8 @@ const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches ho
 const SHOWN_IN_STEP: &str = "title why expect by_hand on_paper by_hand_when decision on_return abandon outcome ends/outcome \
                              checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded";
 /// The same for a question.
-const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means";
+const SHOWN_IN_INPUT: &str =
+    "title help show preview_from choices/*/shown choices/*/means choices/*/details";
 
 /// Returns the digest of a runbook, in lower-case hex. `runbook` was loaded from `source`.
 pub fn plan_digest(

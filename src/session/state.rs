@@ -266,7 +266,7 @@ pub enum RowStatus {
 }
 
 impl RowStatus {
-    pub(super) fn is_stopped(&self) -> bool {
+    pub fn is_stopped(&self) -> bool {
         matches!(self, Self::Stopped { .. })
     }
 

@@ -108,7 +108,7 @@ pub struct TuiOptions {
     /// True if the wizard ends by itself when another runbook follows.
     pub is_chained: bool,
     /// Returns the debrief of the session with this id, if it is a drill.
-    pub debrief: fn(&str) -> Option<String>,
+    pub debrief: fn(&str) -> Option<Vec<crate::DebriefLine>>,
     /// Opens tables. Without it, tables cannot be shown.
     pub open_table: Option<OpenTableFn>,
     /// Makes previews. Without it, there are none.
@@ -168,12 +168,13 @@ pub fn run(handle: EngineHandle, options: TuiOptions) -> io::Result<TuiExit> {
     input.stop(end == TuiExit::TerminalLost);
     let is_writing = matches!(app.snapshot.access, WriteAccess::Writable);
     let has_hosts = !app.snapshot.state.inventory().groups.is_empty();
+    let is_practice = app.snapshot.state.inventory().practice;
     drop(app);
     // The terminal is restored, and stays silent until the hosts have answered.
-    if is_writing && has_hosts && matches!(end, TuiExit::Left | TuiExit::Over) {
+    if is_writing && has_hosts && !is_practice && matches!(end, TuiExit::Left | TuiExit::Over) {
         drop(writeln!(
             io::stderr(),
-            "firstlight: leaving, after saving the session record on the hosts. If a host does not answer, this takes up to 30s."
+            "firstlight: saving the session record on the hosts, for up to 30s"
         ));
     }
     Ok(end)

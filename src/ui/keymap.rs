@@ -223,7 +223,7 @@ table! {
         "Abort the session and undo its changes. Shows first what that would do.";
     Evidence ['e'] STARTED "evidence"
         "Show everything that was found on the selected host or check.";
-    Checklist ['L'] STARTED "checklist"
+    Checklist ['L'] PAGES "checklist"
         "Show the checklist. Enter opens the steps of an item.";
     Owners ['O'] STARTED "owners"
         "Show a message for each owner who is affected, ready to paste.";
@@ -268,7 +268,7 @@ table! {
     ReloadInventory ['I'] RUNNING "inventory"
         "Read the corrected inventory file, show what differs, and continue with it.";
     Palette [':'] PAGES "commands"
-        "Find a command by its name.";
+        "Find any command by its name, also r, R, d, o, I, D and w.";
     Help ['?'] [Plan Running Over Table] "help"
         "Show this list of keys.";
     Leave ['q'] PAGES "leave"

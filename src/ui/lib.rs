@@ -68,7 +68,9 @@ pub use scripted::{ScriptedSession, ScriptedWizard};
 pub use story::Story;
 pub use svg::snapshot_svg;
 pub use terminal::restore_terminal;
+pub use theme::TextRole;
 pub use theme::{Colours, SymbolSet, Theme};
+pub use view::DebriefLine;
 pub use view::{
     RECORD_WIDTH, awaited_check, cluster_text, evidence_text, instructions_text, last_page_text,
     meanwhile_text, offers_text, page_text, question_text, table_hosts, tables_text,

@@ -145,7 +145,7 @@ const RANGE_LEN_MIN: usize = 3;
 /// Something on a page that can be selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PageItem {
-    Consequence(ItemId),
+    Consequences,
     /// An item of the step's checklist.
     ChecklistItem(ItemId),
     /// A question.

@@ -32,7 +32,7 @@ const PROBLEMS: &str = "problems";
 const DETAIL_MEMBERS: &str = "detail_members";
 /// Members whose names do not say what they are.
 const LABELS: [(&str, &str); 10] = [
-    ("active", "of them active"),
+    ("active", "active tasks"),
     ("bytes", "size"),
     ("changes", "changed:"),
     ("first", "kills"),
@@ -60,6 +60,8 @@ pub struct ListLayout {
 /// Lays out entries in at most `width` columns. Long texts are shortened first. If that is not enough, the last columns
 /// are dropped; the details of the selected entry still have them.
 pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -> ListLayout {
+    let mut show = show.to_vec();
+    show.retain(|name| entries.iter().any(|entry| !cell(entry, name).is_empty()));
     let mut columns = show
         .iter()
         .map(|name| ListColumn::new(theme, entries, name))
@@ -90,7 +92,7 @@ pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -
             is_usable(entry),
         ));
     }
-    for name in show {
+    for name in &show {
         let column = columns.iter().find(|column| column.name == *name);
         if column.is_none_or(|column| column.width < column.natural_width) {
             layout.shortened.push(name.clone());
@@ -286,6 +288,7 @@ fn cell(entry: &Value, name: &str) -> String {
 fn full_cell(entry: &Value, name: &str) -> String {
     let text = match entry.get(name) {
         Some(Value::Null) => "unknown".to_owned(),
+        Some(value) if name == "host" && value == runbook::model::LOCAL => "here".to_owned(),
         Some(value) => value_text(value),
         None => String::new(),
     };

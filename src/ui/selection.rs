@@ -19,8 +19,9 @@ fn selectable_items(situation: Situation<'_>, ui: &UiState) -> Vec<PageItem> {
         let runbook = state.runbook();
         let consequences = runbook
             .consequences
-            .iter()
-            .map(|item| PageItem::Consequence(item.id.clone()));
+            .first()
+            .map(|_| PageItem::Consequences)
+            .into_iter();
         let inputs = runbook.inputs.iter().filter(|input| state.is_asked(input));
         return consequences
             .chain(inputs.map(|input| PageItem::Question(input.id.clone())))
@@ -111,7 +112,7 @@ fn needs_attention(situation: Situation<'_>, ui: &UiState, item: &PageItem) -> b
         return false;
     };
     match item {
-        PageItem::Consequence(id) => !state.acknowledged.contains(id),
+        PageItem::Consequences => state.acknowledged.len() < state.runbook().consequences.len(),
         PageItem::ChecklistItem(id) => !step.is_closed() && !step.ticked.contains(id),
         PageItem::Question(id) => model::input(state, id).is_some_and(|input| {
             !input.optional && RenderContext::local(state).proposed_answer(input).is_none()
@@ -151,7 +152,7 @@ fn cycle_rows(
     current: Option<&PageItem>,
     intent: Intent,
 ) {
-    items.retain(|item| !matches!(item, PageItem::Gate(..) | PageItem::Consequence(_)));
+    items.retain(|item| !matches!(item, PageItem::Gate(..) | PageItem::Consequences));
     let host = current.and_then(PageItem::host);
     let index = items.iter().position(|item| Some(item) == current);
     let index = index.or_else(|| {

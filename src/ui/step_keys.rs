@@ -211,7 +211,7 @@ pub fn is_open_box_selected(situation: Situation<'_>, ui: &UiState) -> bool {
     matches!((selected_item(situation, ui), step), (Some(PageItem::ChecklistItem(id)), Some(step)) if !step.ticked.contains(&id))
 }
 
-/// Accepts the selected consequence or ticks the selected item, and selects the next one that is open.
+/// Accepts the consequences or ticks the selected item, and selects the next one that is open.
 pub fn acknowledge(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
     ui.select(selected_item(situation, ui));
@@ -219,16 +219,11 @@ pub fn acknowledge(situation: Situation<'_>, ui: &mut UiState) {
         Some(_) if !ui.layout.is_selection_visible => {
             ui.show_message("this item was out of sight: read it, then press space again");
         }
-        Some(PageItem::Consequence(id)) => {
-            let mut items = state.runbook().consequences.iter();
-            let shown = items
-                .find(|item| item.id == id)
-                .map(|item| RenderContext::local(state).display(&item.text))
-                .unwrap_or_default();
-            if let Some(next) = items.find(|item| !state.acknowledged.contains(&item.id)) {
-                ui.selected = Some(PageItem::Consequence(next.id.clone()));
-            }
-            ui.send(Command::Acknowledge { item: id, shown });
+        Some(PageItem::Consequences) => {
+            let commands = session::begin_commands(state).into_iter();
+            commands
+                .filter(|command| matches!(command, Command::Acknowledge { .. }))
+                .for_each(|command| ui.send(command));
         }
         Some(PageItem::ChecklistItem(id)) => tick(state, ui, id),
         _ => {}

@@ -390,7 +390,7 @@ pub fn handle_key(
             }
             _ => ui.table = None,
         },
-        Intent::Help => ui.open_dialog(dialog::Help),
+        Intent::Help => ui.open_dialog(dialog::Help::new(situation, ui)),
         Intent::UseAsAnswer => match answer_dialog(situation.state, table) {
             Ok(question) => ui.open_dialog(question),
             Err(why) => ui.show_message(&why),

@@ -40,7 +40,7 @@ pub struct UiState {
     /// What the hosts answered last.
     pub hosts: engine::HostSights,
     /// The debrief, once a drill is over.
-    pub debrief: Option<String>,
+    pub debrief: Option<Vec<crate::DebriefLine>>,
     /// True while the page of the step is shown instead of its decision.
     pub shows_details: bool,
     /// The question that was last visible to its end, and since when. Keys pressed before that were not meant for it.

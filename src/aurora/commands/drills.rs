@@ -19,7 +19,6 @@ use crate::{
 use driver::{
     headless::AnswersFile,
     locate::{self, RunbookSource},
-    page::TextPage,
 };
 use practice::{Cluster, Options, Scenario, default_dir};
 use runbook::shipped::DEFAULT_RUNBOOK;
@@ -57,6 +56,11 @@ impl From<Scenario> for DrillFault {
                 LeastLoss::Found
             },
             follow_up: "",
+            complaint: if scenario == Scenario::KilledJobs {
+                "Several teams report that their jobs are gone."
+            } else {
+                ""
+            },
             own_seed: BY_NAME
                 .iter()
                 .find_map(|(seed, named)| (*named == scenario).then_some(*seed)),
@@ -114,18 +118,11 @@ impl DrillRules for Aurora {
         Ok(answers)
     }
 
-    fn explain(&self, cluster_dir: &Path, page: &mut TextPage) {
-        page.paragraph("If you want a colleague in the data centre to switch a dead host on, type this in another terminal:");
-        let dir = cluster_dir.display().to_string();
-        page.command(&[
-            "firstlight",
-            "practice",
-            "machine",
-            "on",
-            "HOST",
-            "--dir",
-            &dir,
-        ]);
+    fn loss_by_guessing(&self, state: &State) -> Option<u64> {
+        u64_member(
+            register_outputs(state, "plans").next()?.get("adopt")?,
+            "kills",
+        )
     }
 
     fn surprise_names(&self) -> Option<SurpriseNames> {
@@ -137,7 +134,6 @@ impl DrillRules for Aurora {
                 "choose-backup",
                 "move-aside",
             ],
-            can_fill_disks: true,
         })
     }
 

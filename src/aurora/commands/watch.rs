@@ -50,7 +50,10 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
     match LeaderWatch::from_environment(env) {
         // The counts are shown without a leader, too.
         None if ClusterWatch::from_environment(env).is_some() => {
-            board.set(placeholder_status(String::new(), LeaderPhase::Unwatched));
+            board.set(LeaderDisplay::without_leader(
+                String::new(),
+                LeaderPhase::Unwatched,
+            ));
         }
         None => {}
         Some(Ok(watch)) => {
@@ -68,26 +71,11 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
             watch.run(system_clock, put).await;
         }
         Some(Err(why)) => {
-            board.set(placeholder_status(
+            board.set(LeaderDisplay::without_leader(
                 clean::line(format!("unknown: {why}")),
                 LeaderPhase::Unknown,
             ));
         }
-    }
-}
-
-fn placeholder_status(description: String, tone: LeaderPhase) -> LeaderDisplay {
-    let now = system_clock();
-    LeaderDisplay {
-        description,
-        host: None,
-        phase: tone,
-        since: now,
-        began_earlier: false,
-        last_checked: now,
-        last_leader: None,
-        elections: 0,
-        running_members: None,
     }
 }
 

@@ -359,7 +359,7 @@ fn describe_evidence(answers: &[AnswerCheck]) -> String {
     if unknown.is_empty() {
         return known;
     }
-    format!("{known}. Unknown: {}", unknown.join(", "))
+    format!("{known}. Not clear yet: {}", unknown.join(", "))
 }
 
 /// Returns how many tasks the Mesos master listed, if it answered.

@@ -169,7 +169,7 @@ fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
         },
         "groups": {
             "schedulers": {
-                "hosts": plan.schedulers.iter().map(|scheduler| inventory_host(layout, plan, scheduler)).collect::<Vec<_>>(),
+                "hosts": plan.schedulers.iter().map(|scheduler| with_switch(layout, plan, scheduler)).collect::<Vec<_>>(),
             },
         },
     });
@@ -177,9 +177,8 @@ fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
     format!("# A practice cluster, made by `firstlight practice`.\n{body}")
 }
 
-fn inventory_host(layout: &Layout, plan: &ClusterPlan, scheduler: &PlannedScheduler) -> Value {
-    let home = layout.home(&scheduler.name);
-    let port = scheduler.http_port;
+/// Adds the command with which the wizard has a dead host switched on.
+fn with_switch(layout: &Layout, plan: &ClusterPlan, scheduler: &PlannedScheduler) -> Value {
     let switch_on = shlex::try_join([
         &*plan.program.to_string_lossy(),
         "practice",
@@ -189,6 +188,16 @@ fn inventory_host(layout: &Layout, plan: &ClusterPlan, scheduler: &PlannedSchedu
         "--dir",
         &layout.dir().to_string_lossy(),
     ]);
+    let mut host = inventory_host(layout, scheduler);
+    if let (Some(Value::Object(vars)), Ok(line)) = (host.get_mut("vars"), switch_on) {
+        vars.insert("switch_on".to_owned(), line.into());
+    }
+    host
+}
+
+fn inventory_host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {
+    let home = layout.home(&scheduler.name);
+    let port = scheduler.http_port;
     json!({
         "name": scheduler.name,
         "reach": "local",
@@ -206,7 +215,6 @@ fn inventory_host(layout: &Layout, plan: &ClusterPlan, scheduler: &PlannedSchedu
             "home": home.dir(),
             "off_file": home.off_file(),
             "full_file": home.full_file(),
-            "switch_on": switch_on.unwrap_or_default(),
         },
     })
 }

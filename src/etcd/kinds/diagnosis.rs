@@ -23,7 +23,7 @@ fields! {
     /// - `best_on`: without a quorum, the hosts with the newest data. A session recommends waiting for the last of them
     /// - `most`, `size`: the highest revision, and the largest data in MB
     /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds the snapshots that the hosts do not allow
-    /// - `rows`: an entry for each host, with `host`, `state`, `data`, `revision` and `keys`
+    /// - `rows`: an entry for each host, with `host`, `state`, `data`, `fit`, `revision` and `keys`
     /// - `facts`: for `etcd_sources`
     pub struct EtcdDiagnosis {
         /// The group of the members.
@@ -183,8 +183,13 @@ fn row(cluster: &ComparedMembers<'_>, member: &EtcdMemberFacts) -> Value {
     } else {
         member.data.as_str()
     };
+    let fit = match member.data {
+        MemberData::Unknown => "unknown",
+        has => yes_no(has == MemberData::Yes && !cluster.is_odd(member)),
+    };
     json!({
         "host": member.host, "state": member.describe_state(), "data": data,
+        "fit": fit,
         "revision": member.figure(member.revision), "keys": member.figure(member.keys),
     })
 }

@@ -120,3 +120,29 @@ impl LossTotals {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn owners_are_counted_before_their_list_is_cut() {
+        let job = |number| JobLoss {
+            job: String::new(),
+            tasks: 2,
+            owners: vec![format!("team{}", number % 1_500)],
+            restarts: None,
+        };
+        let totals = LossTotals::of(&(0..3_000).map(job).collect::<Vec<_>>());
+        assert_eq!(
+            (
+                totals.tasks,
+                totals.jobs,
+                totals.owners,
+                totals.by_owner.len()
+            ),
+            (6_000, 3_000, 1_500, 1_000)
+        );
+        assert!(totals.by_owner.iter().all(|owner| owner.tasks == 4));
+    }
+}

@@ -337,7 +337,7 @@ impl State {
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
                 self.attempts.values_mut().for_each(|attempt| {
-                    (attempt.host_was_asked, attempt.was_checked) = (false, false)
+                    (attempt.host_was_asked, attempt.was_checked) = (false, false);
                 });
                 if let Some(id) = self.current_step().map(|step| step.id.clone()) {
                     for row in &mut self.step_mut(&id)?.rows {

@@ -78,7 +78,9 @@ impl DialogContent for Checklist {
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
-        if let Some(item) = items(situation).nth(self.selected) {
+        if let Some(item) = items(situation).nth(self.selected)
+            && situation.state.lifecycle != session::SessionLifecycle::Opening
+        {
             handlers::show_step(situation.state, ui, item.step);
             ui.shows_details = item.is_current;
         }

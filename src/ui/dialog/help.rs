@@ -1,10 +1,15 @@
-//! Shows all keys of the keymap by topic. Keys of tables, output and dialogs come last.
+//! Shows the keys of the page first, then the others by topic. The list of commands has those that few people need.
 
 use super::{DialogContent, DialogOptions};
 use crate::{
+    available_keys::is_available,
     doc::Doc,
-    keymap::{self, Binding, HelpSection},
+    handlers::Situation,
+    keymap::{self, Binding, HelpSection, Intent},
+    model::PageItem,
+    selection::selected_item,
     theme::TextRole,
+    ui_state::UiState,
     view::Scene,
 };
 
@@ -12,7 +17,46 @@ use crate::{
 const KEYS_WIDTH: usize = 12;
 
 #[derive(Clone)]
-pub struct Help;
+pub struct Help {
+    here: Vec<&'static Binding>,
+}
+
+/// The pages offer these commands as answers.
+const RARE: [Intent; 7] = [
+    Intent::Run,
+    Intent::Retry,
+    Intent::ResolveDoubt,
+    Intent::Override,
+    Intent::ReloadInventory,
+    Intent::Drift,
+    Intent::Preview,
+];
+
+impl Help {
+    pub fn new(situation: Situation<'_>, ui: &UiState) -> Self {
+        let context = ui.key_context(situation.state);
+        let selected = selected_item(situation, ui);
+        let is_useful = |intent: Intent| match intent {
+            Intent::Palette => true,
+            Intent::Interrupt => false,
+            Intent::SelectNumber => {
+                matches!(selected, Some(PageItem::Offer(..)))
+                    || situation.state.problem(situation.now).is_some()
+            }
+            _ if intent.section() == HelpSection::Screen || RARE.contains(&intent) => false,
+            _ => {
+                !context.is_page()
+                    || intent.section() != HelpSection::Move
+                        && is_available(situation, ui, selected.as_ref(), intent)
+            }
+        };
+        Self {
+            here: keymap::bindings(context)
+                .filter(|binding| is_useful(binding.intent))
+                .collect(),
+        }
+    }
+}
 
 impl DialogContent for Help {
     fn options(&self) -> DialogOptions {
@@ -23,17 +67,28 @@ impl DialogContent for Help {
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
+        doc.text(TextRole::Strong, "On this page");
+        for binding in &self.here {
+            show_keys(doc, binding);
+        }
+        let is_listed = |binding: &Binding| {
+            RARE.contains(&binding.intent)
+                || self.here.iter().any(|shown| shown.help == binding.help)
+        };
         let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::BINDINGS
             .iter()
+            .filter(|binding| !is_listed(binding))
             .partition(|binding| binding.contexts.iter().any(|context| context.is_page()));
         for section in HelpSection::ALL {
-            doc.gap();
-            doc.text(TextRole::Strong, section.title());
-            for binding in &on_pages {
-                if binding.intent.section() == *section {
-                    show_keys(doc, binding);
-                }
+            let mut bindings = on_pages
+                .iter()
+                .filter(|binding| binding.intent.section() == *section)
+                .peekable();
+            if bindings.peek().is_some() {
+                doc.gap();
+                doc.text(TextRole::Strong, section.title());
             }
+            bindings.for_each(|binding| show_keys(doc, binding));
         }
         doc.gap();
         doc.text(TextRole::Strong, "In tables, output and dialogs");

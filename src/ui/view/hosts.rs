@@ -1,4 +1,4 @@
-//! The table of hosts: whether each one answers, its service, and the runbook's own columns.
+//! The table of hosts: the health of each one, its service, and the runbook's own columns.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr as _;
@@ -81,11 +81,18 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         columns.push((heading, hosts.iter().map(cell).collect()));
     };
     add("", &|host| {
-        let (symbol, role) = theme.finding(match answers(host) {
-            Some(true) => Finding::Holds,
-            Some(false) => Finding::Fails,
-            None => Finding::Unknown,
-        });
+        let (symbol, role) = match health(state, host) {
+            _ if answers(host) == Some(false) => theme.finding(Finding::Fails),
+            _ if state
+                .exclusion(host)
+                .is_some_and(|out| out.repair_note.is_none())
+                || state.unwanted_service().is_some_and(|(on, _)| on == host) =>
+            {
+                ('!', TextRole::Warn)
+            }
+            Some(finding) => theme.finding(finding),
+            None => (theme.symbol('·', '.'), TextRole::Plain),
+        };
         (format!("{symbol} {host}"), role)
     });
     add(state.main_service().unwrap_or_default(), &|host| {
@@ -95,8 +102,11 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         add(&column.title, &|host| {
             let is_old = answers(host) == Some(false) || state.exclusion(host).is_some();
             match column_value(state, column, host).unwrap_or_default() {
-                value if is_old && !value.is_empty() => (format!("was {value}"), TextRole::Dim),
-                value => (value, TextRole::Plain),
+                (value, _) if is_old && !value.is_empty() => {
+                    (format!("before: {value}"), TextRole::Dim)
+                }
+                (value, Some(Finding::Fails)) => (value, TextRole::Bad),
+                (value, _) => (value, TextRole::Plain),
             }
         });
     }
@@ -177,7 +187,34 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
     (text.to_owned(), role)
 }
 
-fn column_value(state: &State, column: &HostColumn, host: &HostName) -> Option<String> {
+/// The worst finding about a host's data, and of the last checks once the session is over. `None` if nothing has judged it.
+fn health(state: &State, host: &HostName) -> Option<Finding> {
+    let columns = state.runbook().host_columns.iter();
+    let mut findings: Vec<_> = columns
+        .filter_map(|column| column_value(state, column, host)?.1)
+        .collect();
+    if state.is_over()
+        && let Some(health) = state.cluster_health()
+    {
+        findings.extend(
+            health
+                .checks
+                .iter()
+                .filter(|check| check.host.as_ref() == Some(host))
+                .map(|check| check.finding),
+        );
+    }
+    [Finding::Fails, Finding::Unknown, Finding::Holds]
+        .into_iter()
+        .find(|worst| findings.contains(worst))
+}
+
+/// The text of a cell, and the member `fit` of its entry.
+fn column_value(
+    state: &State,
+    column: &HostColumn,
+    host: &HostName,
+) -> Option<(String, Option<Finding>)> {
     state
         .inventory()
         .groups_of(host)
@@ -207,19 +244,28 @@ fn column_value(state: &State, column: &HostColumn, host: &HostName) -> Option<S
         .max_by_key(|(position, _)| *position)?;
     let context = RenderContext::new(state, host);
     match cell {
-        HostCell::Text(text) => context.render(text).ok(),
+        HostCell::Text(text) => Some((context.render(text).ok()?, None)),
         HostCell::Entry(of) => {
             let entries = context.list_entries(&of.from, &of.list);
             let entry = entries
                 .iter()
                 .find(|entry| entry["host"] == host.as_str())?;
-            Some(
+            let fit =
+                entry
+                    .get("fit")
+                    .map(|fit| match text::units::yes_no::parse(&scalar_text(fit)) {
+                        Some(true) => Finding::Holds,
+                        Some(false) => Finding::Fails,
+                        None => Finding::Unknown,
+                    });
+            Some((
                 of.show
                     .iter()
                     .filter_map(|member| entry.get(member))
                     .map(scalar_text)
                     .joined(" "),
-            )
+                fit,
+            ))
         }
     }
 }

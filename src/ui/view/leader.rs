@@ -81,9 +81,10 @@ pub fn draw(scene: Scene<'_>, leader: &LeaderDisplay, area: Rect, canvas: &mut C
         );
     } else {
         details.push(format!("checked {}s ago", age / 1_000));
-        details.extend(
-            (leader.elections > 0).then(|| count(leader.elections.into(), "leader change")),
-        );
+        details.extend((leader.elections > 0).then(|| {
+            count(leader.elections.into(), "leader change")
+                + only_if(state.resumed_at.is_some(), " since the resume")
+        }));
     }
     while details.join("  ").width()
         > space.saturating_sub(GAP + STATUS_WIDTH_MIN.min(status.width()))

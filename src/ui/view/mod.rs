@@ -2,6 +2,7 @@
 //! Each of them works with an area of any size, even an empty one.
 
 mod checklist;
+mod debrief;
 mod decision;
 mod excluded_hosts;
 mod hosts;
@@ -21,6 +22,7 @@ mod table;
 mod top_line;
 
 pub use checklist::item_mark;
+pub use debrief::DebriefLine;
 pub use decision::{RECORD_WIDTH, question_text, write_decision_table, write_table_rows};
 pub use hosts::table_hosts;
 pub use line_mode::{cluster_text, evidence_text, last_page_text, tables_text};

@@ -13,8 +13,9 @@ use crate::{
 use runbook::model::{Input, InputKind};
 use session::{RenderContext, State};
 
-/// Most lines of details for the selected entry.
-const DETAILS_MAX: usize = 3;
+/// Most warnings about the selected entry.
+const WARNINGS_MAX: usize = 3;
+const RECOMMENDED: &str = " (recommended)";
 /// The widest answers that have their meanings next to them, in a column.
 const VALUE_WIDTH_MAX: usize = 24;
 
@@ -81,7 +82,7 @@ fn write_pick_list(
     max_entries: usize,
 ) {
     let entries = RenderContext::local(state).pick_entries(input);
-    let layout = pick_list::lay_out(doc.theme, &entries, show, doc.remaining_width(5));
+    let layout = lay_out(doc, &entries, show);
     let selected = offered
         .iter()
         .position(|offer| doc.selected == Some(offer.item(input)));
@@ -99,7 +100,13 @@ fn write_pick_list(
             TextRole::Dim,
             &format!("{:<3}", index + 1),
             pick_list::role(*is_usable),
-            line,
+            &format!(
+                "{line}{}",
+                only_if(
+                    entries.get(index).is_some_and(session::is_advised),
+                    RECOMMENDED
+                )
+            ),
         );
     }
     if offered.len() > max_entries {
@@ -113,19 +120,73 @@ fn write_pick_list(
             ),
         );
     }
-    if let Some(index) = entries.iter().position(session::is_advised) {
+    if let Some(index) = entries
+        .iter()
+        .position(session::is_advised)
+        .filter(|index| !(from..from.saturating_add(max_entries)).contains(index))
+    {
         doc.labelled(
             "   ",
             TextRole::Strong,
             &format!("{} is recommended", index + 1),
         );
     }
-    if let Some(entry) = selected.and_then(|index| entries.get(index)) {
-        for (line, role) in pick_list::details(entry, show, &layout.shortened)
-            .iter()
-            .take(DETAILS_MAX)
-        {
-            doc.labelled("   ", *role, line);
-        }
+    // The other details are shown only if there is room.
+    let details = selected
+        .and_then(|index| entries.get(index))
+        .map(|entry| pick_list::details(entry, show, &[]));
+    for (line, role) in details
+        .iter()
+        .flatten()
+        .filter(|(_, role)| is_warning(*role))
+        .take(WARNINGS_MAX)
+    {
+        doc.labelled("   ", *role, line);
     }
+}
+
+fn is_warning(role: TextRole) -> bool {
+    matches!(role, TextRole::Warn | TextRole::Bad)
+}
+
+fn lay_out(doc: &Doc, entries: &[serde_json::Value], show: &[String]) -> pick_list::ListLayout {
+    let mark = only_if(entries.iter().any(session::is_advised), RECOMMENDED.len());
+    pick_list::lay_out(doc.theme, entries, show, doc.remaining_width(5 + mark))
+}
+
+/// Adds the details of the selected answer, as far as they fit into a page of this height.
+pub fn write_selected_details(
+    state: &State,
+    doc: &mut Doc,
+    input: &Input,
+    height: usize,
+) -> Option<()> {
+    let context = RenderContext::local(state);
+    let index = pending_decision::offers(state, input)
+        .iter()
+        .position(|offer| doc.selected == Some(offer.item(input)))?;
+    let mut details = Doc::with_selection(doc.theme, doc.width, None);
+    if let InputKind::Pick { show, .. } = &input.kind {
+        let entries = context.pick_entries(input);
+        for (line, role) in pick_list::details(
+            entries.get(index)?,
+            show,
+            &lay_out(doc, &entries, show).shortened,
+        ) {
+            if !is_warning(role) {
+                details.labelled("   ", role, &line);
+            }
+        }
+    } else {
+        let text =
+            context.render_if_known(context.offered_choices(input).get(index)?.details.as_ref())?;
+        details.optional_fact(&format!("with {}  ", index + 1), text.trim());
+        // A few lines of a list would mislead.
+        (doc.len() + details.len() < height).then(|| doc.gap())?;
+    }
+    let room = height
+        .checked_sub(doc.len())
+        .filter(|room| *room > 1 || *room >= details.len())?;
+    doc.append(details, room);
+    Some(())
 }

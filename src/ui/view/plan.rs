@@ -14,9 +14,27 @@ use session::RenderContext;
 pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let state = scene.state();
     let runbook = state.runbook();
-    doc.text(TextRole::Strong, &runbook.title);
+    doc.marked(
+        TextRole::Busy,
+        "FIRSTLIGHT  ",
+        TextRole::Strong,
+        &runbook.title,
+    );
     doc.optional_fact("", runbook.summary.trim_end());
     doc.gap();
+    let hosts = super::table_hosts(state);
+    if !hosts.is_empty() {
+        doc.fact(
+            "cluster  ",
+            &format!(
+                "{}, with {}",
+                state.inventory().cluster,
+                crate::model::host_list(&hosts)
+            ),
+        );
+    }
+    let phases = runbook.outline.iter().map(|section| &section.title);
+    doc.optional_fact("phases   ", &phases.joined(doc.theme.symbol(" → ", " > ")));
     let mode = messages::mode_sentence(state.session.opened.mode, state.inventory().practice);
     doc.labelled(
         "mode     ",
@@ -37,18 +55,25 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         );
     }
     doc.gap();
-    if !runbook.consequences.is_empty() {
-        doc.text(TextRole::Dim, "consequences");
-    }
     for item in &runbook.consequences {
-        doc.checkbox(
-            PageItem::Consequence(item.id.clone()),
-            state.acknowledged.contains(&item.id),
-            &RenderContext::local(state).display(&item.text),
+        doc.marked(
+            TextRole::Warn,
+            "! ",
+            TextRole::Plain,
+            RenderContext::local(state).display(&item.text).trim_end(),
         );
     }
-    doc.gap();
+    if !runbook.consequences.is_empty() {
+        doc.item(
+            PageItem::Consequences,
+            TextRole::Strong,
+            "",
+            TextRole::Strong,
+            "Accept these consequences, and start",
+        );
+    }
     doc.required_lines = doc.len();
+    doc.gap();
     let mut inputs = runbook
         .inputs
         .iter()
@@ -64,6 +89,12 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         let is_selected = doc.selected == Some(PageItem::Question(input.id.clone()));
         step_page::write_question(state, doc, input, is_selected);
     }
+    if runbook.outline.is_empty() {
+        write_steps(state, doc);
+    }
+}
+
+fn write_steps(state: &session::State, doc: &mut Doc) {
     doc.gap();
     doc.text(
         TextRole::Dim,
@@ -73,22 +104,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             "the plan (until you start, Firstlight writes only its lock on the hosts)"
         },
     );
-    if !runbook.outline.is_empty() {
-        for section in crate::checklist::sections(state, scene.situation.now) {
-            let items = section
-                .items
-                .iter()
-                .map(|item| format!("{}{}", item.title, only_if(item.has_no_undo, " (NO UNDO)")));
-            doc.marked(
-                TextRole::Strong,
-                &format!("{}: ", section.title),
-                TextRole::Plain,
-                &items.joined(" · "),
-            );
-        }
-        return;
-    }
-    for (number, phase) in (1..).zip(&runbook.phases) {
+    for (number, phase) in (1..).zip(&state.runbook().phases) {
         let always = only_if(phase.always, "  (always runs, also after an abort)");
         doc.text(
             TextRole::Strong,

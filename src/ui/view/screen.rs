@@ -6,8 +6,8 @@ use ratatui::{
 };
 
 use super::{
-    checklist, decision, hosts, key_hints, leader, notices, output, plan, progress, step_page,
-    summary, table, top_line,
+    DebriefLine, checklist, debrief, decision, hosts, key_hints, leader, notices, output, plan,
+    progress, step_page, summary, table, top_line,
 };
 use crate::{
     canvas::{Canvas, below, right_of, split_bottom, split_top, text_width},
@@ -17,7 +17,7 @@ use crate::{
     model::PageItem,
     pending_decision::{self, PendingDecision},
     selection,
-    theme::{TextRole, Theme},
+    theme::Theme,
     ui_state::{FrameLayout, PLAN_QUESTION, UiState},
 };
 use runbook::model::Step;
@@ -66,7 +66,7 @@ pub enum PageKind<'a> {
     Step,
     Summary,
     /// The debrief of a drill.
-    Debrief(&'a str),
+    Debrief(&'a [DebriefLine]),
 }
 
 impl<'a> Scene<'a> {
@@ -198,13 +198,16 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     let border = 2 * u16::from(has_panels);
     let hosts_height = hosts::height(scene.state());
     let needed = needed_height(scene, page, text_width(upper).saturating_sub(border));
-    let has_hosts = needed + usize::from(border + hosts_height) <= upper.height.into();
+    let lists_hosts = problem.is_none()
+        && matches!(page, PageKind::Decision(pending) if pending.decision.table.as_ref().is_some_and(|table| table.show.first().is_some_and(|name| name == "host")));
+    let has_hosts =
+        !lists_hosts && needed + usize::from(border + hosts_height) <= upper.height.into();
     let (mut area, hosts_area) = split_bottom(upper, if has_hosts { hosts_height } else { 0 });
     hosts::draw(scene, hosts_area, canvas);
     if has_panels {
         canvas.draw_panel(area, page_title(scene, page));
         area = area.inner(Margin::new(1, 1));
-    } else if (has_hosts || area.height >= HEADLINE_GAP_HEIGHT_MIN)
+    } else if (has_hosts || area.height >= HEADLINE_GAP_HEIGHT_MIN && needed <= area.height.into())
         && (problem.is_some() || !matches!(page, PageKind::Plan | PageKind::Step))
     {
         // Separate the headline of a question from the lines above it.
@@ -233,16 +236,31 @@ fn page_title(scene: Scene<'_>, page: PageKind<'_>) -> &'static str {
 
 /// The lines that a page needs to be read well. Long pages scroll anyway.
 fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> usize {
+    let mut doc = Doc::with_selection(scene.theme, width, scene.selected());
+    let notices = notices::build(scene, page, width).len();
     match page {
-        _ if scene.problem_page().is_some() => 14,
+        _ if let Some(open) = scene.problem_page() => {
+            open.kind.content().show(scene, &mut doc);
+            doc.len() + 4
+        }
         PageKind::Decision(pending) => {
-            let empty = Doc::with_selection(scene.theme, width, scene.selected());
             let field = if scene.phrase_field().is_some() { 3 } else { 0 };
-            decision::build_page(scene, pending, &empty, usize::MAX).len() + field + 2
+            decision::build_page(scene, pending, &doc, usize::MAX).len() + field + notices + 1
         }
         PageKind::Progress => 10,
-        PageKind::Plan | PageKind::Step | PageKind::Summary => 19,
-        PageKind::Debrief(text) => text.lines().count() + 3,
+        PageKind::Step => 19,
+        PageKind::Plan => {
+            plan::write_page(scene, &mut doc);
+            doc.len() + notices
+        }
+        PageKind::Summary => {
+            summary::write_page(scene, &mut doc);
+            doc.len() + notices + 1
+        }
+        PageKind::Debrief(text) => {
+            debrief::write_page(text, &mut doc);
+            doc.len() + 3
+        }
     }
 }
 
@@ -284,12 +302,7 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
         PageKind::Progress => progress::write_page(scene, &mut doc, height),
         PageKind::Step => step_page::write_page(scene, &mut doc),
         PageKind::Summary => summary::write_page(scene, &mut doc),
-        PageKind::Debrief(text) => {
-            doc = Doc::new(scene.theme, full_area.width);
-            let (headline, rest) = text.split_once('\n').unwrap_or((text, ""));
-            doc.text(TextRole::Strong, headline);
-            doc.text(TextRole::Plain, rest);
-        }
+        PageKind::Debrief(lines) => debrief::write_page(lines, &mut doc),
     }
     let scroll = match doc.selected_lines {
         Some(range) if scene.ui.follow_selected => scroll_to(scene.ui.scroll, height, range),

@@ -220,6 +220,11 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
                 return Outcome::refused("another session holds it".to_owned());
             }
             (machine.start_blocked_by, machine.stays_blocked) = (Some(session), *stays);
+            if !super::outcome::can_block(at) {
+                return Outcome::Done(
+                    Report::passes("wrote a file").with_outputs(json!({ "enforced": false })),
+                );
+            }
         }
         Service::Release { by, .. } => {
             let session = session_of(by.as_ref());

@@ -168,6 +168,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
                 .with_outputs(json!({ "kills": kills, "total": format!("{} tasks", kills + 1), "headline": "",
                     "kills_text": format!("{} running tasks will be KILLED", kills + 1), "gone_text": "", "unknown_text": "", "goes_on": "",
+                    "goes_on_if_paused": "Paused: www/prod/web.", "killed_jobs": [{ "job": "www/prod/web", "kills": kills + 1 }],
                     "updates": "www/prod/web 1", "updated_jobs": "www/prod/web", "drain_commands": "",
                     "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],
                     "owners_text": owners, "list": "list.txt" }))
@@ -177,8 +178,8 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         }
         Typed::Outcome(_) => is(
             cluster.tasks <= TASKS_IN_BACKUP,
-            "what was to be killed is gone",
-        ),
+            "what was to be killed is gone", ).with_outputs(json!({ "as_predicted": "yes", "lost": [], "killed": super::cluster::TASKS - cluster.tasks,
+            "lost_jobs": [{ "job": "www/prod/web", "tasks": super::cluster::TASKS - cluster.tasks }] })),
         Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
         Typed::Files(Files::Exists { .. }) if at.is_none() => {

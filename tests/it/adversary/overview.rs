@@ -102,6 +102,11 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
         walk.type_keys(&mut wizard, "P\n");
         assert!(walk.try_command(&offer).is_err());
         walk.end_with(&text, Exit::Done);
+        assert!(
+            wizard
+                .screen(walk)
+                .contains("watch    Paused: www/prod/web")
+        );
         let mut events = walk.sim.events.iter();
         assert!(events.any(|(_, event)| matches!(
             event,

@@ -239,6 +239,12 @@ fn unknown_results_and_failed_checks_have_their_pages() {
             matches!(problem.kind, ProblemKind::InDoubt(..)),
             "{problem:?}"
         );
+        walk.sim
+            .world
+            .machines
+            .iter_mut()
+            .for_each(|machine| machine.answers = false);
+        while walk.sim.state.is_checking_doubt() && walk.run_next() {}
         walk.assert_pages("in_doubt");
     });
 }

@@ -186,7 +186,7 @@ impl<'a> Simulation<'a> {
         for _ in 0..ROUNDS_MAX {
             self.run_until_user_needed()?;
             if self.sim.state.is_over() {
-                return invariants::at_the_end(self);
+                return invariants::at_the_end(self).and_then(|()| super::outcome::is_true(self));
             }
             if !self.make_progress() && self.due.is_empty() {
                 return Err(format!(

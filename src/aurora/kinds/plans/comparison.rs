@@ -31,6 +31,9 @@ pub struct Offer {
     /// Follows the name of the way, such as `with 3 later changes`.
     pub what: String,
     pub costs: String,
+    /// The first jobs and other things that it loses, one in each line.
+    #[serde(default)]
+    pub details: String,
     /// `None` if the master cannot count them.
     pub kills: Option<u64>,
     /// The number of jobs, releases, quotas and cron jobs that go back.

@@ -57,6 +57,7 @@ impl Costs {
                 .ok()
                 .and_then(|(kills, _, is_exact)| is_exact.then_some(*kills)),
             setbacks: setbacks.len(),
+            details: describe_details(&impact, &setbacks),
             at_ms: side.timestamp_ms,
             updates: updates
                 .iter()
@@ -119,6 +120,32 @@ impl Costs {
         );
         (!parts.is_empty()).then(|| clean::line(parts.join(", ")))
     }
+}
+
+fn describe_details(
+    impact: &aurora::impact::RestoreImpact,
+    setbacks: &BTreeSet<Setback>,
+) -> String {
+    const LINES_MAX: usize = 8;
+    let jobs = crate::impact::jobs_with_kills(impact);
+    let kills = jobs.iter().map(|(job, kills)| {
+        format!(
+            "kills {} of {}{}",
+            count(*kills, "task"),
+            job.job,
+            phrase(" (", job.owners.first(), ")")
+        )
+    });
+    let more = (jobs.len() + setbacks.len()).saturating_sub(LINES_MAX);
+    let lines = setbacks
+        .iter()
+        .map(|setback| format!("loses {setback}"))
+        .chain(kills)
+        .take(LINES_MAX);
+    lines
+        .map(clean::line)
+        .chain((more > 0).then(|| format!("and {more} more")))
+        .joined("\n")
 }
 
 /// The journal keeps this many names of each plan.

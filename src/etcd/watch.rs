@@ -1,0 +1,111 @@
+//! Keeps the wizard's status line up to date. Its results are not recorded, and allow no step.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::task::JoinHandle;
+
+use driver::run::RunningSession;
+use engine::{Executor, LeaderDisplay, LeaderPhase, RunningMembers};
+use etcd_kinds::EtcdMember;
+use runbook::model::HostName;
+use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding};
+
+const INTERVAL: Duration = Duration::from_secs(5);
+const TIMEOUT_MS: u64 = 15_000;
+
+/// Returns `None` for a runbook of another system.
+pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
+    let state = running.state();
+    state
+        .runbook()
+        .all_steps()
+        .flat_map(|step| &step.actions)
+        .find_map(|action| action.kind.get::<EtcdMember>())?;
+    let (executor, board, mut snapshots) = (
+        running.executor.clone()?,
+        running.handle.leader.clone(),
+        running.handle.snapshots.clone(),
+    );
+    let hosts = ui::table_hosts(&state);
+    board.set(LeaderDisplay::without_leader(
+        String::new(),
+        LeaderPhase::Unwatched,
+    ));
+    Some(tokio::spawn(async move {
+        loop {
+            let state = snapshots.borrow().state.clone();
+            let show = |description: &str| {
+                board.set_running_members(RunningMembers {
+                    description: description.to_owned(),
+                    has_failed: false,
+                })
+            };
+            let watch = async {
+                if matches!(state.downtime(), Some((_, true))) {
+                    show("stopped by this session");
+                    return std::future::pending().await;
+                }
+                show("checking the members");
+                loop {
+                    board.set_running_members(describe(
+                        &join_all(hosts.iter().map(|host| serves(&*executor, host))).await,
+                    ));
+                    tokio::time::sleep(INTERVAL).await;
+                }
+            };
+            // A start or a stop makes the last answers outdated.
+            tokio::select! {
+                () = watch => {}
+                is_open = async { snapshots.wait_for(|now| now.state.service_changes.len() != state.service_changes.len()).await.is_ok() } => if !is_open { return },
+            }
+        }
+    }))
+}
+
+async fn serves<'h>(executor: &dyn Executor, host: &'h HostName) -> (&'h str, Finding) {
+    let request = CheckRequest {
+        purpose: CheckPurpose::HostAnswers { host: host.clone() },
+        host: host.clone(),
+        kind: EtcdMember::Up {
+            revision: None,
+            with_alarm: false,
+            among: None,
+        }
+        .into(),
+        earlier_outputs: EarlierOutputs::new(),
+        delay_ms: 0,
+        timeout_ms: TIMEOUT_MS,
+    };
+    (host.as_str(), executor.check(request).await.finding)
+}
+
+fn describe(members: &[(&str, Finding)]) -> RunningMembers {
+    let [up, down, unknown] = [Finding::Holds, Finding::Fails, Finding::Unknown].map(|wanted| {
+        members
+            .iter()
+            .filter_map(|(host, finding)| (*finding == wanted).then_some(*host))
+            .collect::<Vec<_>>()
+    });
+    let mut parts = vec![format!("{} of {} members serve", up.len(), members.len())];
+    parts.extend((!down.is_empty() && !up.is_empty()).then(|| format!("{} DOWN", down.join(", "))));
+    parts.extend((!unknown.is_empty()).then(|| format!("{} unknown", unknown.join(", "))));
+    RunningMembers {
+        description: parts.join("; "),
+        has_failed: !down.is_empty(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use session::Finding::{Fails, Holds, Unknown};
+
+    #[test]
+    fn a_silent_member_is_neither_up_nor_down() {
+        let status = super::describe(&[("m1", Holds), ("m2", Fails), ("m3", Unknown)]);
+        assert_eq!(
+            status.description,
+            "1 of 3 members serve; m2 DOWN; m3 unknown"
+        );
+    }
+}

@@ -1,0 +1,140 @@
+//! Compares the outcome of a finished session with the model's true state.
+
+use super::{
+    cluster::{Flags, TASKS},
+    looks::HOSTS,
+    walk::Simulation,
+};
+use runbook::model::HostName;
+use session::{Availability, Event};
+use ui::report::StatusReport;
+
+/// The service manager of the last host cannot block a start.
+pub fn can_block(at: usize) -> bool {
+    at != 2
+}
+
+fn ensure(is_true: bool, claim: &str) -> Result<(), String> {
+    is_true
+        .then_some(())
+        .ok_or_else(|| format!("the outcome is wrong about {claim}"))
+}
+
+pub fn is_true(walk: &Simulation) -> Result<(), String> {
+    let (state, world) = (&walk.sim.state, &walk.sim.world);
+    let status = StatusReport::new(state, walk.sim.now);
+    let StatusReport {
+        summary,
+        remains,
+        losses,
+    } = &status;
+    for host in HOSTS.map(HostName::from) {
+        let is_out = walk
+            .sim
+            .events
+            .iter()
+            .rev()
+            .find_map(|(_, event)| match event {
+                Event::HostExcluded { host: named, .. } if *named == host => Some(true),
+                Event::HostIncluded { host: named, .. } if *named == host => Some(false),
+                _ => None,
+            });
+        ensure(
+            remains.left_out.iter().any(|out| out.host == host) == is_out.unwrap_or(false),
+            "an excluded host",
+        )?;
+    }
+    // Firstlight reports what people tell it.
+    if walk.operator.lied || !walk.operator.by_hand.is_empty() || !state.overrides.is_empty() {
+        return Ok(());
+    }
+    ensure(
+        summary.no_way_back.is_some() || world.commits.is_empty(),
+        "the commit",
+    )?;
+    if let Some(counted) = losses
+        .happened()
+        .filter(|counted| !counted.loss.jobs.is_empty())
+    {
+        ensure(
+            counted.loss.totals.tasks == u64::from(TASKS - world.tasks),
+            "the killed tasks",
+        )?;
+    }
+    let is_warned = losses.predicted().is_some() && summary.no_way_back.is_some();
+    ensure(
+        world.commits.is_empty() || is_warned,
+        "the tasks that the commit kills",
+    )?;
+
+    // It cannot know what others have done since the clean-up began.
+    let cleaned = state
+        .step(&"stop-for-cleanup".into())
+        .and_then(|step| step.started_at);
+    if cleaned.is_none_or(|at| walk.interfered >= at.mono_ms) {
+        return Ok(());
+    }
+    let availability = summary
+        .service
+        .as_ref()
+        .map(|service| service.checks.availability);
+    if let Some((.., Some(end))) = &summary.outage {
+        let (_, _, served) = state.outage().unwrap();
+        ensure(
+            world
+                .registered
+                .is_some_and(|at| at <= served.unwrap().mono_ms)
+                && end.utc_ms <= walk.sim.now.utc_ms,
+            "the end of the outage",
+        )?;
+    } else {
+        ensure(
+            summary.outage.is_none() || availability != Some(Availability::Up),
+            "the outage",
+        )?;
+    }
+    (0..HOSTS.len()).try_for_each(|at| host_is_true(walk, &status, at))
+}
+
+fn host_is_true(
+    walk: &Simulation,
+    StatusReport {
+        summary, remains, ..
+    }: &StatusReport,
+    at: usize,
+) -> Result<(), String> {
+    let (host, machine) = (HostName::from(HOSTS[at]), &walk.sim.world.machines[at]);
+    let own = Some(&walk.sim.state.session.opened.session);
+    let is_blocked = machine.start_blocked_by.as_ref() == own;
+    let is_changed = machine.flags == Flags::Prepared
+        || machine.blocked.as_ref() == own
+        || is_blocked && !machine.stays_blocked;
+    let mut changes = remains.changed.iter().filter(|change| change.host == host);
+    if let Some(out) = remains.left_out.iter().find(|out| out.host == host) {
+        return ensure(
+            !is_changed
+                || !out.todo.is_empty()
+                || out.seen_to.is_some()
+                || changes.any(|change| change.status.contains("by hand")),
+            "the repair of an excluded host",
+        );
+    }
+    ensure(
+        !is_changed || changes.any(|change| change.open || change.status.contains("by hand")),
+        "an open change",
+    )?;
+    let is_held = summary.held_down.contains(&host);
+    ensure(!is_held || is_blocked, "a block that is not there")?;
+    ensure(
+        is_held || !(is_blocked && machine.stays_blocked),
+        "a block that stays",
+    )?;
+    ensure(
+        !is_held || can_block(at) || summary.may_start.contains(&host),
+        "a start that nothing prevents",
+    )?;
+    ensure(
+        remains.left_stopped.is_none() || machine.process.is_none(),
+        "a stopped scheduler",
+    )
+}

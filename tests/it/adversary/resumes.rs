@@ -1,0 +1,137 @@
+//! The pages after a resume or a retry, on the model cluster.
+
+use ratatui::crossterm::event::KeyCode;
+
+use super::{
+    log::ModelContent::Damaged,
+    stories::{answers, story},
+    walk::Simulation,
+};
+use crate::session::sim::{Healthy, Sim};
+use driver::exit::Exit;
+use practice::Scenario;
+use session::{Cause, Command, Outcome, Refusal, Stamp, State};
+use ui::{ScriptedSession, ScriptedWizard};
+
+impl ScriptedSession for Sim<Healthy> {
+    fn state(&self) -> &State {
+        &self.state
+    }
+
+    fn now(&self) -> Stamp {
+        self.now
+    }
+
+    fn send(&mut self, command: &Command) -> Result<(), Refusal> {
+        self.send(command)
+    }
+}
+
+impl Simulation<'_> {
+    /// Lets the wizard and the session work until the screen has this text.
+    fn wait_for(&mut self, wizard: &mut ScriptedWizard, text: &str) -> String {
+        for _ in 0..500 {
+            let screen = wizard.screen(self);
+            assert!(!screen.contains("Run this step?"), "{screen}");
+            if screen.contains(text) {
+                return screen;
+            }
+            self.run_next();
+        }
+        panic!("{text} is not on\n{}", wizard.screen(self));
+    }
+}
+
+#[test]
+fn every_prefix_of_a_recovery_resumes_on_a_page_of_the_wizard() {
+    story([Some(Damaged); 3], |walk| {
+        let opened = walk.sim.state.clone();
+        walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
+        for cut in 1..=walk.sim.events.len() {
+            let mut sim = walk.sim.resumed_after_crash(&opened, cut, Healthy);
+            let mut wizard = ScriptedWizard::resumed();
+            wizard.size = Some((120, 30));
+            // Before and after the checks of the resume have answered.
+            for _ in 0..2 {
+                let screen = wizard.screen(&mut sim);
+                let border = screen.lines().nth(1).unwrap();
+                assert!(
+                    ["Before you start", "Now", "Decision", "Problem", "Result"]
+                        .iter()
+                        .any(|page| border.contains(page)),
+                    "after {cut} records:\n{screen}"
+                );
+                for _ in 0..sim.pending.len() {
+                    sim.run_one_effect();
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn one_enter_continues_a_resumed_series_of_steps() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "hold");
+        walk.try_command(&Command::Resume {
+            operator: "bob".into(),
+            machine: "m".into(),
+            version: "9.0.0".into(),
+            pid: 1,
+        })
+        .unwrap();
+        let mut wizard = ScriptedWizard::resumed();
+        insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "Continue with"));
+        wizard.press(walk, &[KeyCode::Enter]);
+        walk.wait_for(&mut wizard, "type to confirm: move the log");
+    });
+}
+
+#[test]
+fn an_interrupted_action_is_checked_before_its_page_appears() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        walk.sim.world.next_outcome = Some(Outcome::InDoubt {
+            why: "the connection broke".to_owned(),
+        });
+        walk.follow_file(&text, &|walk| walk.sim.state.is_busy());
+        insta::assert_snapshot!(
+            "interrupted",
+            walk.wait_for(&mut ScriptedWizard::default(), "What do you want to do?")
+        );
+    });
+}
+
+#[test]
+fn choosing_another_file_leads_straight_to_the_list() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "stage");
+        walk.sim.world.next_outcome =
+            Some(Outcome::failed("it is cut off").with_cause(Some(Cause::UnusableFile)));
+        walk.follow_file(&text, &|walk| walk.sim.state.is_busy());
+        let mut wizard = ScriptedWizard::default();
+        walk.wait_for(&mut wizard, "Choose another one");
+        wizard.press(
+            walk,
+            &[KeyCode::Char('m'), KeyCode::Char('m'), KeyCode::Enter],
+        );
+        walk.wait_for(&mut wizard, "Which backup?");
+    });
+}
+
+#[test]
+fn a_scheduler_that_was_stopped_again_is_no_problem_any_more() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "hold");
+        walk.sim.world.start(1);
+        walk.follow_file(&text, &|walk| {
+            walk.sim.state.rerun_problem(walk.sim.now).is_some()
+        });
+        walk.follow_file(&text, &|walk| walk.sim.state.is_current(&"hold".into()));
+        walk.run_until_user_needed().unwrap();
+        assert_eq!(walk.sim.state.problem(walk.sim.now), None);
+    });
+}
