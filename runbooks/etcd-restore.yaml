@@ -593,7 +593,7 @@ phases:
           Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
           {{ cluster.name }} since the restore.
         on_return: >-
-          The new cluster has {{ outputs.founders.members }}. Do not let its etcd start with the old data. Add it to the new cluster:
+          The new cluster has {{ outputs.founders.members }} of the members. Do not let its etcd start with the old data. Add it:
           firstlight start etcd-replace-member --cluster {{ cluster.name }}
         guard:
           - etcd_plan:

@@ -197,7 +197,7 @@
   when: writes_recovered_log
   decision:
     headline: Write the recovered log to every host
-    means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.kills_text }}."
+    means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.spares }}"
     costs: "{{ outputs.rebuilt.costs }}."
     evidence: [{ step: replicas-stopped, as: log }]
   danger: destroys

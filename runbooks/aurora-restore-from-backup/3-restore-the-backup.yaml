@@ -572,6 +572,7 @@
   title: Wait for the new leader
   why: For some seconds after a commit, two schedulers answer as leader.
   expect: The metrics, the logs and ZooKeeper's election nodes name the same host.
+  outcome: "{{ inputs.backup.replayed }}"
   by_hand: |-
     # On each scheduler. The leader shows 1.
     curl -s http://HOST:PORT/vars | grep scheduler_lifecycle_LEADER_AWAITING_REGISTRATION

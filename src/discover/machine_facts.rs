@@ -90,6 +90,20 @@ pub fn machine_facts_script(root: &str, processes: &[(i32, i32)]) -> String {
              say 'zone {pid}' \"$(tr '\\0' '\\n' < /proc/{pid}/environ | sed -n 's/^TZ=//p')\"\n"
         );
     }
+    // Under runit the scheduler writes into a pipe. The logger at its other end has the log open.
+    let own = processes
+        .iter()
+        .map(|(_, parent)| format!("/proc/{parent}/cwd"));
+    let usual = SERVICE_FILES
+        .iter()
+        .filter(|path| path.starts_with("/etc/service/"));
+    for service in usual.map(|path| format!("{root}{path}")).chain(own) {
+        let _ = writeln!(
+            text,
+            "read -r logger < {}/log/supervise/pid && say svlogd \"$(ls -l /proc/$logger/fd | sed -n 's,.* -> \\(.*\\)/current$,\\1,p' | head -n 1)\"",
+            shlex::try_quote(&service).unwrap_or_default()
+        );
+    }
     let _ = write!(
         text,
         "say clock \"$(date +%s)\"\n\
@@ -267,6 +281,27 @@ mod tests {
         assert_eq!(
             MachineFacts::parse("clock\tsoon").clock_ahead_secs(0, 1),
             None
+        );
+    }
+
+    #[test]
+    fn the_log_of_a_runit_service_is_where_its_logger_writes() {
+        let root = tempfile::tempdir().unwrap();
+        let supervise = root.path().join("etc/service/aurora/log/supervise");
+        std::fs::create_dir_all(&supervise).unwrap();
+        let root = root.path().to_str().unwrap();
+        let as_logger = format!(
+            "exec 5> {root}/current; echo $$ > {}/pid\n",
+            supervise.display()
+        );
+        let ran = std::process::Command::new("sh")
+            .arg("-c")
+            .arg(as_logger + &machine_facts_script(root, &[]))
+            .output()
+            .unwrap();
+        assert_eq!(
+            MachineFacts::parse(&String::from_utf8_lossy(&ran.stdout)).get("svlogd"),
+            Some(root)
         );
     }
 

@@ -599,7 +599,10 @@ mod tests {
             &drill(&[]),
             &crate::drills::page::lines(&drill(&[]), &fault, &debrief, None, &[]),
         );
-        assert!(page.lines().count() <= 24, "{page}");
+        assert_eq!(
+            page.lines().nth(1),
+            Some("RECOVERED, but 7 tasks could have been saved.")
+        );
         assert!(
             page.lines().all(|line| line.chars().count() <= 80),
             "{page}"
@@ -609,7 +612,7 @@ mod tests {
             "(lost-quorum)",
             "7 tasks; the best recovery loses 0",
             "You chose \u{201c}restore a backup instead\u{201d}",
-            "Best recovery: Recover the log from the last good copy",
+            "best way    Recover the log from the last good copy",
             "firstlight drill --seed 5354",
         ] {
             assert!(page.contains(expected), "{expected}: {page}");

@@ -18,6 +18,24 @@ pub fn build_report(root: &Path, records: &[JournalRecord], state: &State) -> Se
             tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
             None
         });
+    if let Ok(Some(record)) = DrillRecord::for_session(&SessionStore::new(root), &report.session) {
+        // Everyone at one keyboard has the same login.
+        for decision in report
+            .decisions
+            .iter_mut()
+            .filter(|decision| decision.by == state.session.opened.operator)
+        {
+            match record
+                .joined
+                .iter()
+                .rfind(|person| person.at_ms <= decision.at.utc_ms)
+            {
+                Some(person) => decision.by.clone_from(&person.name),
+                None if record.names.is_empty() => {}
+                None => decision.by = record.names.join(", "),
+            }
+        }
+    }
     report
 }
 

@@ -274,7 +274,7 @@ fn a_damaged_backup_is_never_recommended() {
     drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.restore("b2");
     assert_eq!(drill.debrief().deviations, []);
-    assert!(!drill.page().contains("Restore the newest snapshot"));
+    assert!(drill.page().contains("The damaged backup does not count"));
 
     // Nobody could know about the damage yet.
     let mut drill = Drill::new();
@@ -328,7 +328,7 @@ fn decision_time_counts_only_while_a_question_is_open() {
             ("Start every member", 0),
         ]
     );
-    assert!(drill.page().contains("The decisions took 24s ("));
+    assert!(drill.page().contains("the decisions took 24s"));
 }
 
 #[test]
@@ -405,7 +405,7 @@ fn the_debrief_names_the_person_who_resumes() {
     let page = drill.page();
     for expected in [
         "the drill with Ann, bob",
-        "3s  bob  Choose the backup: b2",
+        "Choose the backup: b2 (bob, 3s)",
         "bob chose \u{201c}b2\u{201d}",
     ] {
         assert!(page.contains(expected), "{expected}: {page}");
@@ -489,8 +489,7 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     drill.wait(24);
     drill.run();
     let page = drill.page();
-    assert!(page.contains("Events:"), "{page}");
-    let line = page.replace("\n    ", " ");
+    let line = page.replace("\n           ", " ");
     let expected = "The reaction came after 24s: \u{201c}Stop every member\u{201d}.";
     assert!(line.contains(expected), "{page}");
     assert_eq!(

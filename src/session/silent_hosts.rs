@@ -94,7 +94,12 @@ impl DecisionDraft<'_> {
     }
 
     /// The steps that ran again may have stopped the service, or reached the host, that a refusal names. Its guards decide anew.
-    pub(super) fn continue_after_rerun(&mut self) -> DecideResult {
+    pub(super) fn continue_after_rerun(&mut self, rerun: &runbook::model::StepId) -> DecideResult {
+        let was_reached = |host| {
+            self.state
+                .row(rerun, host)
+                .is_some_and(|row| matches!(row.status, super::RowStatus::Done { .. }))
+        };
         let rows = self
             .state
             .current_step()
@@ -103,7 +108,7 @@ impl DecisionDraft<'_> {
         let causes = rows.filter_map(StepRow::stop_cause).filter(|cause| {
             matches!(
                 cause,
-                Cause::ServiceRuns { .. } | Cause::HostUnreachable { .. }
+                Cause::ServiceRuns { host, .. } | Cause::HostUnreachable { host } if was_reached(host)
             )
         });
         let causes: Vec<_> = causes.cloned().collect();

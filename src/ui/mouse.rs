@@ -74,7 +74,7 @@ fn handle_click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Opt
         ClickTarget::Item(item) => {
             ui.message = None;
             ui.select(Some(item));
-            if let Some(PageItem::ChecklistItem(_)) = ui.selected {
+            if let Some(PageItem::ChecklistItem(_) | PageItem::Consequences) = ui.selected {
                 step_keys::acknowledge(situation, ui);
             }
         }

@@ -307,8 +307,7 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
             .iter()
             .map(ToString::to_string)
             .collect(),
-        InputKind::Pick { value, .. } => context
-            .pick_entries(input)
+        InputKind::Pick { value, .. } => crate::pick_list::entries(state, input)
             .iter()
             .map(|entry| match entry.get(value) {
                 Some(serde_json::Value::String(text)) => text.clone(),

@@ -8,14 +8,18 @@ use super::{
     compose::{JoinDisplay, only_if},
     theme::{TextRole, Theme},
 };
-use session::is_usable;
+use runbook::model::Input;
+use session::{RenderContext, State, is_advised, is_usable};
 use text::table::{ColumnKind, format_cell};
 use text::truncate_start;
 
 /// Columns with long texts are not made narrower than this.
 const COLUMN_WIDTH_MIN: usize = 12;
+/// The member that marks an entry whose data the cluster already has.
+const CHANGES_NOTHING: &str = "changes_nothing";
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 9] = [
+const HIDDEN_MEMBERS: [&str; 10] = [
+    CHANGES_NOTHING,
     "advised",
     "counts",
     "last_resort",
@@ -45,6 +49,16 @@ const LABELS: [(&str, &str); 10] = [
 ];
 /// Most characters of one detail.
 const DETAIL_CHARS_MAX: usize = 400;
+
+/// The entries of a list for a person: the recommended one is on top. `first` in an answers file keeps the list's own
+/// order.
+pub fn entries(state: &State, input: &Input) -> Vec<Value> {
+    let mut entries = RenderContext::local(state).pick_entries(input);
+    entries.sort_by_key(|entry| !is_advised(entry));
+    // One is enough for a training.
+    entries.dedup_by(|one, other| one[CHANGES_NOTHING] == true && other[CHANGES_NOTHING] == true);
+    entries
+}
 
 #[derive(Debug)]
 pub struct ListLayout {

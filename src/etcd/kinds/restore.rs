@@ -256,12 +256,7 @@ impl ActionImpl for EtcdRestore {
                     .iter()
                     .filter_map(|host| context.env.inventory.host_text(host, "member"))
                     .joined(",");
-                let members = format!(
-                    "{} ({})",
-                    text::words::count(hosts.len() as u64, "member"),
-                    hosts.iter().joined(", ")
-                );
-                let outputs = json!({ "cluster": cluster, "members": members, "copied_to": hosts, "shrinks": shrink_warning(context, among).unwrap_or_default() });
+                let outputs = json!({ "cluster": cluster, "members": hosts.len(), "copied_to": hosts, "shrinks": shrink_warning(context, among).unwrap_or_default() });
                 Ok(Report::passes(hosts.iter().joined(", ")).with_outputs(outputs))
             }
             Self::WaitForKubernetes { among } => {

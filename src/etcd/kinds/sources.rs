@@ -329,6 +329,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
         "what": what,
         "id": choice.id,
         "advised": choice.is_best && !judged.changes_nothing,
+    "changes_nothing": judged.changes_nothing,
         "choice": choice,
         "path": source.path,
         "sha256": database.sha256,

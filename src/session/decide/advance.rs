@@ -206,11 +206,13 @@ impl DecisionDraft<'_> {
         self.emit(Event::StepDone { step: id.clone() })?;
         if was_reopened {
             self.check_all_gates();
-            self.continue_after_rerun()?;
         } else {
             self.start_watch(model);
         }
         self.redo_outdated(OutdatedCause::NewTargets)?;
+        if was_reopened {
+            self.continue_after_rerun(id)?;
+        }
         self.include_if_chosen(model)?;
         let context = RenderContext::local(&self.state);
         if let Some(end) = &model.ends

@@ -157,10 +157,7 @@ impl Choices {
         let InputKind::Pick { show, .. } = &input.kind else {
             return None;
         };
-        Some((
-            session::RenderContext::local(state).pick_entries(input),
-            show,
-        ))
+        Some((pick_list::entries(state, input), show))
     }
 }
 

@@ -381,6 +381,13 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
         );
         lines.push(strong("excluded").plain(what));
     }
+    lines.extend(
+        report
+            .summary
+            .uncounted
+            .iter()
+            .map(|why| strong("at the start").plain(format!(": {why}"))),
+    );
     if let Some(why) = &report.missing_lock {
         lines.push(strong("no lock").plain(format!(
             ": another session could have run at the same time ({why})"

@@ -81,6 +81,9 @@ pub struct SessionSummary {
     /// Those of them on which nothing prevents a start.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub may_start: Vec<HostName>,
+    /// Why the running tasks could not be counted at first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub uncounted: Option<String>,
     /// The first diagnosis.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
@@ -177,6 +180,7 @@ impl SessionSummary {
                 .cloned()
                 .collect(),
             held_down,
+            uncounted: why_uncounted(state),
             cause: diagnoses(state)
                 .next()
                 .map(|(_, decision)| RenderContext::local(state).display(&decision.headline)),
@@ -251,6 +255,20 @@ fn diagnoses(state: &State) -> impl Iterator<Item = (&StepState, &DecisionScreen
                     .render(&decision.headline)
                     .is_ok()
         })
+}
+
+fn why_uncounted(state: &State) -> Option<String> {
+    model::steps(state).find_map(|(step, model)| {
+        let count = model
+            .actions
+            .iter()
+            .find(|action| action.kind.report_role() == Some(ReportRole::RunningTasks))?;
+        let (host, outputs) = state.outputs.get(count.register.as_ref()?)?.iter().next()?;
+        step.row(host)?
+            .report
+            .clone()
+            .filter(|_| outputs["tasks"].is_string())
+    })
 }
 
 fn diagnosis_text(state: &State) -> Option<String> {

@@ -317,7 +317,7 @@ fn going_back_or_taking_over_requires_a_new_confirmation() {
         (current(&fixture).as_str(), fixture.status("copy")),
         ("copy", StepStatus::Ready)
     );
-    fixture.assert_shows("2.2 Copy the log");
+    fixture.assert_shows("Continue with “Copy the log”");
     let mut fixture = stop();
     fixture.char('b');
     fixture.type_text("copy it after all");

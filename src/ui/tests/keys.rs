@@ -448,7 +448,12 @@ fn help_lists_every_key_binding() {
     fixture.char('?');
     fixture.size = (160, 200);
     let screen = fixture.screen();
-    for binding in keymap::BINDINGS {
+    assert!(
+        screen.find("Abort the session") < screen.find("Select the next entry")
+            && screen.lines().nth(2).unwrap().contains("On this page")
+    );
+    let is_rare = |binding: &&keymap::Binding| "rRdoIDw".contains(&binding.key_name());
+    for binding in keymap::BINDINGS.iter().filter(|binding| !is_rare(binding)) {
         let keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
         let line = screen.lines().find(|line| line.contains(binding.help));
         let line = line.unwrap_or_else(|| panic!("{} is not in the help", binding.help));

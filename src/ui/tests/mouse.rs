@@ -24,8 +24,8 @@ fn a_click_selects_an_answer_and_a_click_on_the_hint_chooses_it() {
 #[test]
 fn clicks_tick_and_open_but_do_not_reach_behind_a_dialog() {
     let mut fixture = Fixture::recovery();
-    fixture.click("[ ]");
-    assert_eq!(fixture.state.acknowledged.len(), 1);
+    fixture.click("Accept these");
+    assert_eq!(fixture.state.acknowledged.len(), 2);
     fixture.click("[?] help");
     assert!(matches!(
         fixture.ui.dialog_kind(),
@@ -48,7 +48,7 @@ fn clicks_tick_and_open_but_do_not_reach_behind_a_dialog() {
             fixture.state.acknowledged.len(),
             fixture.state.lifecycle.clone()
         ),
-        (1, SessionLifecycle::Opening)
+        (2, SessionLifecycle::Opening)
     );
 }
 

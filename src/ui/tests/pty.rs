@@ -287,8 +287,7 @@ fn leaving_a_running_session_restores_the_terminal() {
     pty.send("r");
     pty.wait_text("2 consequences not accepted yet");
     pty.send(" ");
-    pty.wait_text("Enter accepts 1 consequence and starts");
-    pty.send(" ");
+
     pty.wait_text("r starts the session");
     // Keys that are typed ahead confirm nothing: the dialog was not on the screen.
     pty.send("r\r");

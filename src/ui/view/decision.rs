@@ -27,6 +27,8 @@ const MINUTE_MS: u64 = 60_000;
 const ALL: usize = usize::MAX;
 /// A shortened list of answers has at least this many entries.
 const ENTRIES_MIN: usize = 5;
+/// A longer list leaves this many lines for the details of the selected entry.
+const DETAIL_LINES: usize = 3;
 /// The line mode shows this many.
 const ENTRIES_AS_TEXT: usize = 12;
 
@@ -78,7 +80,7 @@ pub fn build_page(
                 pending,
                 empty,
                 limits,
-                ENTRIES_MIN + height - page.len(),
+                ENTRIES_MIN + (height - page.len()).saturating_sub(DETAIL_LINES),
             );
         }
     }

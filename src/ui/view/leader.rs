@@ -37,7 +37,10 @@ pub fn draw(scene: Scene<'_>, leader: &LeaderDisplay, area: Rect, canvas: &mut C
     let age = now.since(leader.last_checked);
     let (role, sign) = match leader.phase {
         LeaderPhase::Unwatched => {
-            let cluster = theme.cut(&cluster.unwrap_or_default(), space);
+            let cluster = theme.cut(
+                &cluster.unwrap_or_else(|| "not checked yet".to_owned()),
+                space,
+            );
             canvas.write(
                 area,
                 down_role.unwrap_or(TextRole::Plain),

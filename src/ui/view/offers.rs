@@ -81,7 +81,7 @@ fn write_pick_list(
     offered: &[Offer],
     max_entries: usize,
 ) {
-    let entries = RenderContext::local(state).pick_entries(input);
+    let entries = pick_list::entries(state, input);
     let layout = lay_out(doc, &entries, show);
     let selected = offered
         .iter()
@@ -167,7 +167,7 @@ pub fn write_selected_details(
         .position(|offer| doc.selected == Some(offer.item(input)))?;
     let mut details = Doc::with_selection(doc.theme, doc.width, None);
     if let InputKind::Pick { show, .. } = &input.kind {
-        let entries = context.pick_entries(input);
+        let entries = pick_list::entries(state, input);
         for (line, role) in pick_list::details(
             entries.get(index)?,
             show,

@@ -522,8 +522,14 @@ fn run_check_on_host(
         Typed::Process(Process::Present(_)) => {
             is(machine.process.is_some(), "whether its process is there")
         }
+        Typed::Process(Process::Absent(_)) if machine.process.is_none() => {
+            is(true, "whether its process is gone")
+        }
         Typed::Process(Process::Absent(_)) => {
-            is(machine.process.is_none(), "whether its process is gone")
+            is(false, "whether its process is gone").with_cause(Cause::ServiceRuns {
+                host: HOSTS[at].into(),
+                service: "scheduler".to_owned(),
+            })
         }
         Typed::Port(Port::Open(_) | Port::OpenFrom { .. }) => {
             is(open.is_some(), "whether its port is open")

@@ -107,9 +107,10 @@ fn an_interrupted_action_is_checked_before_its_page_appears() {
 fn choosing_another_file_leads_straight_to_the_list() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
-        walk.reach(&text, "stage");
-        walk.sim.world.next_outcome =
-            Some(Outcome::failed("it is cut off").with_cause(Some(Cause::UnusableFile)));
+        walk.reach(&text, "copy-backup");
+        walk.sim.world.next_outcome = Some(
+            Outcome::refused("it is cut off".to_owned()).with_cause(Some(Cause::UnusableFile)),
+        );
         walk.follow_file(&text, &|walk| walk.sim.state.is_busy());
         let mut wizard = ScriptedWizard::default();
         walk.wait_for(&mut wizard, "Choose another one");

@@ -462,6 +462,8 @@ fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut F
         && !out.ends_with(" (deleted)")
     {
         facts.observe("log_file", out, "standard output of the running process");
+    } else if let Some(dir) = machine_facts.get("svlogd") {
+        facts.observe("log_file", dir, "directory of the service's svlogd");
     } else if let Some((ServiceManager::Systemd, unit)) = scheduler
         .service
         .as_ref()
