@@ -39,7 +39,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                 board.set_running_members(RunningMembers {
                     description: description.to_owned(),
                     has_failed: false,
-                })
+                });
             };
             let watch = async {
                 if matches!(state.downtime(), Some((_, true))) {

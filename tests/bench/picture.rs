@@ -17,14 +17,13 @@ const SIZE: (u16, u16) = (120, 30);
 const TITLE: &str =
     "A drill: the diagnosis, a host that dies, the commit, the wait, and the debrief";
 /// A text to wait for, the keys to type, and whether the screen is a frame. Enter follows each.
-const SCRIPT: [(&str, &str, bool); 12] = [
-    ("and starts the session", "", false),
+const SCRIPT: [(&str, &str, bool); 11] = [
+    ("and starts the session", "", true),
     ("What do you want to do?", "", true),
     ("confirm: stop", "stop practice", false),
     ("Continue without s3", "", true),
     ("Exclude this host", " (switched off)", false),
     ("confirm: move", "move the log of practice aside", false),
-    ("Which backup?", "", true),
     ("tick the box", "", false),
     ("[x]", "overwrite practice and kill 3 tasks", true),
     ("confirm: start", "start practice", false),

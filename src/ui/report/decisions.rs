@@ -191,32 +191,32 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             format!("Switched to the inventory {name}"),
             &differs.join("; "),
         ),
-        Event::SideActionStarted { kind, .. } => (
-            format!(
-                "Asked a colleague {}",
-                state.favours().find(|favour| favour.kind == *kind)?.say
-            ),
-            "",
-        ),
-        Event::SideActionFinished {
-            host,
-            succeeded,
-            seen,
-        } if !(*succeeded && state.inventory().practice && host.as_str() == LOCAL) => {
-            let verb = if *succeeded { "Ran" } else { "Tried" };
-            (
-                format!("{verb} an offered action{}: {seen}", on_host(host)),
-                "",
-            )
-        }
         Event::Noted { text, .. } => ("Noted".to_owned(), text),
-        _ => return None,
+        _ => (describe_side_action(state, event)?, ""),
     };
     Some(DecisionEntry {
         what,
         because: non_empty(because).map(str::to_owned),
         ..decision
     })
+}
+
+fn describe_side_action(state: &State, event: &Event) -> Option<String> {
+    match event {
+        Event::SideActionStarted { kind, .. } => {
+            let favour = state.favours().find(|favour| favour.kind == *kind)?;
+            Some(format!("Asked a colleague {}", favour.say))
+        }
+        Event::SideActionFinished {
+            host,
+            succeeded,
+            seen,
+        } if !(*succeeded && state.inventory().practice && host.as_str() == LOCAL) => {
+            let verb = if *succeeded { "Ran" } else { "Tried" };
+            Some(format!("{verb} an offered action{}: {seen}", on_host(host)))
+        }
+        _ => None,
+    }
 }
 
 /// The decision behind a confirmed step; `None` if an earlier confirmation covers it, or if there was nothing to
