@@ -10,6 +10,8 @@ program) case $2 in */*) [ ! -d "$2" ];; esac && command -v "$2" > /dev/null 2>&
 write) [ ! -e "$2" ] || [ -w "$2" ] || echo "this user ($(id -un)) may not write in $2";;
 give) [ "$(id -u)" = 0 ] || [ "$(id -u)" = "$2" ] || echo "this user ($(id -un)) may not give files to their owner, user $2";;
 replace) [ ! -e "$2" ] || [ "$(id -u)" = 0 ] || [ -O "$2" ] || echo "this user ($(id -un)) may not replace $2 without changing its owner";;
+user) id -u -- "$2" > /dev/null 2>&1 || echo "there is no user $2";;
+gnutar) tar --sparse --xattrs --version 2> /dev/null | grep -q 'GNU tar' || echo "there is no GNU tar";;
 as) [ "$(id -un)" = "$2" ] || sudo -n -u "$2" -- true 2> /dev/null || echo "this user ($(id -un)) may not run programs as $2 by sudo without a password";;
 esac; shift 2; done"#;
 
@@ -23,6 +25,10 @@ pub enum Need<'a> {
     Chown(u32),
     /// This file can be replaced by one with the same owner.
     Replace(&'a str),
+    /// This user exists.
+    User(&'a str),
+    /// Its tar keeps the holes of sparse files, and extended attributes.
+    GnuTar,
     /// Programs can run as this user.
     RunAs(&'a str),
 }
@@ -66,6 +72,8 @@ pub async fn find_missing(
             Need::Write(directory) => ("write", (*directory).to_owned()),
             Need::Chown(uid) => ("give", uid.to_string()),
             Need::Replace(file) => ("replace", (*file).to_owned()),
+            Need::User(user) => ("user", (*user).to_owned()),
+            Need::GnuTar => ("gnutar", "tar".to_owned()),
             Need::RunAs(user) => ("as", (*user).to_owned()),
         };
         argv.extend([need_type.to_owned(), value]);

@@ -26,7 +26,7 @@ mod process_table;
 mod runner;
 mod syntax;
 
-pub use archive::{STAGING_DIR, staged_path};
+pub use archive::{STAGING_DIR, Tar, staged_path};
 pub use host::ShellHost;
 pub use lock_dir::{LockDir, PARENT_WORLD_WRITABLE};
 pub use mount_point::{LOST_AND_FOUND, is_aside_or_lost_found};

@@ -136,3 +136,56 @@ async fn a_damaged_or_stopped_stream_leaves_no_file() {
     assert!(matches!(whole.0, Outcome::Done(_)), "{whole:?}");
     assert_copied(&bench.path("to"));
 }
+
+#[tokio::test]
+async fn links_holes_attributes_and_read_only_directories_are_kept() {
+    let bench = with_source();
+    std::os::unix::fs::symlink("no/where", bench.path("from/link")).unwrap();
+    fs::File::create(bench.path("from/sparse"))
+        .unwrap()
+        .set_len(16 << 20)
+        .unwrap();
+    let has_attributes = rustix::fs::setxattr(
+        bench.path("from/a"),
+        "user.mark",
+        b"x",
+        rustix::fs::XattrFlags::empty(),
+    )
+    .is_ok();
+    fs::create_dir(bench.path("from/closed")).unwrap();
+    fs::set_permissions(bench.path("from/closed"), fs::Permissions::from_mode(0o555)).unwrap();
+    for _ in 0..2 {
+        assert!(
+            bench
+                .done(copy(&bench, "to", false))
+                .await
+                .seen
+                .contains("LINKS keep their targets")
+        );
+    }
+    let stat = |name| fs::metadata(bench.path(name)).unwrap();
+    assert_eq!(
+        fs::read_link(bench.path("to/link")).unwrap(),
+        Path::new("no/where")
+    );
+    assert_eq!(
+        (
+            stat("to/sparse").len(),
+            stat("to/sparse").blocks(),
+            stat("to/closed").mode() & 0o777
+        ),
+        (16 << 20, stat("from/sparse").blocks(), 0o555)
+    );
+    assert_eq!(
+        rustix::fs::getxattr(bench.path("to/a"), "user.mark", &mut [0_u8; 1]).is_ok(),
+        has_attributes
+    );
+
+    fs::remove_file(bench.path("to/link")).unwrap();
+    std::os::unix::fs::symlink("other", bench.path("to/link")).unwrap();
+    bench.failed(copy(&bench, "to", false)).await;
+    assert_eq!(
+        fs::read_link(bench.path("to/link")).unwrap(),
+        Path::new("other")
+    );
+}

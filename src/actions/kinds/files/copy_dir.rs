@@ -25,7 +25,7 @@ use crate::{
 };
 use hosts::{
     Host, HostError, PathKind, Stat, TreeEntry, parent_dir,
-    shell::{LOST_AND_FOUND, STAGING_DIR, ShellHost, staged_path},
+    shell::{LOST_AND_FOUND, STAGING_DIR, ShellHost, Tar, staged_path},
     total_file_size,
     transport::ScriptReader,
 };
@@ -48,7 +48,8 @@ pub struct DirectoryCopy<'a> {
     target_exists: bool,
     /// The target, or else its parent. New files get its owner.
     directory: Stat,
-    uses_tar: bool,
+    /// `None` if the files are copied one by one.
+    tar: Option<Tar>,
     bytes_sent: AtomicU64,
 }
 
@@ -83,8 +84,8 @@ impl<'a> DirectoryCopy<'a> {
         let at_source = context.for_host(from_host, source.clone());
         let (found, lacks_there, lacks_here) = tokio::join!(
             source.survey(from, from, ENTRIES_MAX, digest_limit),
-            needs::find_missing(&at_source, &[Need::Program("tar")]),
-            needs::find_missing(context, &[Need::Program("tar")]),
+            needs::find_missing(&at_source, &[Need::Program("tar"), Need::GnuTar]),
+            needs::find_missing(context, &[Need::Program("tar"), Need::GnuTar]),
         );
         let found = found.map_err(nothing_changed)?;
         if found
@@ -103,7 +104,16 @@ impl<'a> DirectoryCopy<'a> {
         };
         let copy = Self {
             entries: without(found.entries, &excluded),
-            uses_tar: inside.is_none() && lacks_there?.is_empty() && lacks_here?.is_empty(),
+            tar: match [lacks_there?, lacks_here?].concat() {
+                lacks
+                    if inside.is_some()
+                        || lacks.contains(&needs::missing_program_message("tar")) =>
+                {
+                    None
+                }
+                lacks if lacks.is_empty() => Some(Tar::Gnu),
+                _ => Some(Tar::Basic),
+            },
             transfer,
             keep_owners,
             source,
@@ -121,14 +131,18 @@ impl<'a> DirectoryCopy<'a> {
         let Transfer {
             context, from, to, ..
         } = self.transfer;
-        // A copied link could lead a second server to the first one's data.
+        if let Some(link) = self.links().next().filter(|_| self.tar.is_none()) {
+            return not_copied(format!(
+                "the link {from}/{link} needs tar on both hosts, and a target outside of the source"
+            ));
+        }
         if let Some(special) = self
             .entries
             .iter()
-            .find(|entry| !matches!(entry.stat.kind, PathKind::File | PathKind::Directory))
+            .find(|entry| entry.stat.kind == PathKind::Other)
         {
             return refused(format!(
-                "{from}/{} is neither a file nor a directory: nothing was copied. Move it away, or copy with a command",
+                "{from}/{} is no file, directory or link: nothing was copied. Move it away, or copy with a command",
                 clean::line(&special.name)
             ));
         }
@@ -142,7 +156,7 @@ impl<'a> DirectoryCopy<'a> {
         }
         if self.keep_owners {
             let user = context.host.identity().await.map_err(nothing_changed)?.user;
-            if !self.uses_tar {
+            if self.tar.is_none() {
                 return not_copied(
                     "`keep_owners` needs tar on both hosts, and a target outside of the source"
                         .to_owned(),
@@ -168,8 +182,17 @@ impl<'a> DirectoryCopy<'a> {
             .free_bytes(self.directory_path())
             .await
             .map_err(nothing_changed)?;
+        let needed = if missing > free / 2 {
+            self.allocated_bytes().await
+        } else {
+            None
+        };
         self.transfer
-            .check_space(missing, free, to)
+            .check_space(
+                needed.map_or(missing, |needed| needed.min(missing)),
+                free,
+                to,
+            )
             .map_err(|error| error.into_refusal().with_cause(Cause::DiskFull))
     }
 
@@ -178,6 +201,14 @@ impl<'a> DirectoryCopy<'a> {
         // Root can use directories that stay with this account.
         let uid = self.directory.attributes.uid;
         needed.extend((uid != 0).then_some(Need::Chown(uid)));
+        let owners = self.owners_besides("root");
+        // An owner without a name keeps its number.
+        needed.extend(
+            owners
+                .iter()
+                .filter(|owner| self.keep_owners && owner.parse::<u32>().is_err())
+                .map(|owner| Need::User(owner)),
+        );
         needs::require(self.transfer.context, &needed).await?;
         Ok(feasible(format!("would copy {}", self.describe().await?))
             .with_details(file_lines(&self.entries)))
@@ -196,17 +227,21 @@ impl<'a> DirectoryCopy<'a> {
                 .make_dir(to, &with_mode(like, like.mode))
                 .await?;
         }
-        let is_complete =
-            !self.keep_owners && not_among(&self.entries, &self.existing).next().is_none();
+        // Only `publish` compares the targets of links.
+        let is_complete = !self.keep_owners
+            && self.links().next().is_none()
+            && not_among(&self.entries, &self.existing).next().is_none();
         match self
             .source
             .archiver()
             .zip(context.host.archiver())
-            .filter(|_| self.uses_tar)
+            .zip(self.tar)
         {
             _ if is_complete => {}
-            Some((source, target)) => {
-                let staged = self.watch(self.stage(source, target), time_limit).await;
+            Some(((source, target), tar)) => {
+                let staged = self
+                    .watch(self.stage(source, target, tar), time_limit)
+                    .await;
                 if staged.is_err() {
                     self.remove_staged().await;
                 }
@@ -252,7 +287,7 @@ impl<'a> DirectoryCopy<'a> {
 
     fn progress(&self) -> String {
         let size = total_file_size(&self.entries);
-        let stream_size = if self.uses_tar {
+        let stream_size = if self.tar.is_some() {
             let padded = regular_files(&self.entries)
                 .map(|file| file.stat.len.next_multiple_of(TAR_BLOCK_BYTES));
             padded.sum::<u64>() + TAR_BLOCK_BYTES * self.entries.len() as u64
@@ -270,14 +305,19 @@ impl<'a> DirectoryCopy<'a> {
     }
 
     /// Brings the files into the private directory, and compares them with the source.
-    async fn stage(&self, source: &ShellHost, target: &ShellHost) -> Result<(), ActionError> {
+    async fn stage(
+        &self,
+        source: &ShellHost,
+        target: &ShellHost,
+        tar: Tar,
+    ) -> Result<(), ActionError> {
         let Transfer {
             context, from, to, ..
         } = self.transfer;
         let send = async {
-            let mut archive = self.counted(source.pack(from).await?);
+            let mut archive = self.counted(source.pack(from, tar).await?);
             let owner = (!self.keep_owners).then_some(self.directory.attributes);
-            target.unpack(to, &mut archive, owner).await?;
+            target.unpack(to, &mut archive, owner, tar).await?;
             context
                 .host
                 .tree(&staged_path(to), ENTRIES_MAX, u64::MAX)
@@ -380,6 +420,39 @@ impl<'a> DirectoryCopy<'a> {
         partly_done(error, &format!("{to} has only a part of {from}"))
     }
 
+    fn links(&self) -> impl Iterator<Item = String> {
+        self.entries
+            .iter()
+            .filter(|entry| entry.stat.kind == PathKind::Link)
+            .map(|entry| clean::line(&entry.name))
+    }
+
+    /// The size of the source without its holes, if the copy keeps them.
+    async fn allocated_bytes(&self) -> Option<u64> {
+        self.tar.filter(|tar| *tar == Tar::Gnu)?;
+        let Transfer {
+            context,
+            from,
+            ref from_host,
+            ..
+        } = self.transfer;
+        let run = hosts::Run::new(
+            crate::program::sh(r#"du -sk -- "$1""#, &["sh", from]),
+            context.time_left(),
+        );
+        let ran = context
+            .for_host(from_host, self.source.clone())
+            .exec(&run, &hosts::DiscardOutput)
+            .await
+            .ok()?;
+        String::from_utf8_lossy(&ran.stdout)
+            .split_whitespace()
+            .next()?
+            .parse::<u64>()
+            .ok()?
+            .checked_mul(1024)
+    }
+
     fn directory_path(&self) -> &str {
         if self.target_exists {
             self.transfer.to
@@ -418,6 +491,19 @@ impl<'a> DirectoryCopy<'a> {
                 clean::line(owner)
             ),
         );
+        // A link can lead a second server to the first one's data.
+        let links = self.links().next().map(|first| {
+            format!(
+                "; LINKS keep their targets ({}, such as {first})",
+                self.links().count()
+            )
+        });
+        let warning = warning
+            + &links.unwrap_or_default()
+            + &text_if(
+                self.tar != Some(Tar::Gnu),
+                "; without GNU tar, sparse files are filled and extended attributes are lost",
+            );
         Ok(format!(
             "{from} from {from_host} to {to} ({}){warning}",
             describe_size(&self.entries)
