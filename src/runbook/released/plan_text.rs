@@ -381,7 +381,7 @@ impl<'a> PlanRow<'a> {
             return lines.collect();
         }
         let inverses = step.actions.iter().rev().filter_map(|action| {
-            let mut kind = action.kind.clone();
+            let mut kind = with_released_keep(&action.kind).unwrap_or_else(|| action.kind.clone());
             kind.assign_attempt_names("<attempt>");
             Some(self.kind(&kind.inverse()?))
         });
@@ -466,4 +466,16 @@ impl<'a> PlanRow<'a> {
             Condition::Not(part) => format!("not ({})", self.condition(part)),
         }
     }
+}
+
+/// These releases kept the original of an edited file under a visible name.
+fn with_released_keep(kind: &Kind) -> Option<Kind> {
+    let mut written = serde_json::to_value(kind).ok()?;
+    let set = written
+        .pointer_mut("/edit/set")
+        .filter(|set| set["keep"].is_null())?
+        .as_object_mut()?;
+    let keep = format!("{}.before-<attempt>", set.get("file")?.as_str()?);
+    set.insert("keep".to_owned(), keep.into());
+    serde_json::from_value(written).ok()
 }

@@ -41,7 +41,7 @@ async fn the_undo_of_a_write_removes_only_a_file_that_it_has_created() {
     bench
         .done(write("").inverse_after(&created.outputs).unwrap())
         .await;
-    assert!(!bench.path("f").exists() && !bench.path("f.before-t").exists());
+    assert!(!bench.path("f").exists() && !bench.path(".f.before-t~").exists());
 }
 
 #[tokio::test]

@@ -2,11 +2,80 @@
 
 use super::LineEdits;
 
+/// The signs between a name and its value.
+pub(super) const SEPARATORS: &[char] = &['=', ':'];
+
+/// Refuses settings that programs read in different ways. For some, a line that is indented further continues the one
+/// above, and `Port` is `port`. For others, both are settings of their own.
+pub(super) fn check_unambiguous(
+    text: &str,
+    section: &str,
+    settings: &LineEdits,
+) -> Result<(), String> {
+    let section = section_name(section).unwrap_or(section.trim());
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let wanted = |line: &str| {
+        let mut names = settings.keys().map(|key| setting_name(key));
+        let exact = names
+            .clone()
+            .find(|name| separator(line, name, SEPARATORS).is_some());
+        exact.or_else(|| {
+            names.find(|name| {
+                separator(&line.to_lowercase(), &name.to_lowercase(), SEPARATORS).is_some()
+            })
+        })
+    };
+    let (mut is_inside, mut open, mut is_continued) = (false, None::<&str>, false);
+    for (number, line) in (1..)
+        .zip(text.lines())
+        .filter(|(_, line)| has_content(line))
+    {
+        let continues = open.filter(|first| is_continued || indent(line) > indent(first));
+        is_continued = line.ends_with('\\');
+        if is_inside
+            && let Some(name) = continues.and_then(|first| wanted(first).or_else(|| wanted(line)))
+        {
+            return Err(format!(
+                "line {number} may continue the setting above it, so it is unclear what belongs to {name}. Join these lines, indent them equally, or use `edit: write`"
+            ));
+        }
+        if let Some(found) = section_name(line) {
+            (is_inside, open) = (found == section, None);
+            continue;
+        }
+        open = continues.or(Some(line));
+        if is_inside
+            && let Some(name) = wanted(line)
+            && separator(line, name, SEPARATORS).is_none()
+        {
+            return Err(format!(
+                "line {number} writes {name} in another case. Use the same spelling in the file and in the runbook"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn has_content(line: &str) -> bool {
+    line.trim_start()
+        .starts_with(|first| !"#;!".contains(first))
+}
+
+/// Returns the sign after the name, if the line has this setting. A switch counts as if it had the first sign.
+fn separator(line: &str, name: &str, separators: &[char]) -> Option<char> {
+    separators.iter().copied().find(|sign| {
+        line.split(*sign)
+            .next()
+            .is_some_and(|before| before.trim() == name)
+    })
+}
+
 /// Returns the text with these settings. A section can appear several times; new settings go into its last part.
 pub(super) fn set_in_section(
     text: &str,
     section: &str,
     settings: &LineEdits,
+    separators: &[char],
 ) -> Result<String, String> {
     let section = section_name(section).unwrap_or(section.trim());
     let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
@@ -22,22 +91,18 @@ pub(super) fn set_in_section(
         let (mut is_inside, mut last, mut matching) = (false, None, Vec::new());
         for (index, line) in lines.iter_mut().enumerate() {
             is_inside = section_name(line).map_or(is_inside, |found| found == section);
-            if is_inside
-                && line
-                    .trim_start()
-                    .starts_with(|first| !"#;!".contains(first))
-            {
+            if is_inside && has_content(line) {
                 last = Some(index);
-                matching.extend((setting_name(line) == name).then_some(line));
+                matching.extend(separator(line, name, separators).map(|sign| (line, sign)));
             }
         }
         match matching.as_mut_slice() {
-            [line] => **line = with_value(line, value.as_str()),
+            [(line, sign)] => **line = with_value(line, *sign, value.as_str()),
             [] => {
                 if let Some(line) = lines.last_mut().filter(|line| !line.ends_with('\n')) {
                     line.push_str(end);
                 }
-                let line = with_value(&format!("{key}{end}"), value.as_str());
+                let line = with_value(&format!("{key}{end}"), '=', value.as_str());
                 match last {
                     Some(index) => lines.insert(index + 1, line),
                     None => lines.extend([format!("[{section}]{end}"), line]),
@@ -66,12 +131,12 @@ fn setting_name(line: &str) -> &str {
 }
 
 /// A name without `=` is a switch, such as `skip-networking`. It stays one if the value is empty.
-fn with_value(line: &str, value: &str) -> String {
+fn with_value(line: &str, sign: char, value: &str) -> String {
     let (setting, end) = line.split_at(line.trim_end_matches(['\r', '\n']).len());
-    match setting.split_once('=') {
+    match setting.split_once(sign) {
         Some((name, old)) => {
             let (gap, _) = old.split_at(old.len() - old.trim_start().len());
-            format!("{name}={gap}{}{end}", value.trim_start())
+            format!("{name}{sign}{gap}{}{end}", value.trim_start())
         }
         None if value.is_empty() => line.to_owned(),
         None => format!("{setting}={}{end}", value.trim_start()),
@@ -85,11 +150,8 @@ mod tests {
     #[test]
     fn only_the_named_setting_of_the_named_section_changes() {
         let set = |text: &str, key: &str, value: &str| {
-            set_in_section(
-                text,
-                "db",
-                &LineEdits::from([(key.to_owned(), value.into())]),
-            )
+            let lines = LineEdits::from([(key.to_owned(), value.into())]);
+            super::super::Wanted::Lines(&lines, Some(&"db".into())).apply(text)
         };
         for (text, key, value, wanted) in [
             (
@@ -122,11 +184,47 @@ mod tests {
                 "",
                 "[db]\nquick\n!includedir /x\n",
             ),
+            ("[db]\nurl: a?b=c\n", "url", "d", "[db]\nurl: d\n"),
+            (
+                "[db]\n  a = 1\n    2\n  port = 1\n",
+                "port",
+                "2",
+                "[db]\n  a = 1\n    2\n  port = 2\n",
+            ),
         ] {
             assert_eq!(set(text, key, value).as_deref(), Ok(wanted));
             assert_eq!(set(wanted, key, value).as_deref(), Ok(wanted));
         }
         assert!(set("[db]\nport=1\nport=3\n", "port", "2").is_err());
+        for unclear in [
+            "port = 1\n  3",
+            "port = 1\n\n# c\n  3",
+            "a =\n  b\n  port = 1",
+            "port = 1 \\\n3",
+            "Port = 1",
+        ] {
+            assert!(
+                set(&format!("[db]\n{unclear}\n"), "port", "2")
+                    .unwrap_err()
+                    .starts_with("line "),
+                "{unclear}"
+            );
+        }
         assert!(set("", "port", "2\n[a]").is_err());
+    }
+
+    #[test]
+    fn the_undo_knows_the_edit_of_an_earlier_release() {
+        let lines = LineEdits::from([("port".to_owned(), "2".into())]);
+        for (original, edited) in [
+            ("[db]\nport: 1\n", "[db]\nport: 1\nport=2\n"),
+            ("[db]\nport=1\n 3\n", "[db]\nport=2\n 3\n"),
+        ] {
+            assert!(
+                super::super::Wanted::Lines(&lines, Some(&"db".into()))
+                    .results(original)
+                    .contains(&edited.to_owned())
+            );
+        }
     }
 }

@@ -24,16 +24,17 @@ fields! {
         /// Change lines, each identified by its beginning. `{ "PORT=": "8080" }` changes the line that begins with `PORT=`
         /// into `PORT=8080`, also if it is indented, or adds it at the end. A list item such as `- --port=` is added after
         /// the last similar one. The change is refused if several lines begin like this. You see the difference first, and
-        /// the original is kept next to the file.
+        /// the original is kept next to the file, under a hidden name.
         Set {
             /// The file.
             file: Text,
             /// The beginning of each line, and the text after it.
             lines: BTreeMap<String, Text>,
-            /// The path of the saved original; set automatically before the action runs.
+            /// The path of the saved original. Without it, `.NAME.before-…~` next to the file.
             keep: Option<Text> = default,
             /// A section of an INI file, such as `mysqld`. The keys of `lines` are then names of settings in it:
-            /// `{ port: "3307" }` also changes `port = 3306`. A missing setting or section is added.
+            /// `{ port: "3307" }` also changes `port = 3306`. A missing setting or section is added. A setting that may
+            /// continue on another line, or that the file writes in another case, is refused.
             section: Option<Text> = default,
         },
         /// Write a whole file. You see the difference first. An existing file keeps its owner and mode, and its original
@@ -45,7 +46,7 @@ fields! {
             text: Text,
             /// The permissions of a new file, such as `"600"`. Without it, `"644"`.
             mode: Option<String> = default,
-            /// The path of the saved original; set automatically before the action runs.
+            /// The path of the saved original. Without it, `.NAME.before-…~` next to the file.
             keep: Option<Text> = default,
         },
         /// Restore the original, unless someone else changed the file since.
@@ -92,9 +93,23 @@ impl Wanted<'_> {
     fn apply(self, text: &str) -> Result<String, String> {
         match self {
             Self::Lines(lines, None) => lines::apply_edits(text, lines),
-            Self::Lines(lines, Some(section)) => ini::set_in_section(text, section.as_str(), lines),
+            Self::Lines(lines, Some(section)) => {
+                ini::check_unambiguous(text, section.as_str(), lines)?;
+                ini::set_in_section(text, section.as_str(), lines, ini::SEPARATORS)
+            }
             Self::Whole(whole) => Ok(whole.0.clone()),
         }
+    }
+
+    /// What the edit may have made of a text. Releases before 0.5 knew only `=` in a section, and refused less.
+    fn results(self, text: &str) -> Vec<String> {
+        let released = match self {
+            Self::Lines(lines, Some(section)) => {
+                ini::set_in_section(text, section.as_str(), lines, &['=']).ok()
+            }
+            _ => None,
+        };
+        self.apply(text).into_iter().chain(released).collect()
     }
 
     fn is_in(self, text: &str) -> bool {
@@ -220,7 +235,10 @@ impl Spec for Edit {
 
     fn assign_attempt_names(&mut self, tag: &str) {
         if let Self::Set { file, keep, .. } | Self::Write { file, keep, .. } = self {
-            keep.get_or_insert(Text(format!("{file}.before-{tag}")));
+            // Servers that read a whole directory leave out hidden names, or those that end with a tilde.
+            let name = file_name(file.as_str());
+            let directory = file.0.strip_suffix(name).unwrap_or_default();
+            keep.get_or_insert(Text(format!("{directory}.{name}.before-{tag}~")));
         }
     }
 
@@ -283,7 +301,14 @@ impl ActionImpl for Edit {
             return Ok(Report::fails(format!("{file} does not exist")));
         };
         let text = text_of(file, &content)?;
-        let has_lines = wanted.is_in(text);
+        let has_lines = match wanted.apply(text) {
+            Ok(new_text) => new_text == text,
+            Err(why) => {
+                return Ok(Report::fails(format!(
+                    "{file} does not have the required lines: {why}"
+                )));
+            }
+        };
         let summary = if has_lines {
             "has the required lines"
         } else {
@@ -475,10 +500,10 @@ async fn restore(
     let original = text_of(file, &saved).map_err(ActionError::Failed)?;
     let current = current.map(|current| current.bytes).unwrap_or_default();
     if current != saved.bytes {
-        let expected = wanted.apply(original).map_err(ActionError::Failed)?;
-        if current != expected.as_bytes() {
+        let expected = wanted.results(original);
+        if expected.iter().all(|text| current != text.as_bytes()) {
             let changes = diff_lines(
-                &expected,
+                expected.first().map_or(original, String::as_str),
                 &String::from_utf8_lossy(&current),
                 saved.stat.attributes,
                 "",
