@@ -80,7 +80,12 @@ fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<CheckRow>
             });
         }
     }
-    if matching.is_empty() {
+    // A list of hosts promises nothing more. With services, a group's name is probably wrong.
+    if matching.is_empty() && unreadable.is_empty() && inventory.services.is_empty() {
+        rows.push(
+            CheckKind::Inventory.good("no runbook can use it yet, so only its hosts are checked"),
+        );
+    } else if matching.is_empty() {
         let summary = "no runbook is for its groups; to list all, run `firstlight runbooks`";
         rows.push(CheckKind::Inventory.unknown(summary));
         for name in unreadable {

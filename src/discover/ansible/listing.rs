@@ -9,6 +9,8 @@ use runbook::inventory::{model::InventoryVars, scalar_text};
 
 /// The most variables that are looked up for one value. Variables can name each other in a circle.
 const LOOKUPS_MAX: usize = 32;
+/// Each group lists all hosts below it, so the work grows with the square of the depth.
+pub const DEPTH_MAX: usize = 32;
 
 #[derive(Deserialize)]
 pub struct Listing {
@@ -37,6 +39,19 @@ impl Listing {
         let mut value = serde_json::from_slice(json)?;
         unwrap_texts(&mut value);
         serde_json::from_value(value)
+    }
+
+    /// Returns a group with more than [`DEPTH_MAX`] groups above it. Groups in a circle have no end.
+    pub fn too_deep(&self) -> Option<&str> {
+        let mut level: BTreeSet<&String> = self.groups.keys().collect();
+        for _ in 0..=DEPTH_MAX {
+            level = level
+                .iter()
+                .filter_map(|name| self.groups.get(*name))
+                .flat_map(|group| &group.children)
+                .collect();
+        }
+        level.first().map(|name| name.as_str())
     }
 
     /// Returns every group that has hosts, with its own hosts and those of its children.

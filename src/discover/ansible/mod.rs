@@ -53,6 +53,12 @@ pub fn discover(args: &DiscoverArgs, file: &Path) -> Result<Exit> {
             "{name} is not the JSON of Ansible's hosts: {error}. {ADVICE}"
         ))
     })?;
+    if let Some(group) = listing.too_deep() {
+        return Err(bad_input(format!(
+            "in {name}, the group `{group}` is nested more than {} levels deep, or in a circle. Remove it from the `children` of its parent",
+            listing::DEPTH_MAX
+        )));
+    }
     let mut import = Import {
         args,
         yaml: YamlWriter::default(),
@@ -148,7 +154,12 @@ impl<'a> Import<'a> {
         for (host, vars) in vars.iter().filter(|(host, _)| chosen.contains(*host)) {
             match self.reach(host, vars) {
                 Ok(reach) => drop(reachable.insert(*host, (reach, vars))),
-                Err(why) => self.note(host, &format!("LEFT OUT, because {why}. Correct the JSON, or add it to the inventory by hand")),
+                Err(why) => {
+                    self.yaml.line(&text::clean::line(format!(
+                        "# LEFT OUT: {host}, because {why}"
+                    )));
+                    self.note(host, &format!("LEFT OUT, because {why}. Correct the JSON, or add it to the inventory by hand"));
+                }
             }
         }
         if reachable.is_empty() {

@@ -150,6 +150,22 @@ fn an_inventory_is_written_from_ansible_without_its_secrets() {
         home.run("discover x --ansible - --group web", &listing, 3)
             .contains("`office` or `prod`")
     );
+    assert!(
+        home.read(".config/firstlight/all.yaml")
+            .unwrap()
+            .contains("# LEFT OUT: win")
+    );
+    let local = json!({ "_meta": { "hostvars": { "a": { "ansible_connection": "local" } } }, "web": { "hosts": ["a"] } });
+    home.run("discover here --ansible -", &local.to_string(), 0);
+    home.run("doctor here", "", 0);
+    let mut deep = local;
+    for level in 0..5_000 {
+        deep[format!("g{level}")] = json!({ "children": [format!("g{}", level + 1)] });
+    }
+    assert!(
+        home.run("discover x --ansible -", &deep.to_string(), 3)
+            .contains("levels deep")
+    );
     for wrong in ["", "[db]\ndb1\n", "{}", r#"{ "_meta": {} }"#] {
         assert!(
             home.run("discover x --ansible -", wrong, 3)
