@@ -89,7 +89,7 @@ branches:
 host_columns:
   - title: data
     on: members
-    after: { seen: { from: seen, list: rows, show: [data] }, aside: renamed, restore: restored, put-back: "" }
+    after: { seen: { from: seen, list: rows, show: [data] }, aside: renamed, restore: restored }
   - title: revision
     on: members
     after:
@@ -594,6 +594,7 @@ phases:
           {{ cluster.name }} since the restore.
         on_return: >-
           The new cluster has {{ outputs.founders.members }} of the members. Do not let its etcd start with the old data. Add it:
+
           firstlight start etcd-replace-member --cluster {{ cluster.name }}
         guard:
           - etcd_plan:

@@ -214,9 +214,12 @@
     - replica: { blank: true }
       say: no old data is left in the log's directory
   on_return: >-
-    Its scheduler may have started with the host, using a log from before the recovery. Stop it and rename that
-    log: {{ service.scheduler.stop }} ; sudo mv {{ host.log_dir }} {{ host.log_dir }}.old ; do not initialize a
-    new one. Without a log, the scheduler copies it from the others.
+    Its scheduler may have started with the host, using a log from before the recovery. Stop it and rename that log;
+    do not initialize a new one. Without a log, the scheduler copies it from the others:
+
+    {{ service.scheduler.stop }} ;
+
+    sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
 
 - id: copy-log
   title: Write the recovered log

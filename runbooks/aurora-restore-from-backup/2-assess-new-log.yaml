@@ -127,9 +127,12 @@
       say: no old data is left in the log's directory
   watch: { isolation: { running: {} }, stops: scheduler, until: commit }
   on_return: >-
-    Its scheduler may have started with the host, using a log from before the restore. Stop it and rename that
-    log: {{ service.scheduler.stop }} ; sudo mv {{ host.log_dir }} {{ host.log_dir }}.old ; do not initialize a
-    new one. Without a log, the scheduler copies it from the others.
+    Its scheduler may have started with the host, using a log from before the restore. Stop it and rename that log;
+    do not initialize a new one. Without a log, the scheduler copies it from the others:
+
+    {{ service.scheduler.stop }} ;
+
+    sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
 
 - id: prove-isolation
   title: Prove that every scheduler is isolated

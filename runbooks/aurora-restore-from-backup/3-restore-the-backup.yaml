@@ -480,7 +480,7 @@
   decision:
     headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
     means: >-
-      {{ outputs.doomed.gone_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
+      {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
     costs: >-
       {{ session.unread }} IS BACK, and nothing from its log is in this backup. If that log may be good,
       abort (A): another session checks all logs.

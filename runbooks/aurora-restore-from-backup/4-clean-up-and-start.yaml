@@ -291,8 +291,11 @@
   holds_until: still-run
   undo: { unneeded: "a cluster needs its schedulers" }
   on_return: >-
-    Restart its scheduler last, also if it runs already: it may run with the flags that isolate it from the Mesos master.
-    {{ service.scheduler.stop }} ; {{ service.scheduler.start }}
+    Restart its scheduler last, also if it runs already, so that it has its normal flags:
+
+    {{ service.scheduler.stop }} ;
+
+    {{ service.scheduler.start }}
   guard:
     - service: { free: {} }
     - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }

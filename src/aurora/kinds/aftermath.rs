@@ -36,7 +36,7 @@ pub(super) fn describe_paused(updates: &RevertedSection, which: &[RevertedChange
         + &text_if(more > 0, format!(" and {more} more"));
     text_if(
         !jobs.is_empty(),
-        format!(" Paused until the owner runs `aurora update resume`: {names}."),
+        format!(" Updates paused until the owner runs `aurora update resume`: {names}."),
     )
 }
 

@@ -69,9 +69,12 @@ impl ClusterWatch {
         let (down, tasks) = tokio::join!(join_all(checks), self.task_count_text());
         let down: Vec<&str> = down.into_iter().flatten().collect();
         let (total, up) = (self.ports.len(), self.ports.len() - down.len());
-        // If most schedulers are down, they were stopped on purpose, and their names are not useful.
-        let has_failed = up > down.len() && !down.is_empty();
-        let down_names = text_if(has_failed, format!(", {} DOWN", down.join(", ")));
+        // If most schedulers are down, their names are not useful.
+        let has_failed = !down.is_empty();
+        let down_names = text_if(
+            has_failed && up > down.len(),
+            format!(", {} DOWN", down.join(", ")),
+        );
         let schedulers = (total > 0).then(|| format!("{up} of {total} up{down_names}"));
         (schedulers.into_iter().chain(tasks).joined(", "), has_failed)
     }

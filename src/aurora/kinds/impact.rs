@@ -29,6 +29,7 @@ use aurora::{
         RestoreImpact as Assessment, RevertedChange, TaskFate, TaskTable, assess, predict,
     },
     mesos::state::FrameworkStatus,
+    replay::Setback,
 };
 
 fields! {
@@ -42,6 +43,7 @@ fields! {
     ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
     /// - `total`: all killed tasks, for a phrase, such as `7 tasks`
     /// - `messages`: a `text` for each owner (`to`), which the wizard offers; `messages_file` has all of them
+    /// - `setbacks_text`: with `plans`, the releases, instances, quotas and cron jobs that go back
     /// - `to_act`: the first owners who have to do something, and what
     /// - `updates`, `updated_jobs`: the updates that resume, for `pause_updates`, and their jobs; `drain_commands`: how to
     ///   end the drains that resume
@@ -89,6 +91,7 @@ outputs! {
         killed_jobs_omitted: usize,
         totals: Value,
         to_act: Vec<String>,
+        setbacks_text: String,
         messages_file: Option<Value>,
         goes_on_if_paused: String,
         verdict: Value,
@@ -245,10 +248,13 @@ impl Probe for Impact {
         let mut details = Vec::new();
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         outputs.master_lists = master_lists;
+        let setbacks = self.setbacks(context).await.unwrap_or_default();
+        outputs.setbacks_text = describe_setbacks(&setbacks);
         let messages = OwnerMessages::new(
             &context.env.inventory.cluster,
             &impact,
             &self.adopted_jobs(context),
+            &setbacks,
         );
         (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
         // A staged backup no longer needs the host that it came from.
@@ -271,6 +277,20 @@ impl Probe for Impact {
 }
 
 impl Impact {
+    /// The changes in the log that this file lacks, if a comparison of plans has included the file.
+    async fn setbacks(&self, context: &Context<'_>) -> Option<Vec<Setback>> {
+        let saved = context
+            .first_result(self.plans.as_ref()?)?
+            .get("setbacks")?;
+        let all: Vec<(Text, Vec<Setback>)> =
+            serde_json::from_slice(&context.read_evidence(saved).await.ok()?).ok()?;
+        Some(
+            all.into_iter()
+                .find(|(sha256, _)| Some(sha256) == self.sha256.as_ref())?
+                .1,
+        )
+    }
+
     fn adopted_jobs<'a>(&'a self, context: &'a Context<'_>) -> Vec<&'a str> {
         let made = self
             .plans
@@ -515,6 +535,20 @@ pub(super) fn lost_jobs(impact: &Assessment) -> Vec<String> {
         .map(|item| clean::line(&item.name))
         .collect();
     gone.into_iter().collect()
+}
+
+/// Empty if there are none. Jobs that are lost or come back have their own sentences.
+fn describe_setbacks(setbacks: &[Setback]) -> String {
+    let mut all = setbacks
+        .iter()
+        .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
+    let names = clean::line(all.by_ref().take(LOST_JOBS_SHOWN_MAX).joined(", "));
+    let more = phrase(
+        ", and ",
+        Some(all.count()).filter(|more| *more > 0),
+        " more",
+    );
+    text_if(!names.is_empty(), format!("Also lost: {names}{more}."))
 }
 
 /// Describes these jobs in a sentence; empty if there are none.

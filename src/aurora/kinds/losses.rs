@@ -29,7 +29,11 @@ pub(super) fn predicted(outputs: &Value) -> Loss {
         messages_file: non_empty(text(&outputs["messages_file"], "path")),
         jobs: predicted_kills(outputs),
         to_create: texts(outputs, "gone").map(str::to_owned).collect(),
-        changes: reverted_lines(outputs, false),
+        changes: non_empty(text(outputs, "setbacks_text"))
+            .map(plain)
+            .into_iter()
+            .chain(reverted_lines(outputs, false))
+            .collect(),
         details: prediction_lines(outputs),
         files: saved_files(outputs),
         ..Loss::default()

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::impact::{jobs_with_kills, lost_jobs};
 use actions::prelude::*;
-use aurora::impact::{RestoreImpact, RevertedChange};
+use aurora::{
+    impact::{RestoreImpact, RevertedChange},
+    replay::Setback,
+};
 use text::words::count;
 
 /// The journal keeps this many messages, and lines of each. The saved file has all.
@@ -17,6 +20,8 @@ enum Duty {
     ResumeUpdate,
     CheckUpdate,
     Deploy,
+    RepeatChange,
+    SetQuota,
 }
 
 impl Duty {
@@ -26,6 +31,8 @@ impl Duty {
             Self::Create { kills } => format!("{} killed. The job is lost: create it again", count(kills, "task")),
             Self::ResumeUpdate => format!("its update is paused until you run `aurora update resume {cluster}/{job}`"),
             Self::CheckUpdate => format!("its update goes on, unless we pause it. Check it with `aurora update info {cluster}/{job}`"),
+            Self::RepeatChange => "its latest changes are lost. Make them again, unless they were a mistake".to_owned(),
+            Self::SetQuota => "the latest change of this role's quota is lost. Have it set again".to_owned(),
             Self::Deploy => "its tasks keep running, but Aurora may have an older configuration. Deploy it again".to_owned(),
         }
     }
@@ -38,6 +45,8 @@ impl Duty {
             Self::ResumeUpdate => "resume the update of",
             Self::CheckUpdate => "check the update of",
             Self::Deploy => "deploy",
+            Self::RepeatChange => "repeat the lost change of",
+            Self::SetQuota => "set the lost quota of",
         })
     }
 }
@@ -48,8 +57,17 @@ pub(super) struct OwnerMessages<'a> {
 }
 
 impl<'a> OwnerMessages<'a> {
-    pub fn new(cluster: &'a str, impact: &RestoreImpact, adopted: &[&str]) -> Self {
+    pub fn new(
+        cluster: &'a str,
+        impact: &RestoreImpact,
+        adopted: &[&str],
+        setbacks: &[Setback],
+    ) -> Self {
         let mut gone = BTreeSet::from_iter(lost_jobs(impact));
+        gone.extend(setbacks.iter().filter_map(|setback| match setback {
+            Setback::Job(job) => Some(job.clone()),
+            _ => None,
+        }));
         let mut duties: Vec<(&str, Duty)> = Vec::new();
         for (job, kills) in jobs_with_kills(impact) {
             duties.push((
@@ -72,6 +90,13 @@ impl<'a> OwnerMessages<'a> {
                 _ => return None,
             };
             Some((update.name.split(' ').next()?, duty))
+        }));
+        duties.extend(setbacks.iter().filter_map(|setback| match setback {
+            Setback::Release(job) | Setback::Instances(job) | Setback::CronJob(job) => {
+                Some((job.as_str(), Duty::RepeatChange))
+            }
+            Setback::Quota(role) => Some((role.as_str(), Duty::SetQuota)),
+            Setback::Job(_) | Setback::RevivedJob(_) => None,
         }));
         duties.extend(adopted.iter().map(|job| (*job, Duty::Deploy)));
 
@@ -108,7 +133,7 @@ impl<'a> OwnerMessages<'a> {
             .map(|(job, duty)| format!("- {job}: {}.", duty.sentence(cluster, job)));
         let more = duties.len().saturating_sub(lines_max);
         format!(
-            "We are restoring Aurora on {cluster} from a backup. For your jobs, that means:\n{}{}",
+            "The restore of Aurora on {cluster} from a backup means this for your jobs:\n{}{}",
             lines.take(lines_max).joined("\n"),
             text_if(more > 0, format!("\n- and {more} more"))
         )
@@ -123,14 +148,24 @@ impl<'a> OwnerMessages<'a> {
         first.chain((more > 0).then(|| json!({ "to": count(more, "more owner"), "text": "The file has their messages." }))).collect()
     }
 
-    /// The output `to_act`.
+    /// The output `to_act`. The largest lost jobs come first.
     pub fn to_act(&self) -> Vec<String> {
-        const SHOWN_MAX: usize = 3;
-        let mut all = self.by_owner.iter().flat_map(|(owner, duties)| {
-            duties
-                .iter()
-                .filter_map(move |(job, duty)| Some(format!("{owner}: {} {job}", duty.verb()?)))
+        const SHOWN_MAX: usize = 8;
+        let mut all: Vec<_> = self
+            .by_owner
+            .iter()
+            .flat_map(|(owner, duties)| duties.iter().map(move |(job, duty)| (owner, job, duty)))
+            .collect();
+        all.sort_by_key(|(.., duty)| {
+            std::cmp::Reverse(if let Duty::Create { kills } = duty {
+                Some(kills)
+            } else {
+                None
+            })
         });
+        let mut all = all
+            .into_iter()
+            .filter_map(|(owner, job, duty)| Some(format!("{owner}: {} {job}", duty.verb()?)));
         let mut shown: Vec<_> = all.by_ref().take(SHOWN_MAX).collect();
         shown.extend(
             Some(all.count())
@@ -146,5 +181,32 @@ impl<'a> OwnerMessages<'a> {
             .iter()
             .map(|(to, duties)| format!("To {to}:\n{}\n", self.text(duties, usize::MAX)))
             .joined("\n")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use aurora::impact::{BackupSide, LiveSide, assess};
+
+    use super::{OwnerMessages, Setback};
+
+    #[test]
+    fn the_file_has_every_owner_and_the_lists_count_the_rest() {
+        let impact = assess(
+            &BackupSide::default(),
+            &LiveSide::without_answers(String::new()),
+        );
+        let mut setbacks: Vec<_> = (0..60)
+            .map(|number| Setback::Quota(format!("team{number}")))
+            .collect();
+        setbacks.push(Setback::Job("www/prod/shop".to_owned()));
+        let messages = OwnerMessages::new("west", &impact, &[], &setbacks);
+        assert_eq!(messages.file().matches("To the role ").count(), 61);
+        assert_eq!(messages.listed().last().unwrap()["to"], "11 more owners");
+        let to_act = messages.to_act();
+        assert_eq!(
+            (&*to_act[0], &*to_act[8]),
+            ("the role www: create www/prod/shop", "and 53 more")
+        );
     }
 }

@@ -168,7 +168,7 @@ fn the_permanent_losses_of_a_commit_are_visible() {
     let doomed = json!({
         "kills": 120, "total": "134 tasks", "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
         "unknown_text": "",
-        "gone_text": "payments/prod/refunds will be GONE: someone has to create it again.",
+        "setbacks_text": "", "gone_text": "payments/prod/refunds will be GONE: someone has to create it again.",
         "goes_on": "3 updates and drains from the backup resume, and may kill more tasks: media/prod/origin, \
                     search/prod/indexer, agent-08.".repeat(4),
         "killed_jobs": (0..40).map(job).collect::<Vec<_>>(),

@@ -6,7 +6,7 @@ use super::{place::Settings, store::Store, task::RawTask};
 use crate::tbinary::TBinaryError;
 use text::digest::sha256_hex;
 
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Setback {
     Job(String),
     /// A job that was killed, or has ended, runs again.

@@ -213,6 +213,8 @@ impl Comparison {
         // On a running cluster, changes and backups keep coming until the stop.
         let is_same = |now: &Offer| {
             now.way == before.way
+                // The file of the replay has been copied to a host, and is now the newest backup.
+                || (before.way, now.way) == (Way::Replay, Way::Backup) && now.at_ms.is_some() && now.at_ms == before.at_ms
                 || before.loses_nothing()
                     && now.loses_nothing()
                     && ![now.way, before.way].contains(&Way::Log)

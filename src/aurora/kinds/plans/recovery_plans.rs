@@ -37,6 +37,7 @@ fields! {
     ///   and `reach` says how far back they go
     /// - with `chosen`: `stands` is `yes` if that plan needs no new decision, and otherwise `differs` says why.
     ///   `survivor` is `copy`, `repair` or `restore`
+    /// - `setbacks`: with `save`, a file that tells `impact` which known changes each file lacks
     /// - with `save`: `backups`, a list as that of `backups` with the files that were made, on the host `local`. `file` is
     ///   the path of the last one, or `none`. `path` is the file of the chosen plan, and `state` the newest known state.
     ///   `adoptable` is a table of the jobs for `adopt`. An entry that kills no other task than the newest backup has
@@ -74,7 +75,7 @@ fields! {
 impl Spec for RecoveryPlans {
     fn outputs(&self) -> Option<Vec<String>> {
         let names = "best no_recommendation first adopt log backup warning page master_lists file_on back also_read logs \
-             moments suspect reach stands differs survivor backups file path state adoptable best_backup";
+             moments suspect reach stands differs survivor backups file path state adoptable best_backup setbacks";
         Some(names.split(' ').map(str::to_owned).collect())
     }
 
@@ -521,8 +522,13 @@ impl RecoveryPlans {
             .filter(|way| matches!(way, Way::Adopt | Way::Moment))
             .or(comparison.best().map(|best| best.way));
         let mut entries = Vec::new();
+        let mut setbacks: Vec<_> = built
+            .plain
+            .iter()
+            .map(|(entry, costs)| json!([entry["sha256"], costs.setbacks]))
+            .collect();
         for (base, file) in files {
-            let own = Some(file.costs.offer.way);
+            let (own, lacks) = (Some(file.costs.offer.way), json!(file.costs.setbacks));
             let mut entry = file
                 .save(context, base, &plain, details)
                 .await
@@ -532,9 +538,18 @@ impl RecoveryPlans {
                 &mut outputs,
                 &json!({ "file": entry.get("path"), "path": entry.get("path").filter(|_| own == way) }),
             );
+            setbacks.push(json!([entry.get("sha256"), lacks]));
             entries.push(entry);
         }
         add_member(&mut outputs, "backups", entries.into());
+        let setbacks = json!(setbacks).to_string().into_bytes();
+        add_member(
+            &mut outputs,
+            "setbacks",
+            context
+                .save_as_output("setbacks.json", setbacks, details)
+                .await,
+        );
         Ok(outputs)
     }
 }
