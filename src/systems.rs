@@ -42,5 +42,6 @@ pub static HOOKS: Hooks = Hooks {
     remaining_repairs: |state, host| crate::cli::settle::check_repaired(state, host).err(),
     observer: drills::recorder,
     debrief: drills::debrief_of,
+    complaint: drills::complaint_of,
     build_report: drills::build_report,
 };

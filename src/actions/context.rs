@@ -401,7 +401,9 @@ impl From<HostError> for ActionError {
             HostError::ConnectionLost { .. } => {
                 Self::InDoubt(format!("{error}; it is unknown whether it happened"))
             }
-            HostError::PreconditionFailed(_) => Self::Refused(error.to_string()),
+            HostError::PreconditionFailed(_) => {
+                Self::Refused(error.to_string()).with_cause(session::Cause::ChangedSinceGuard)
+            }
             HostError::NotFound(_)
             | HostError::Denied { .. }
             | HostError::TooLarge { .. }

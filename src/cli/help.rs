@@ -155,6 +155,15 @@ mod tests {
     }
 
     #[test]
+    fn the_short_help_fits_on_one_screen() {
+        let help = short();
+        assert!(
+            help.lines().count() < 24 && help.lines().all(|line| line.chars().count() <= 80),
+            "{help}"
+        );
+    }
+
+    #[test]
     fn only_interactive_commands_show_the_plain_option() {
         let mut command = command();
         command.build();

@@ -15,7 +15,11 @@ use driver::{
     input_file,
     own_runbooks::{names, search_dirs},
 };
-use runbook::{load_runbook, locate::FILE_BYTES_MAX, markdown::runbook_from_page};
+use runbook::{
+    load_runbook,
+    locate::FILE_BYTES_MAX,
+    markdown::{ImportError, runbook_from_page},
+};
 use text::words::count;
 
 #[derive(clap::Args)]
@@ -25,6 +29,9 @@ pub struct NewArgs {
     /// Make a checklist from this Markdown page, or from standard input with `-`. Its commands are shown, and never run.
     #[arg(long, value_name = "PAGE", conflicts_with_all = ["drill", "practice"])]
     from: Option<PathBuf>,
+    /// Import only the section with this heading, and its subsections. Write `OUTER > INNER` if several have it.
+    #[arg(long, value_name = "HEADING", requires = "from")]
+    section: Option<String>,
     /// Create a file with surprises for a drill instead. Its name is then a path, such as monday.yaml.
     #[arg(long)]
     drill: bool,
@@ -39,12 +46,12 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
     } else if args.practice {
         scripted::create_from_template(&args.name)
     } else {
-        new_runbook(&args.name, args.from.as_deref())
+        new_runbook(&args.name, args.from.as_deref(), args.section.as_deref())
     }
 }
 
 /// Creates a runbook that already runs.
-fn new_runbook(name: &str, page: Option<&Path>) -> anyhow::Result<()> {
+fn new_runbook(name: &str, page: Option<&Path>, section: Option<&str>) -> anyhow::Result<()> {
     let is_valid = name.starts_with(|char: char| char.is_ascii_lowercase())
         && name
             .chars()
@@ -60,7 +67,7 @@ fn new_runbook(name: &str, page: Option<&Path>) -> anyhow::Result<()> {
         )));
     }
     let (text, advice) = match page {
-        Some(page) => import_page(name, page)?,
+        Some(page) => import_page(name, page, section)?,
         None => (
             include_str!("../../assets/new-runbook.yaml").replace("NEW-RUNBOOK", name),
             format!("Edit it, and check it with `firstlight lint {name}`."),
@@ -82,7 +89,7 @@ fn new_runbook(name: &str, page: Option<&Path>) -> anyhow::Result<()> {
 }
 
 /// Returns the runbook for a Markdown page, and what to do next.
-fn import_page(name: &str, page: &Path) -> anyhow::Result<(String, String)> {
+fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result<(String, String)> {
     let file = page.display();
     let bytes = input_file::read_or_stdin(page, FILE_BYTES_MAX)
         .with_context(|| format!("reading the page {file}"))?;
@@ -101,21 +108,39 @@ fn import_page(name: &str, page: &Path) -> anyhow::Result<(String, String)> {
             "{file} is HTML: export the page as Markdown, or convert it with `pandoc -t gfm`"
         )));
     }
-    let yaml = runbook_from_page(name, markdown).ok_or_else(|| {
-        bad_input(format!("{file} has no steps: begin each one with `- ` or `1. `, or put it below a heading with `## `"))
+    let imported = runbook_from_page(name, markdown, section).map_err(|error| {
+        bad_input(match error {
+            ImportError::Empty => format!("{file} has no steps: it has no text"),
+            ImportError::UnclearSection(all) if all.is_empty() => {
+                format!("{file} has no sections: leave --section out")
+            }
+            ImportError::UnclearSection(all) => format!(
+                "--section has to name exactly one of the sections of {file}:\n  {}",
+                all.join("\n  ")
+            ),
+        })
     })?;
     let yaml = format!(
-        "# A person does each step. Firstlight shows `by_hand`, and never runs it.\n{yaml}"
+        "# A person does each step. Firstlight shows `instructions`, and never runs them.\n{}",
+        imported.yaml
     );
-    let runbook = load_runbook("the new runbook", yaml.as_bytes()).map_err(|problems| {
+    load_runbook("the new runbook", yaml.as_bytes()).map_err(|problems| {
         bad_input(format!(
-            "{problems}\nNothing was written. Use a shorter name, or split {file}"
+            "{problems}\nNothing was written. Use a shorter name, or import a part of {file} with --section"
         ))
     })?;
+    let sections = imported.sections.iter().map(|(title, steps)| {
+        format!(
+            "  {}: {}\n",
+            text::clean::line(title),
+            count(*steps as u64, "step")
+        )
+    });
     let advice = format!(
-        "It has {} in {}. Compare them with the page:\n  firstlight plan {name} --outline\n  firstlight start {name}",
-        count(runbook.all_steps().count() as u64, "step"),
-        count(runbook.phases.len() as u64, "phase"),
+        "The wizard shows these sections in order:\n{}\
+         Is one an alternative or a rollback? In the wizard, S skips it.\n\
+         `--section HEADING` imports a single one.\n  firstlight plan {name}\n  firstlight start {name}",
+        sections.collect::<String>()
     );
     Ok((yaml, advice))
 }

@@ -15,7 +15,7 @@ use driver::{
     page::TextPage,
     plain::terminal as plain,
     run::{Frontend, OpenSession, SessionSetup, has_terminal, reopen, run_and_print_paths},
-    sessions::{RECENT_SESSIONS_MAX, listing_line, replay, status_line},
+    sessions::{RECENT_SESSIONS_MAX, listing_line, status_line},
 };
 use engine::journal::{SessionStore, StoredStatus, UnfinishedSession};
 use runbook::Mode;
@@ -107,12 +107,10 @@ pub fn resume_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result
     with_practice_cluster(session, |session| run_in_wizard(sessions, session))
 }
 
-/// Runs a session with the wizard, and then the runbook that follows it. A drill ends with its debrief.
+/// Runs a session with the wizard, and then the runbook that follows it.
 fn run_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> {
     let id = session.id.clone();
-    let is_chained = session.is_driver()
-        && !session.state.is_over()
-        && !crate::drills::is_drill(session.dir.path());
+    let is_chained = session.is_driver() && !session.state.is_over();
     let frontend = if is_chained {
         Frontend::ChainedWizard
     } else {
@@ -121,21 +119,8 @@ fn run_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> 
     let exit = run_and_print_paths(sessions, session, frontend, &HOOKS)?;
     if exit == Exit::Left {
         tell!("It is not finished. Continue it with `firstlight resume {id}`.");
-    } else if is_chained
-        && let Ok((records, _)) = sessions.open_read_only(&id)
-        && let Ok(state) = replay(records)
-        && let Some(next) = state.next_runbook()
-    {
-        let setup = SessionSetup {
-            source: locate::runbook_for(next, state.inventory())?,
-            inventory_name: state.session.opened.inventory_name.clone(),
-            inventory: state.inventory().clone(),
-            mode: state.session.opened.mode,
-        };
-        return run_in_wizard(
-            sessions,
-            setup.open(sessions, UnfinishedPolicy::AllowUnchanged)?,
-        );
+    } else if is_chained && let Some(next) = driver::run::open_next(sessions, &id)? {
+        return run_in_wizard(sessions, next);
     }
     Ok(exit)
 }

@@ -34,6 +34,8 @@ pub struct Debrief {
     /// From the start to the first decision about the recovery.
     pub diagnosis_ms: Option<u64>,
     pub outage: Outage,
+    /// True if users would still report the same.
+    pub has_complaint_left: bool,
     /// Lost tasks or revisions.
     pub lost: DrillLoss,
     /// The loss of the best recovery, as far as the session's own checks show it.
@@ -184,6 +186,8 @@ pub fn compute_debrief(
             .since(began),
         diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
         outage,
+        has_complaint_left: reader.has_complaint
+            && (outage == Outage::None || !system.rules().answers_complaint(state)),
         loss_by_guessing: system.rules().loss_by_guessing(state),
         to_repair: status
             .remains

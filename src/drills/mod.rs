@@ -155,7 +155,16 @@ fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
         .transpose()?;
     let seed = match args.seed {
         Some(seed) => seed,
-        None => choose_seed(system, wanted.as_ref())?,
+        None => loop {
+            let seed = choose_seed(system, wanted.as_ref())?;
+            // Surprises wait for the steps of a restore.
+            if wanted.is_some()
+                || args.surprises.is_none()
+                || DrillFault::from_seed(system, seed)?.follow_up.is_empty()
+            {
+                break seed;
+            }
+        },
     };
     let fault = DrillFault::from_seed(system, seed)?;
     anyhow::ensure!(
@@ -295,9 +304,12 @@ fn drive_session(
         return drive_headless(sessions, session, answers);
     }
     let id = session.id.clone();
-    let exit = run_session(sessions, session, Frontend::Wizard, &HOOKS)?;
+    let exit = run_session(sessions, session, Frontend::ChainedWizard, &HOOKS)?;
     print_resume_hint(exit, &id);
-    Ok(exit)
+    match driver::run::open_next(sessions, &id)? {
+        Some(next) => drive_session(sessions, next, None),
+        None => Ok(exit),
+    }
 }
 
 /// Recovers without a person. If a host has died meanwhile, excludes it and continues. If a disk has filled up, frees
@@ -354,8 +366,16 @@ pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option
     })
 }
 
-pub fn is_drill(session_dir: &std::path::Path) -> bool {
-    !matches!(DrillRecord::read(session_dir), Ok(None))
+/// What users report in this drill, if the cluster itself looks healthy.
+pub fn complaint_of(session_dir: &Path) -> Option<&'static str> {
+    Some(
+        DrillRecord::read(session_dir)
+            .ok()??
+            .fault()
+            .ok()?
+            .complaint,
+    )
+    .filter(|text| !text.is_empty())
 }
 
 /// The debrief for the wizard. [`finish`] reports a record that cannot be read.

@@ -79,6 +79,15 @@ pub fn lines(
     if !fault.best_recovery.is_empty() {
         page.field("best way", describe_best_recovery(fault, debrief));
     }
+    if let left @ 1.. = record.surprises.len().saturating_sub(record.happened.len()) {
+        page.field(
+            "left out",
+            format!(
+                "{}, for steps that this recovery did not reach",
+                count(left as u64, "surprise")
+            ),
+        );
+    }
     add_timeline(&mut page, debrief);
     page.section(
         "Not as recommended",
@@ -141,7 +150,7 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
                 "It is UNKNOWN whether the cluster is up.".to_owned(),
             );
         }
-        (Outage::None, _) if !fault.complaint.is_empty() => (
+        _ if debrief.has_complaint_left => (
             TextRole::Bad,
             "NOT RECOVERED: the cluster is up, but the mistake was not undone.".to_owned(),
         ),
@@ -158,7 +167,14 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
         ),
         (_, Some((0, _))) => (
             TextRole::Good,
-            "RECOVERED, with the smallest loss that was possible without guessing.".to_owned(),
+            format!(
+                "RECOVERED, with the smallest loss that was possible{}.",
+                if debrief.loss_by_guessing.is_some() {
+                    " without guessing"
+                } else {
+                    ""
+                }
+            ),
         ),
         (_, Some((more, unit))) => (
             TextRole::Warn,
@@ -182,7 +198,7 @@ fn describe_outage(outage: Outage) -> String {
     match outage {
         Outage::None => "none: the cluster stayed up".to_owned(),
         Outage::Ended(ms, true) => format!("{}, from the start of the drill", duration(ms)),
-        Outage::Ended(ms, false) => format!("{}: you stopped a cluster that was up", duration(ms)),
+        Outage::Ended(ms, false) => format!("{}, from your stop; it was up before", duration(ms)),
         Outage::Ongoing => "not over: the cluster was still down at the end".to_owned(),
         Outage::Unknown => "unknown".to_owned(),
     }

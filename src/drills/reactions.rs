@@ -45,7 +45,9 @@ pub fn list_incidents(
     let began_ms = state.session.opened_at.utc_ms;
     let surprises = happened
         .iter()
-        .filter(|surprise| surprise.failed.is_some() || !was_dead(records, happened, surprise))
+        .filter(|surprise| {
+            surprise.failed.is_some() || !changed_nothing(records, happened, surprise)
+        })
         .map(|surprise| {
             let noticed = records_since(records, surprise.at_ms)
                 .find(|record| reveals(records, &record.event, surprise));
@@ -59,9 +61,9 @@ pub fn list_incidents(
                     && surprise.failed.is_none(),
             }
         });
-    let planned = happened
-        .iter()
-        .filter(|surprise| surprise.what == SurpriseKind::HostReturns);
+    let planned = happened.iter().filter(|surprise| {
+        surprise.what == SurpriseKind::HostReturns && !changed_nothing(records, happened, surprise)
+    });
     let mut returned_hosts: Vec<_> = planned
         .filter_map(|surprise| surprise.host.as_deref())
         .collect();
@@ -100,8 +102,8 @@ pub fn list_incidents(
     surprises.chain(returned).collect()
 }
 
-/// True if a host was to die that was dead already.
-fn was_dead(
+/// True if a host was to die that was dead already, or to return that was back already.
+fn changed_nothing(
     records: &[JournalRecord],
     all: &[TriggeredSurprise],
     surprise: &TriggeredSurprise,
@@ -129,11 +131,10 @@ fn was_dead(
             };
             (surprise.host.as_deref() == Some(host.as_str())).then_some((record.at.utc_ms, is_dead))
         });
-    surprise.what == SurpriseKind::HostDies
-        && planned
-            .chain(seen)
-            .max()
-            .is_some_and(|(_, is_dead)| is_dead)
+    matches!(
+        (surprise.what, planned.chain(seen).max()),
+        (SurpriseKind::HostDies, Some((_, true))) | (SurpriseKind::HostReturns, Some((_, false)))
+    )
 }
 
 fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
@@ -249,7 +250,15 @@ fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurpris
             }
             Outcome::InDoubt { why } => (host_of(records, *attempt), None, why.as_str()),
             Outcome::Done(report) => {
-                return happened.file.is_some() && report.outputs.get("differs").is_some();
+                let mut unfit = super::rules::array_member(&report.outputs, "backups")
+                    .iter()
+                    .filter(|entry| entry["fit"] == "no");
+                return happened.file.is_some() && report.outputs.get("differs").is_some()
+                    || unfit.any(|entry| {
+                        entry["name"]
+                            .as_str()
+                            .is_some_and(|name| happened.has_damaged(name))
+                    });
             }
             Outcome::Cancelled { .. } => return false,
         },

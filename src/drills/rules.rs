@@ -56,6 +56,11 @@ pub trait DrillRules: Sync {
         DrillLoss::Unknown
     }
 
+    /// False if the restored state still has the mistake that users have reported.
+    fn answers_complaint(&self, _: &State) -> bool {
+        true
+    }
+
     /// The loss of an offered recovery that guesses, and so is never recommended.
     fn loss_by_guessing(&self, _: &State) -> Option<u64> {
         None

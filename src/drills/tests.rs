@@ -210,7 +210,7 @@ impl Drill {
 
     fn trigger(&mut self, what: SurpriseKind, host: Option<&str>, file: Option<&str>) {
         self.record.happened.push(TriggeredSurprise {
-            number: 0,
+            number: self.record.happened.len(),
             at_ms: self.now.utc_ms,
             what,
             host: host.map(str::to_owned),
@@ -496,6 +496,24 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
         times(&drill.debrief()).last().unwrap(),
         &("Stop every member", 24)
     );
+}
+
+#[test]
+fn a_host_dies_or_returns_only_once_in_a_row() {
+    use SurpriseKind::{HostDies, HostReturns};
+    let mut drill = Drill::new();
+    drill.up_to_the_backup();
+    for what in [HostDies, HostDies, HostReturns, HostReturns] {
+        drill.wait(1);
+        drill.trigger(what, Some("m2"), None);
+    }
+    let kinds: Vec<_> = drill
+        .debrief()
+        .incidents
+        .iter()
+        .filter_map(|incident| incident.kind)
+        .collect();
+    assert_eq!(kinds, [HostDies, HostReturns]);
 }
 
 #[test]

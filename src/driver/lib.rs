@@ -16,6 +16,7 @@ pub mod connect;
 pub mod corrected_inventory;
 mod debug_log;
 pub mod exit;
+mod forecast;
 pub mod headless;
 mod host_watch;
 pub mod input_file;
@@ -54,6 +55,8 @@ pub struct Hooks {
     pub observer: fn(&Path) -> Option<OnActivity>,
     /// Returns a page to show at the end of the session with this id.
     pub debrief: fn(&str) -> Option<Vec<ui::DebriefLine>>,
+    /// In a drill: what users report.
+    pub complaint: fn(&std::path::Path) -> Option<&'static str>,
     /// Builds the report. The path is the directory of all sessions.
     pub build_report: fn(&Path, &[JournalRecord], &State) -> SessionReport,
 }

@@ -171,6 +171,29 @@ pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
     })
 }
 
+/// Opens the runbook that follows a session, if it is over and has named one.
+pub fn open_next(sessions: &SessionStore, id: &str) -> Result<Option<OpenSession>> {
+    let state = sessions
+        .open_read_only(id)
+        .ok()
+        .and_then(|(records, _)| replay(records).ok());
+    let Some((state, next)) = state
+        .as_ref()
+        .and_then(|state| Some((state, state.next_runbook()?)))
+    else {
+        return Ok(None);
+    };
+    let setup = SessionSetup {
+        source: locate::runbook_for(next, state.inventory())?,
+        inventory_name: state.session.opened.inventory_name.clone(),
+        inventory: state.inventory().clone(),
+        mode: state.session.opened.mode,
+    };
+    setup
+        .open(sessions, UnfinishedPolicy::AllowUnchanged)
+        .map(Some)
+}
+
 /// A session that is ready to run.
 pub struct OpenSession {
     pub id: String,
@@ -297,6 +320,9 @@ fn connect_and_run(
     {
         connect::close(hosts)?;
         return Err(error);
+    }
+    if session.is_driver() && session.state.needs_forecast() {
+        session.record(&Command::ExpectForecast)?;
     }
     // Children die with the thread that started them, so everything runs on this one.
     let runtime = super::runtime().context("starting the runtime")?;
@@ -445,11 +471,12 @@ impl RunningSession {
         Exit::Left
     }
 
-    /// Waits for `frontend`. If a signal comes first, lets the running actions finish, and returns the reason to leave.
+    /// Waits for `frontend`, and makes the forecast meanwhile. If a signal comes first, lets the running actions finish, and returns the reason to leave.
     pub async fn until_signal<T>(&self, frontend: impl Future<Output = T>) -> Result<T, String> {
         let signal = tokio::select! {
             end = frontend => return Ok(end),
             signal = wait_for_signal() => signal,
+            never = Box::pin(crate::forecast::serve(self)) => match never {},
         };
         self.finish_actions().await;
         Err(format!("stopped by {signal}; the session can be resumed"))

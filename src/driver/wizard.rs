@@ -111,6 +111,7 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
             .flatten(),
         report_path: Some(write_report::describe_paths(dir)),
         debrief: running.hooks.debrief,
+        complaint: (running.hooks.complaint)(dir.path()),
         open_table: Some(table_opener(dir)),
         on_activity: (running.hooks.observer)(dir.path()),
         store_secret: Some(Box::new(move |input, secret| {

@@ -66,7 +66,8 @@ impl DrillRules for Etcd {
                 fault.complaint = "The billing team reports that its namespace is gone.";
             }
             if fault.name == LOST_MEMBER {
-                fault.follow_up = " The lost member still has to be replaced: firstlight start etcd-replace-member.";
+                fault.follow_up =
+                    " Replacing the lost member is a session of its own, with etcd-replace-member.";
             }
         }
         Ok(faults)
@@ -134,6 +135,10 @@ impl DrillRules for Etcd {
             }
             _ => DrillLoss::Unknown,
         }
+    }
+
+    fn answers_complaint(&self, state: &State) -> bool {
+        matches!(state.answers.get(&"source".into()), Some(RecordedAnswer::Picked { entry, .. }) if entry["brings_back"].as_str().is_some_and(|names| names.contains("billing")))
     }
 
     fn smallest_loss(&self, state: &State, is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {

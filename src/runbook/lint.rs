@@ -6,16 +6,16 @@
 
 use super::{
     checker::Checker,
-    compare::{disambiguation_advice, is_decimal_or_version},
+    compare::{Comparison, compare_values, disambiguation_advice, is_decimal_or_version},
     hidden_failure::{HiddenFailure, find_hidden_failure},
-    kind::{Command, Kind, Role, file_name},
+    kind::{Command, ExpectedOutput, Kind, Role, file_name},
     load::{CHANGES_NOTHING, has_inverse, load_repaired, merge_problems},
     locate::parse_structure,
     model::{Condition, Confirm, Danger, Runbook, Step, UNDO_STEP_ID, UndoPolicy},
     names::{is_secret, steps_with_paths},
     problem::{DocPath, ProblemSeverity, Problems},
     template,
-    text::Text,
+    text::{Text, TextSlot},
 };
 
 /// The shortest phrase, in characters, that nobody types by habit.
@@ -87,6 +87,13 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         }
         for (path, kind) in kinds {
             lint_hidden_failure(&mut checker, kind, &path.key("command"));
+            lint_secrets(&mut checker, runbook, kind, &path);
+            let output = kind
+                .get::<Command>()
+                .and_then(|command| command.output.as_ref());
+            for (_, limit) in output.into_iter().flat_map(ExpectedOutput::limits) {
+                lint_limit(&mut checker, limit, &path.key("command").key("output"));
+            }
         }
         lint_conditions(&mut checker, step, &path);
         if step.id.as_str() == UNDO_STEP_ID && runbook.cleanup_step().is_none() {
@@ -469,18 +476,53 @@ fn lint_conditions(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     }
 }
 
-/// Warns about a limit such as `10.6`, because a session stops if it matters whether that is a decimal or a version.
-fn lint_condition(checker: &mut Checker<'_>, condition: &Condition, path: &DocPath) {
-    match condition {
-        // `.0` is the lowest value in both readings.
-        Condition::Compare { than, .. }
-            if is_decimal_or_version(than.0.trim()) && !than.0.ends_with(".0") =>
+/// Warns about a limit that gives no answer: always, as `2G`, or for some values, as `10.6`. It is no error, because a
+/// person can override the check.
+fn lint_limit(checker: &mut Checker<'_>, limit: &Text, path: &DocPath) {
+    // `.0` is the lowest value in both readings.
+    if is_decimal_or_version(limit.0.trim()) && !limit.0.ends_with(".0") {
+        let message = format!(
+            "`{limit}` can be a decimal number or a version. Unless it is compared with a JSON number, the session stops if the answer depends on that"
+        );
+        checker.warn(path, message, Some(&disambiguation_advice(&limit.0)));
+    } else if !limit.has_placeholder()
+        && compare_values(&limit.0, &limit.0) == Comparison::Unordered
+    {
+        let message =
+            format!("nothing can be compared with `{limit}`, so the result is always unknown");
+        checker.warn(
+            path,
+            message,
+            Some("write a number without a unit, a version, or a time such as `90s`"),
+        );
+    }
+}
+
+/// An action with a secret in any other place is refused when it runs. A command's arguments have their own message.
+fn lint_secrets(checker: &mut Checker<'_>, runbook: &Runbook, kind: &Kind, path: &DocPath) {
+    let argv = kind
+        .get::<Command>()
+        .map_or(&[][..], |command| &command.argv);
+    kind.clone().visit_texts(&mut |slot| {
+        if let TextSlot::Plain(text) = slot
+            && !argv.contains(text)
+            && let Some(name) = template::names(&text.0)
+                .iter()
+                .flatten()
+                .find(|name| is_secret(runbook, name))
         {
             let message = format!(
-                "`{than}` can be a decimal number or a version. Unless it is compared with a JSON number, the session stops if the answer depends on that"
+                "`{name}` is a secret, so this `{}` is always refused",
+                kind.label()
             );
-            checker.warn(path, message, Some(&disambiguation_advice(&than.0)));
+            checker.error_with_advice(path, message, "give it to a `command` through `env`");
         }
+    });
+}
+
+fn lint_condition(checker: &mut Checker<'_>, condition: &Condition, path: &DocPath) {
+    match condition {
+        Condition::Compare { than, .. } => lint_limit(checker, than, path),
         Condition::All(parts) | Condition::Any(parts) => {
             for part in parts {
                 lint_condition(checker, part, path);

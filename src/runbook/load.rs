@@ -467,6 +467,16 @@ impl Checker<'_> {
                 self.require_non_empty(&text.0, &path.key(key));
             }
         }
+        if let Some(instructions) = &step.instructions {
+            self.require_non_empty(&instructions.0, &path.key("instructions"));
+            if self.has_key(path, "by_hand") {
+                self.error_with_advice(
+                    &path.key("by_hand"),
+                    "a step has either `by_hand` or `instructions`",
+                    "move it into `instructions`, as a block of code",
+                );
+            }
+        }
         for (path, action) in path.list("do", &step.actions) {
             self.check_kind(&action.kind, &path);
             self.check_register(action.register.as_ref(), &path);
@@ -566,6 +576,9 @@ impl Checker<'_> {
         match &step.undo {
             UndoPolicy::Inverse if !is_written && only_reads => {
                 step.undo = UndoPolicy::None(CHANGES_NOTHING.to_owned());
+            }
+            UndoPolicy::Inverse if !is_written && step.changes().all(Kind::is_undo) => {
+                step.undo = UndoPolicy::Unneeded("it only undoes changes".to_owned());
             }
             UndoPolicy::Inverse => {
                 let without: Vec<String> = (step.action_kinds().enumerate())

@@ -21,6 +21,9 @@ use super::{
 
 pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, StepId};
 
+/// A phase with the title `Rollback › Keys` is part of the section `Rollback`.
+pub const SUBSECTION_MARK: &str = " › ";
+
 /// The engineer's own machine. A step without `on` runs there.
 pub const LOCAL: &str = "local";
 /// The id of the step that a session adds to a runbook without a cleanup.
@@ -193,6 +196,9 @@ pub struct Step {
     /// command that starts a service on the host; also `stop`, `hold` and `release`.
     #[serde(default)]
     pub by_hand: Text,
+    /// Instead of `by_hand`: instructions in Markdown, with prose, code, lists, tables and admonitions. Each block of
+    /// code can be copied by itself.
+    pub instructions: Option<Text>,
     /// Replaces `by_hand` in the printed plan, whose reader has no session.
     pub on_paper: Option<Text>,
     /// The hosts on which something has to be done by hand, if not all. The condition can use `host`.
@@ -288,6 +294,7 @@ impl Step {
     /// Returns what the step does to the cluster, in a few words.
     pub fn danger_label(&self) -> &'static str {
         match self.danger {
+            Danger::Reads if self.is_only_described() => "text",
             Danger::Reads => "read-only",
             Danger::Changes => "CHANGES",
             // Nothing is deleted if an undo restores it.
@@ -299,6 +306,11 @@ impl Step {
             Danger::Destroys => "DELETES DATA",
             Danger::PointOfNoReturn => "NO UNDO",
         }
+    }
+
+    /// True if only its `instructions` know how dangerous it is. A label could make an imported order look harmless.
+    pub fn is_only_described(&self) -> bool {
+        self.instructions.is_some() && self.is_manual() && self.danger <= Danger::Changes
     }
 
     /// True if it only asks a question, and does nothing else.

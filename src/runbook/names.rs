@@ -359,6 +359,11 @@ impl<'a> NameChecker<'a, '_> {
             ..scope.clone()
         };
         self.check_texts([&step.by_hand], &path.key("by_hand"), &by_hand_scope);
+        self.check_texts(
+            &step.instructions,
+            &path.key("instructions"),
+            &by_hand_scope,
+        );
         self.check_texts(&step.on_paper, &path.key("on_paper"), &by_hand_scope);
         by_hand_scope.step = Some(self.steps.len());
         self.check_texts(&step.on_return, &path.key("on_return"), &by_hand_scope);
@@ -387,6 +392,7 @@ impl<'a> NameChecker<'a, '_> {
             }
         }
         let mut earlier = path.list("settles", &step.settles);
+        earlier.retain(|(_, id)| **id != step.id);
         for (entry, with) in path.list("with", &step.with) {
             if let ConfirmedWith::Step(id) = with {
                 earlier.push((
@@ -708,7 +714,9 @@ impl<'a> NameChecker<'a, '_> {
             ["service", ..] if !scope.by_hand => {
                 self.checker.error(
                     path,
-                    format!("`{name}` is only allowed in `by_hand` and `on_return`"),
+                    format!(
+                        "`{name}` is only allowed in `instructions`, `by_hand` and `on_return`"
+                    ),
                 );
             }
             ["service", service, verb] if SERVICE_VERBS.contains(&verb) => {

@@ -389,7 +389,9 @@ impl<'a> Planner<'a> {
             watches.collect()
         });
         match step.undo.why_not_undone() {
-            Some(super::CHANGES_NOTHING) if step.danger > Danger::Reads => {
+            Some(super::CHANGES_NOTHING)
+                if step.danger > Danger::Reads || step.is_only_described() =>
+            {
                 self.push_field("undo", "by hand".to_owned());
             }
             Some(reason) => self.push_field("undo", format!("none: {reason}")),
@@ -402,7 +404,7 @@ impl<'a> Planner<'a> {
             .filter_map(|(row, _)| row.by_hand_commands(step, self.explains));
         let mut by_hand: Vec<String> = by_hand.collect();
         by_hand.dedup();
-        if !step.by_hand.0.is_empty() || step.on_paper.is_some() {
+        if !step.by_hand.0.is_empty() || step.on_paper.is_some() || step.instructions.is_some() {
             self.blocks
                 .push(Block::Commands("by hand".to_owned(), by_hand));
         }
@@ -702,9 +704,20 @@ impl<'a> RowContext<'a> {
 
     /// Returns the commands to type, or `None` if there is nothing to do on this host.
     fn by_hand_commands(&self, step: &Step, explains: bool) -> Option<String> {
-        let mut commands =
-            template::render_commands(step.on_paper.as_ref().unwrap_or(&step.by_hand), self);
-        if explains && let Some(inventory) = self.inventory {
+        let markdown = step
+            .instructions
+            .as_ref()
+            .filter(|_| step.on_paper.is_none());
+        let mut commands = match markdown {
+            Some(text) => super::markdown::render(text, self),
+            None => {
+                template::render_commands(step.on_paper.as_ref().unwrap_or(&step.by_hand), self)
+            }
+        };
+        if explains
+            && markdown.is_none()
+            && let Some(inventory) = self.inventory
+        {
             commands = inventory.resolve_ssh_destinations(&commands);
         }
         // If no action runs on a host, nothing has to be done there by hand either.

@@ -51,7 +51,7 @@ fn fill_items(map: &mut Value, key: &str) {
 fn fill_danger_and_confirm(step: &mut Map<String, Value>, serves: bool) {
     let has = |key: &str| step.get(key).is_some_and(|value| *value != json!([]));
     let is_automatic = serves || has("do");
-    let only_asks = has("decision") || has("inputs") && !has("by_hand");
+    let only_asks = has("decision") || has("inputs") && !has("by_hand") && !has("instructions");
     let is_change = step
         .get("danger")
         .map_or(!is_automatic && !only_asks, |danger| danger != "reads");

@@ -19,6 +19,8 @@ pub enum Cause {
     },
     /// The action was cut off, and a check has shown that it has not happened.
     Interrupted,
+    /// What a guard had checked was no longer true at the moment of the change, so nothing was done.
+    ChangedSinceGuard,
     IgnoresStop,
     /// Programs that later steps need are not installed.
     MissingPrograms,

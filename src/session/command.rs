@@ -52,6 +52,8 @@ pub enum Command {
     TakeOffer { step: StepId },
     /// On a practice cluster: have this host switched on, or its disk freed.
     AskColleague { host: HostName },
+    /// Skip the rest of the section around the current step, or of one that is further out.
+    SkipSection { step: StepId, outwards: usize },
     /// Go back to a completed step. Possible until something has been changed since.
     GoBack { step: StepId, reason: String },
     /// Skip a step.
@@ -91,6 +93,10 @@ pub enum Command {
     },
     /// Write a note into the record.
     Note { text: String },
+    /// Let the first change wait for [`Self::Forecast`].
+    ExpectForecast,
+    /// Record which later actions may fail.
+    Forecast { warnings: Vec<String> },
     /// Record that no host has a lock that keeps other sessions out.
     NoteMissingLock { why: String },
     /// Say whether an action with an unknown result has happened.

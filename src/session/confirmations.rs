@@ -75,7 +75,10 @@ impl Confirmations {
         if let Some(answer) = open.find_map(|input| state.agreed_command(input)) {
             return Some(answer);
         }
-        if state.is_paused || !block_reasons(state, &step.id, now).is_empty() {
+        if state.is_paused
+            || state.awaits_forecast(model)
+            || !block_reasons(state, &step.id, now).is_empty()
+        {
             return None;
         }
         let shown = match with {

@@ -25,7 +25,7 @@ impl OutcomeParts {
     }
 
     pub fn describe(&self) -> String {
-        self.with_health(self.without_health())
+        self.with_health(self.with_repairs("must be repaired when back"))
     }
 
     /// The outcome after the repairs.
@@ -34,7 +34,7 @@ impl OutcomeParts {
     }
 
     pub fn without_health(&self) -> String {
-        self.with_repairs("must be repaired when back")
+        self.with_repairs("must be repaired")
     }
 
     fn with_health(&self, rest: String) -> String {

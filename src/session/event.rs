@@ -268,6 +268,10 @@ pub enum Event {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         takes_over: bool,
     },
+    /// The actions will be predicted before the first change.
+    ForecastExpected,
+    /// These later actions may fail.
+    Forecast { warnings: Vec<String> },
     /// No host has a lock that keeps other sessions out.
     LockMissing { why: String },
     /// A later step has made a change permanent.

@@ -51,6 +51,7 @@ mod questions;
 mod recovered_results;
 mod remedies;
 mod returned_hosts;
+mod sections;
 mod service_changes;
 mod shared_hosts;
 mod side_action;
@@ -92,7 +93,7 @@ pub use output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
 };
 pub use picks::last_resort_warning;
-pub use prediction::ActionPrediction;
+pub use prediction::{ActionPrediction, Forecast};
 pub use recovered_results::RecoveredResult;
 pub use service_changes::ServiceChange;
 pub use shared_hosts::{PEERS_REGISTER, writers_register};

@@ -2,7 +2,7 @@
 
 use super::{
     AttemptId, Cause, Command, Finding, MissingValue, ProblemKind, RowStatus, Stamp, State,
-    StepState, decide, last_answered_step, plans::DataLocations,
+    StepState, decide, plans::DataLocations,
 };
 use runbook::model::{Confirm, HostName, InputId, InputKind, Step, StepId};
 use text::words::{count, duration};
@@ -553,7 +553,18 @@ impl State {
 
     /// Goes back to the step that made the last list to choose from, so that the list shows what can be used now.
     fn choose_again(&self, model: &Step, cause: Option<&Cause>) -> Vec<Remedy> {
-        let earlier = last_answered_step(self, &model.id).and_then(|id| self.runbook_step(&id));
+        let done = self
+            .steps_with_models()
+            .take_while(|(step, _)| step.id != model.id)
+            .filter_map(|(step, model)| step.is_done().then_some(model));
+        let earlier = done
+            .filter(|model| {
+                model
+                    .inputs
+                    .iter()
+                    .any(|input| matches!(input.kind, InputKind::Pick { .. }))
+            })
+            .last();
         let mut choosers = [model].into_iter().chain(earlier).filter(|chooser| {
             let is_out = |input| {
                 self.excluded_hosts

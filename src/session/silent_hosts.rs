@@ -106,7 +106,7 @@ impl DecisionDraft<'_> {
             .into_iter()
             .flat_map(|step| &step.rows);
         let causes = rows.filter_map(StepRow::stop_cause).filter(|cause| {
-            matches!(
+            **cause == Cause::ChangedSinceGuard || matches!(
                 cause,
                 Cause::ServiceRuns { host, .. } | Cause::HostUnreachable { host } if was_reached(host)
             )

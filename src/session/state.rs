@@ -90,6 +90,7 @@ pub struct State {
     pub(super) time_factor: u64,
     /// Chosen entries of lists whose files could not be used.
     pub(super) failed_entries: Arc<Vec<Value>>,
+    pub forecast: crate::Forecast,
     /// Why the session has run without a lock against other sessions, if it has.
     pub missing_lock: Option<String>,
     /// Known once the session has ended.
@@ -150,7 +151,10 @@ impl EndReason {
 
 /// The state of a step.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct StepState {
+    /// True if an answers file confirmed it.
+    pub is_unattended: bool,
     /// True if it was closed because the session ends before it.
     pub is_cut_off: bool,
     pub id: StepId,
@@ -690,6 +694,7 @@ impl StepState {
             ready_at: None,
             started_at: None,
             closed_at: None,
+            is_unattended: false,
             is_cut_off: false,
             reopen_reason: None,
             confirmed: false,

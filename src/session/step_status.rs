@@ -102,9 +102,9 @@ pub fn row_gates(model: &Step, row: &StepRow, now: Stamp) -> Vec<GateView> {
         .collect()
 }
 
-/// True while it is unknown whether an earlier step has to run again before this one.
+/// True while it is unknown whether an earlier step has to run again before this one, or a later one may fail.
 pub fn awaits_recheck(state: &State, model: &Step) -> bool {
-    model.danger > Danger::Reads && !state.rechecking.is_empty()
+    model.danger > Danger::Reads && !state.rechecking.is_empty() || state.awaits_forecast(model)
 }
 
 /// The reasons why a step is blocked, each with its host if it concerns only one. Empty if the step can continue.

@@ -151,6 +151,7 @@ fn undo_step(id: &str) -> Step {
             "Open the list of changes (u). Undo each one that is still in place, newest first, and confirm it there.",
         ),
         by_hand_when: None,
+        instructions: None,
         on_paper: None,
         former_phrase: None,
         wider_phrases: Vec::new(),

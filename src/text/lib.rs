@@ -15,4 +15,4 @@ pub mod words;
 mod wrap;
 
 pub use archive_format::ArchiveFormat;
-pub use wrap::{truncate, truncate_start, wrap, wrap_hanging};
+pub use wrap::{break_code, truncate, truncate_start, wrap, wrap_hanging};

@@ -37,6 +37,34 @@ pub fn wrap_hanging(
     lines
 }
 
+/// Cuts a clean line of code into pieces that together are exactly that line. Each but the last leaves a column for a
+/// mark, and does not end with a backslash, which would cancel it.
+pub fn break_code(mut line: &str, first_width: usize, other_width: usize) -> Vec<&str> {
+    let (mut pieces, mut width) = (Vec::new(), first_width);
+    while line.width() > width {
+        let fitting: String = take_fitting(line.chars(), width).into_iter().collect();
+        let ends = [
+            fitting
+                .rfind(' ')
+                .map(|at| at + 1)
+                .filter(|end| end * 2 > fitting.len()),
+            Some(fitting.trim_end_matches('\\').len()),
+            Some(fitting.len() / 2 * 2),
+            line.chars().next().map(char::len_utf8),
+        ];
+        let (piece, rest) = line.split_at(
+            ends.into_iter()
+                .flatten()
+                .find(|end| *end > 0)
+                .unwrap_or(line.len()),
+        );
+        pieces.push(piece);
+        (line, width) = (rest, other_width);
+    }
+    pieces.push(line);
+    pieces
+}
+
 /// Breaks one paragraph, with different widths for the first line and the others.
 fn wrap_paragraph(text: &str, first_width: usize, other_width: usize) -> Vec<String> {
     let mut paragraph = Paragraph {

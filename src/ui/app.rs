@@ -101,6 +101,8 @@ pub struct TuiOptions {
     pub warning: Option<String>,
     /// A sentence about the speed of a practice cluster.
     pub practice_note: Option<String>,
+    /// In a drill: what users report.
+    pub complaint: Option<&'static str>,
     /// The length of earlier outages, for an exercise on a real cluster.
     pub outage_note: Option<String>,
     /// Path of the report.
@@ -135,6 +137,7 @@ impl TuiOptions {
             resumed: false,
             warning: None,
             practice_note: None,
+            complaint: None,
             outage_note: None,
             report_path: None,
             debrief: |_| None,
@@ -213,6 +216,7 @@ impl App {
         screen.capture_mouse(true)?;
         let info = StaticInfo {
             practice_note: options.practice_note.clone(),
+            complaint: options.complaint,
             outage_note: options.outage_note.clone(),
             report_path: options.report_path.clone(),
         };

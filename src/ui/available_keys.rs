@@ -73,6 +73,7 @@ pub fn is_available(
             context == KeyContext::Plan
                 || ui.debrief.is_some()
                 || crate::step_keys::enter_runs_step(situation, ui)
+                || crate::instructions::has_unread(state, ui)
                 || on_host
                 || is_current && matches!(selected, Some(PageItem::Question(_)))
         }
@@ -103,6 +104,14 @@ pub fn is_available(
         Intent::Owners => !crate::dialog::owner_messages(state).is_empty(),
         Intent::ByHand => in_steps && !step.is_closed(),
         Intent::Skip => is_current && model.may_skip,
+        Intent::SkipSection => is_current && !state.skippable_sections().is_empty(),
+        Intent::Copy
+            if model.actions.is_empty()
+                && model.by_hand.0.is_empty()
+                && crate::instructions::code_blocks(state, model, None).is_empty() =>
+        {
+            false
+        }
         Intent::ExcludeHost => exclusion::is_available(situation, ui),
         Intent::GoBack => go_back::can_go_back(state, ui),
         Intent::Drift => model::has_drifted(state),

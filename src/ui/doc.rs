@@ -38,6 +38,10 @@ pub struct Doc {
     pub items: Vec<(usize, usize, PageItem)>,
     /// The number of lines that must have been visible before anything on the page can be confirmed.
     pub required_lines: usize,
+    /// The first line of the last warning in Markdown.
+    pub last_warning: Option<usize>,
+    /// True if a terminal or a file gets the lines, which then need no breaks in code.
+    is_text: bool,
 }
 
 impl Doc {
@@ -61,7 +65,10 @@ impl Doc {
 
     /// Returns the page that `write` fills as plain text, for the record or for the line mode.
     pub fn render_text(width: u16, write: impl FnOnce(&mut Self)) -> String {
-        let mut doc = Self::new(Theme::PLAIN_TEXT, width);
+        let mut doc = Self {
+            is_text: true,
+            ..Self::new(Theme::PLAIN_TEXT, width)
+        };
         write(&mut doc);
         doc.lines
             .iter()
@@ -72,6 +79,11 @@ impl Doc {
     /// Number of lines.
     pub fn len(&self) -> usize {
         self.lines.len()
+    }
+
+    /// Removes an empty last line.
+    pub fn trim_end(&mut self) {
+        self.lines.pop_if(|line| line.width() == 0);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -180,6 +192,65 @@ impl Doc {
             (TextRole::Strong, "[ ] ")
         };
         self.item(item, role, mark, TextRole::Plain, text.trim_end());
+    }
+
+    /// The columns after the margin.
+    pub fn text_width(&self) -> usize {
+        self.remaining_width(self.margin)
+    }
+
+    /// Adds one line of clean texts. Without the margin, it continues code that was broken.
+    pub fn line(&mut self, has_margin: bool, parts: impl IntoIterator<Item = (TextRole, String)>) {
+        let margin = Span::raw(only_if(has_margin, " ".repeat(self.margin)));
+        let spans = parts
+            .into_iter()
+            .map(|(role, text)| Span::styled(text, self.theme.style(role)));
+        self.lines
+            .push(std::iter::once(margin).chain(spans).collect());
+    }
+
+    /// Adds commands. A line that is too long ends with a backslash and goes on at the left edge, as a shell reads it.
+    pub fn code(&mut self, indent: usize, code: &str) {
+        for line in code.split('\n') {
+            if self.is_text {
+                self.line(false, [(TextRole::Code, text::clean::text(line))]);
+                continue;
+            }
+            // The rest of a comment must not become a command.
+            let lead = only_if(line.trim_start().starts_with('#'), "# ");
+            let line = self.theme.clean(line);
+            let pieces = text::break_code(
+                &line,
+                self.text_width().saturating_sub(indent),
+                self.remaining_width(lead.len()),
+            );
+            for (index, piece) in pieces.iter().enumerate() {
+                let lead = if index == 0 {
+                    " ".repeat(indent)
+                } else {
+                    lead.to_owned()
+                };
+                let mark = only_if(index + 1 < pieces.len(), "\\".to_owned());
+                self.line(
+                    index == 0,
+                    [
+                        (TextRole::Warn, lead),
+                        (TextRole::Code, (*piece).to_owned()),
+                        (TextRole::Warn, mark),
+                    ],
+                );
+            }
+        }
+    }
+
+    /// Makes the lines since the last item a part of it.
+    pub fn extend_item(&mut self) {
+        if let Some((first, last, item)) = self.items.last_mut() {
+            *last = self.lines.len() - 1;
+            if self.selected.as_ref() == Some(item) {
+                self.selected_lines = Some((*first, *last));
+            }
+        }
     }
 
     fn push_paragraph(

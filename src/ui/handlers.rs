@@ -282,9 +282,11 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::UndoList => Choices::Changes.open(ui, None),
         Intent::Drift if model::has_drifted(state) => ui.open_dialog(dialog::Drift),
         Intent::Drift => ui.show_message("no result of an earlier step has changed"),
-        Intent::Copy => copy_commands(state, ui),
+        Intent::Copy => crate::instructions::copy(situation, ui),
+        Intent::SkipSection => dialog::SkipSection::open(situation, ui),
         Intent::Leave if state.is_over() => ui.requests.push(UiRequest::Exit),
         Intent::Leave => ui.open_dialog(dialog::Leave),
+        Intent::Run | Intent::Activate if crate::instructions::read_on(situation, ui) => {}
         Intent::Run => step_keys::run(situation, ui),
         Intent::Activate => step_keys::activate(situation, ui),
         Intent::Acknowledge => step_keys::acknowledge(situation, ui),
@@ -428,14 +430,4 @@ pub fn open_evidence(situation: Situation<'_>, ui: &mut UiState) {
         step: step.id.clone(),
         item,
     });
-}
-
-fn copy_commands(state: &State, ui: &mut UiState) {
-    if let Some((step, model)) = ui.shown_step(state)
-        && let Some(host) = ui
-            .chosen_host()
-            .or(model::step_hosts(state, step, model).first())
-    {
-        ui.copy(model::host_commands(state, model, host).join("\n"));
-    }
 }

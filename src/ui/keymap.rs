@@ -64,7 +64,7 @@ commands! {
     Understand "See more before you decide":
         Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
     Trouble "Solve a problem":
-        Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost AskColleague ReloadInventory;
+        Retry ResolveDoubt Override ByHand DidByHand Skip SkipSection ExcludeHost AskColleague ReloadInventory;
     Record "Report and take notes":
         Note Brief Owners Copy;
     Stop "Stop, go back, leave":
@@ -229,6 +229,7 @@ table! {
         "Show a message for each owner who is affected, ready to paste.";
     Skip ['s'] RUNNING "skip"
         "Skip the step, if the runbook allows it. Asks for a reason.";
+    SkipSection ['S'] RUNNING "does not apply" "Skip the rest of this section, because it does not apply. Says first how far that goes.";
     Drift ['D'] RUNNING "changed since"
         "Show which results of earlier steps have changed.";
     Preview ['w'] RUNNING "preview"
@@ -240,11 +241,11 @@ table! {
     Brief ['B'] STARTED "brief"
         "Show a short status of the session, to paste into the incident channel.";
     Copy ['y'] [Running Over Read] "copy"
-        "Copy the commands of the selected host to the clipboard.";
+        "Copy the selected block of code, or the commands of the selected host, to the clipboard.";
     NextRow [Tab] PAGES "next"
-        "Select the next host or question.";
+        "Select the next host, question or block of code.";
     PreviousRow [BackTab] PAGES "previous"
-        "Select the previous host or question.";
+        "Select the previous host, question or block of code.";
     NextStep [Right ']'] STARTED "next step"
         "Show the next step.";
     PreviousStep [Left '['] STARTED "previous step"

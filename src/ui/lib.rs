@@ -23,6 +23,7 @@ mod exclusion;
 mod go_back;
 mod handlers;
 mod input;
+mod instructions;
 mod key;
 mod keymap;
 mod messages;

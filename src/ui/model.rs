@@ -72,6 +72,16 @@ pub fn is_not_needed(step: &StepState) -> bool {
     )
 }
 
+/// True once a person has followed a text whose changes Firstlight does not know.
+pub fn has_followed_text(state: &State) -> bool {
+    steps(state).any(|(step, model)| step.is_done() && model.is_only_described())
+}
+
+/// True for the work of a person that concerns no host, and that nothing checks.
+pub fn has_no_host(model: &Step) -> bool {
+    model.is_manual() && model.on == Target::Local && model.gates.is_empty()
+}
+
 /// True if no action of the step changes anything.
 pub fn is_read_only(model: &Step) -> bool {
     model
@@ -154,6 +164,8 @@ pub enum PageItem {
     Offer(InputId, String),
     /// The offer to correct a finding of this earlier step.
     Correction(StepId),
+    /// A block of code in the instructions, counted from 0.
+    Code(usize),
     /// A host of the step.
     Row(HostName),
     /// A check on a host.
@@ -351,7 +363,10 @@ pub fn manual_commands(
             .filter_map(|host| {
                 let is_wanted = match only_host {
                     Some(only_host) => *only_host == host,
-                    None => !is_done_on(step, &host) && state.exclusion(&host).is_none(),
+                    None => {
+                        (step.is_closed() && model.is_manual() || !is_done_on(step, &host))
+                            && state.exclusion(&host).is_none()
+                    }
                 };
                 // Some hosts have nothing to do, such as the host whose log is copied to the others.
                 let context = RenderContext::new(state, &host);
@@ -361,6 +376,9 @@ pub fn manual_commands(
                         && conditions.all(|when| context.applies_if_known(when) == Some(false));
                 if !is_wanted || is_idle {
                     return None;
+                }
+                if let Some(text) = &model.instructions {
+                    return Some((runbook::markdown::render(text, &context), host));
                 }
                 let commands = match (model.by_hand.0.is_empty(), model.actions.is_empty()) {
                     (false, _) => context.render_commands(&model.by_hand),
@@ -448,7 +466,9 @@ pub fn needs_confirmation(state: &State, model: &Step) -> bool {
     match &model.confirm {
         Confirm::None => false,
         Confirm::Key => {
-            model.danger > Danger::Reads || unanswered.any(|input| state.is_asked(input))
+            model.danger > Danger::Reads
+                || model.instructions.is_some()
+                || unanswered.any(|input| state.is_asked(input))
         }
         Confirm::Phrase(_) => true,
     }

@@ -43,6 +43,7 @@ pub fn follow(situation: Situation<'_>, ui: &mut UiState) -> bool {
         _ => return false,
     };
     ui.open_dialog(Run {
+        is_short: false,
         step: id.clone(),
         shown: question_text(state, id, RECORD_WIDTH),
         seen_seq: state.seq,

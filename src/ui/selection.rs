@@ -46,6 +46,16 @@ fn selectable_items(situation: Situation<'_>, ui: &UiState) -> Vec<PageItem> {
             .questions_of(model)
             .map(|input| PageItem::Question(input.id.clone())),
     );
+    if model.actions.is_empty() {
+        questions.splice(
+            ..0,
+            (0..crate::instructions::code_blocks(state, model, None).len()).map(PageItem::Code),
+        );
+    }
+    // Its page has no line for this machine.
+    if model.instructions.is_some() && model::has_no_host(model) {
+        return questions;
+    }
     let mut rows = Vec::new();
     for host in model::hosts_in_page_order(state, step, model, situation.now) {
         rows.push(PageItem::Row(host.clone()));
@@ -124,7 +134,7 @@ fn needs_attention(situation: Situation<'_>, ui: &UiState, item: &PageItem) -> b
                 .as_ref()
                 == Some(value)
         }
-        PageItem::Correction(_) | PageItem::ListEntry(_) => false,
+        PageItem::Correction(_) | PageItem::ListEntry(_) | PageItem::Code(_) => false,
         PageItem::Row(host) => step.row(host).is_some_and(model::is_stopped),
         PageItem::Gate(host, gate) => step.row(host).is_some_and(|row| {
             model::checks_started(row).is_some()

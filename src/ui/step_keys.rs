@@ -98,9 +98,7 @@ fn run_step(situation: Situation<'_>, ui: &mut UiState, is_chosen: bool) {
     }
     // The checks of earlier results may still choose another step.
     if ready && session::awaits_recheck(state, model) {
-        return ui.show_message(
-            "Firstlight is still checking the results of earlier steps: try again in a moment",
-        );
+        return ui.show_message("Firstlight is still checking other steps: try again in a moment");
     }
     let phrase = match &model.confirm {
         Confirm::Phrase(phrase) => match RenderContext::local(state).render_phrase(phrase) {
@@ -114,6 +112,10 @@ fn run_step(situation: Situation<'_>, ui: &mut UiState, is_chosen: bool) {
         Confirm::None | Confirm::Key => None,
     };
     ui.open_dialog(dialog::Run {
+        is_short: model.is_manual()
+            && model.instructions.is_some()
+            && model.inputs.is_empty()
+            && !has_phrase,
         step: id,
         shown,
         seen_seq,
@@ -140,6 +142,9 @@ pub fn activate(situation: Situation<'_>, ui: &mut UiState) {
     if ui.selected.is_none() && dialog::ProblemPage::reopen(situation, ui) {
         return;
     }
+    // Boxes and questions come after the code.
+    ui.selected
+        .take_if(|item| matches!(item, PageItem::Code(_)));
     match selected_item(situation, ui) {
         _ if enter_runs_step(situation, ui) => run(situation, ui),
         _ if is_open_box_selected(situation, ui) => acknowledge(situation, ui),
@@ -197,8 +202,9 @@ pub fn enter_runs_step(situation: Situation<'_>, ui: &UiState) -> bool {
         step.status == StepStatus::Ready && situation.state.is_current(&step.id)
     });
     is_ready
-        && selected_item(situation, ui)
-            .is_none_or(|item| item.host().is_some() || matches!(item, PageItem::ChecklistItem(_)))
+        && selected_item(situation, ui).is_none_or(|item| {
+            item.host().is_some() || matches!(item, PageItem::ChecklistItem(_) | PageItem::Code(_))
+        })
         && !is_open_box_selected(situation, ui)
 }
 
@@ -288,10 +294,7 @@ pub fn open_manual(state: &State, ui: &mut UiState) {
     if chosen.is_some() || !model::step_hosts(state, step, model).is_empty() {
         // Before the start of a step, it can only be done by hand on all hosts: nobody has confirmed the others.
         let host = chosen.filter(|_| step.status != StepStatus::Ready);
-        ui.open_dialog(dialog::Manual {
-            step: step.id.clone(),
-            host,
-        });
+        ui.open_dialog(dialog::Manual::new(step.id.clone(), host));
     }
 }
 

@@ -60,6 +60,8 @@ pub enum TextRole {
     Bad,
     /// Running.
     Busy,
+    /// Commands and other code.
+    Code,
     Selected,
     /// A real recovery.
     Recovery,
@@ -87,7 +89,9 @@ impl Theme {
     pub fn style(self, role: TextRole) -> Style {
         let plain = Style::default();
         let shape = match role {
-            TextRole::Plain | TextRole::Good | TextRole::Warn | TextRole::Busy => plain,
+            TextRole::Plain | TextRole::Good | TextRole::Warn | TextRole::Busy | TextRole::Code => {
+                plain
+            }
             TextRole::Dim if self.colours == Colours::None => plain,
             TextRole::Dim => plain.add_modifier(Modifier::DIM),
             TextRole::Strong | TextRole::Bad => plain.add_modifier(Modifier::BOLD),
@@ -102,7 +106,7 @@ impl Theme {
             TextRole::Good => (Color::Green, Color::Indexed(28)),
             TextRole::Warn => (Color::Yellow, Color::Indexed(130)),
             TextRole::Bad | TextRole::Recovery => (Color::Red, Color::Indexed(124)),
-            TextRole::Busy | TextRole::Drill => (Color::Cyan, Color::Indexed(25)),
+            TextRole::Busy | TextRole::Code | TextRole::Drill => (Color::Cyan, Color::Indexed(25)),
         };
         match self.colours {
             Colours::Dark => shape.fg(dark),
@@ -211,6 +215,7 @@ fn to_ascii(text: &str, keep: fn(char) -> bool) -> String {
             '\u{2013}' | '\u{2014}' | '─' => '-',
             '…' => '~',
             '·' => '.',
+            '›' => '>',
             '\u{27e6}' => '[',
             '\u{27e7}' => ']',
             _ => '?',

@@ -27,6 +27,8 @@ use session::{Command, SessionLifecycle, State, StepState};
     reason = "each is a fact of its own about the screen"
 )]
 pub struct UiState {
+    /// The last current step whose instructions were visible to their end.
+    pub read_step: Option<StepId>,
     /// The step that the engineer chose to see; `None` shows the current one.
     pub viewing: Option<StepId>,
     /// The current step when the session state was last received.
@@ -105,6 +107,8 @@ pub const PLAN_QUESTION: QuestionId = (usize::MAX, 0);
 /// Sizes and positions in a frame. The next key needs them, for example to scroll by a page.
 #[derive(Default)]
 pub struct FrameLayout {
+    /// The step whose page shows the end of its instructions.
+    pub read_step: Option<StepId>,
     /// Areas that react to a click.
     pub click_targets: Vec<(Rect, ClickTarget)>,
     /// Visible lines of the page.
@@ -238,6 +242,7 @@ impl UiState {
 
     /// Stores the layout of a frame. `at` is when it was on the screen.
     pub fn record_frame(&mut self, layout: FrameLayout, at: Duration) {
+        self.read_step = layout.read_step.clone().or(self.read_step.take());
         self.scroll = layout.page_scroll;
         if let Some(question) = layout.visible_question.filter(|question| {
             self.visible_question

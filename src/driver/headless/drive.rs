@@ -412,6 +412,9 @@ impl CurrentStep<'_> {
             answers,
             ..
         } = self;
+        if state.awaits_forecast(model) {
+            return DriverMove::Wait;
+        }
         let step = model.id.clone();
         let of_step = format!(" of step `{step}`");
         if let Some(next) = self

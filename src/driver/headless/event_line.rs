@@ -38,6 +38,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::InventoryReplaced { .. }
         | Event::LockMissing { .. }
         | Event::ClockJumped { .. } => "!! ",
+        Event::Forecast { warnings } if !warnings.is_empty() => "!! ",
         Event::Confirmed { typed: Some(_), .. }
         | Event::AttemptStarted { .. }
         | Event::AttemptFinished { .. }

@@ -32,6 +32,7 @@ const HELP: &str = "\
 :happened WHY    an action with an unknown result has happened;  :not WHY  it has not
 :x HOST WHY      exclude a dead host; the same command includes it again
 :skip WHY        skip the step, if the runbook allows it
+:S               skip the rest of this section: it does not apply
 :back [WHY]      go back to the last question, until something is changed
 :answer ID TEXT  change an answer
 :answer ID       enter a password or another secret, also again: it is not shown
@@ -301,6 +302,10 @@ fn parse_step_command(
             host: state.favours().next()?.host,
         }),
         "P" | "offer" => send(Command::TakeOffer { step: id }),
+        "S" => send(Command::SkipSection {
+            step: id,
+            outwards: 0,
+        }),
         "skip" => send(Command::Skip { step: id, reason }),
         "hand" if model.is_question_only() => {
             print("there is nothing to do by hand: answer the question")

@@ -115,7 +115,15 @@ fn next_of_step(state: &State, question: &StepQuestion<'_>) -> Option<LineQuesti
             id,
             ExpectedAnswer::Confirmation,
             format!(
-                "{}{}Continue? [yes]",
+                "{}{}{}Continue? [yes]",
+                state
+                    .skippable_sections()
+                    .first()
+                    .map(|section| wrapped(
+                        "",
+                        &format!(":S skips “{}”, if it does not apply.", section.title)
+                    ))
+                    .unwrap_or_default(),
                 optional_secrets(state, &model.inputs),
                 if model.is_manual() {
                     "Answer when you have done it. "

@@ -122,7 +122,8 @@ impl Probe for EtcdDiagnosis {
             course: diagnosis.course.as_str(),
             instead: match diagnosis.course {
                 Course::Repair | Course::Undecided => "changes nothing; you repair it by hand",
-                Course::Nothing | Course::Replace | Course::Restore => "changes nothing",
+                Course::Nothing => "if nothing was deleted by mistake",
+                Course::Replace | Course::Restore => "changes nothing",
             },
             next_runbook: match diagnosis.course {
                 Course::Replace => Some("etcd-replace-member"),

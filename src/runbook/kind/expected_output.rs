@@ -119,7 +119,7 @@ impl ExpectedOutput {
         })
     }
 
-    fn limits(&self) -> impl Iterator<Item = (CompareOp, &Text)> {
+    pub(crate) fn limits(&self) -> impl Iterator<Item = (CompareOp, &Text)> {
         [
             (CompareOp::AtLeast, &self.at_least),
             (CompareOp::AtMost, &self.at_most),

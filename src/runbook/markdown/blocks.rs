@@ -1,171 +1,263 @@
-//! Reads a Markdown page as a flat list of blocks with plain text.
+//! Reads Markdown as a tree of blocks, which a terminal can show.
 
 use std::{mem::take, sync::LazyLock};
 
-use pulldown_cmark::{Event, HeadingLevel, Options, Parser, Tag, TagEnd};
+use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 use regex_lite::Regex;
 
-/// Deeper lists get no more indentation.
-const INDENT_LEVELS_MAX: usize = 6;
+use super::{DEPTH_MAX, parser, regex};
 
-pub(super) enum Block {
-    Heading(HeadingLevel, String),
-    /// A paragraph, or a row of a table.
-    Prose(String),
+#[derive(Debug, Clone, PartialEq)]
+pub enum Block {
+    Prose(Vec<Span>),
+    /// Exactly as written, without the last line end.
     Code(String),
-    /// An item of a list, with everything in it.
-    Item(ListItem),
+    /// An item of a list. `has_box` is true for `[ ]`.
+    Item {
+        number: Option<u64>,
+        has_box: bool,
+        blocks: Vec<Block>,
+    },
+    /// A quote. That of an admonition has a label, such as `WARNING`.
+    Quote {
+        label: Option<String>,
+        blocks: Vec<Block>,
+    },
+    /// Rows of cells. The first row is the heading.
+    Table(Vec<Vec<Vec<Span>>>),
 }
 
-#[derive(Default)]
-pub(super) struct ListItem {
-    /// Its paragraphs, code and inner items.
-    pub parts: Vec<String>,
-    /// Its inner items with a box to tick.
-    pub boxes: Vec<String>,
+#[derive(Debug, Clone, PartialEq)]
+pub struct Span {
+    pub kind: SpanKind,
+    pub text: String,
 }
 
-pub(super) fn read(page: &str) -> Vec<Block> {
-    let mut options = Options::ENABLE_TABLES | Options::ENABLE_TASKLISTS;
-    // Further down, two rules with text between them are not front matter.
-    options.set(
-        Options::ENABLE_YAML_STYLE_METADATA_BLOCKS,
-        page.starts_with("---"),
-    );
-    let mut reader = Reader::default();
-    for event in Parser::new_ext(page, options) {
-        match event {
-            Event::Start(tag) => reader.start(tag),
-            Event::End(tag) => reader.end(tag),
-            // A value to fill in, such as `<cluster>`, looks like HTML.
-            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => reader.push(&text),
-            Event::Code(code) => reader.push(&format!("`{code}`")),
-            Event::SoftBreak => reader.push(" "),
-            Event::HardBreak => reader.push("\n"),
-            Event::TaskListMarker(_) => reader.has_box = reader.lists.len() > 1,
-            _ => {}
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SpanKind {
+    Plain,
+    Strong,
+    /// Its text has the backquotes.
+    Code,
+}
+
+pub fn parse(source: &str) -> Vec<Block> {
+    Reader {
+        events: parser(source),
+        spans: Vec::new(),
+        emphasis: 0,
+        links: Vec::new(),
+    }
+    .container(0)
+    .0
+}
+
+pub fn plain_text(spans: &[Span]) -> String {
+    spans.iter().map(|span| span.text.as_str()).collect()
+}
+
+/// These blocks and those inside them, in their order.
+pub(super) fn flattened(blocks: &[Block]) -> Vec<&Block> {
+    let mut all = Vec::new();
+    for block in blocks {
+        all.push(block);
+        if let Block::Item { blocks, .. } | Block::Quote { blocks, .. } = block {
+            all.extend(flattened(blocks));
         }
     }
-    reader.blocks
+    all
 }
 
-#[derive(Default)]
-struct Reader {
-    blocks: Vec<Block>,
-    text: String,
-    /// The open lists, each with the number of its next item.
-    lists: Vec<Option<u64>>,
-    /// The items of the outermost list.
-    items: Vec<ListItem>,
-    /// The mark of the inner item that has just begun.
-    bullet: String,
-    has_box: bool,
+pub fn code_blocks(blocks: &[Block]) -> impl Iterator<Item = &str> {
+    flattened(blocks)
+        .into_iter()
+        .filter_map(|block| match block {
+            Block::Code(code) => Some(code.as_str()),
+            _ => None,
+        })
+}
+
+struct Reader<'a> {
+    events: Parser<'a>,
+    /// The open paragraph.
+    spans: Vec<Span>,
+    emphasis: usize,
     /// The targets of the open links.
     links: Vec<String>,
-    /// False for a table of contents: a list with nothing but links within the page.
-    list_has_content: bool,
 }
 
-impl Reader {
+impl Reader<'_> {
+    /// Reads to the end of the open item or quote. Returns its blocks, and whether it begins with a box.
+    fn container(&mut self, depth: usize) -> (Vec<Block>, bool) {
+        let (mut blocks, mut has_box, mut next_number, mut too_deep) = (Vec::new(), false, None, 0);
+        while let Some(event) = self.next_block_event() {
+            blocks.extend(paragraph(take(&mut self.spans)));
+            match event {
+                Event::TaskListMarker(_) => has_box = true,
+                Event::Start(Tag::List(first)) => next_number = first,
+                Event::Start(Tag::Item | Tag::BlockQuote(_)) if depth == DEPTH_MAX => too_deep += 1,
+                Event::End(TagEnd::Item | TagEnd::BlockQuote(_)) if too_deep > 0 => too_deep -= 1,
+                Event::End(TagEnd::Item | TagEnd::BlockQuote(_)) => break,
+                Event::Start(Tag::Item) => {
+                    let (inner, has_box) = self.container(depth + 1);
+                    blocks.push(Block::Item {
+                        number: next_number,
+                        has_box,
+                        blocks: inner,
+                    });
+                    next_number = next_number.map(|number| number + 1);
+                }
+                Event::Start(Tag::BlockQuote(_)) => blocks.push(quote(self.container(depth + 1).0)),
+                Event::Start(Tag::CodeBlock(_)) => blocks.extend(code(&self.raw_text())),
+                Event::Start(Tag::HtmlBlock) => blocks.extend(from_html(&self.raw_text())),
+                Event::Start(Tag::Table(_)) => blocks.push(self.table()),
+                Event::Start(Tag::Heading { .. }) => self.emphasis += 1,
+                Event::End(TagEnd::Heading(_)) => self.emphasis -= 1,
+                _ => {}
+            }
+        }
+        (blocks, has_box)
+    }
+
+    /// Adds everything before that event to the open paragraph.
+    fn next_block_event(&mut self) -> Option<Event<'static>> {
+        loop {
+            match self.events.next()? {
+                Event::Text(text) => self.push(&text),
+                Event::InlineHtml(html) => self.push(&without_markup(&html)),
+                Event::Code(code) => self.spans.push(Span {
+                    kind: SpanKind::Code,
+                    text: format!("`{code}`"),
+                }),
+                Event::SoftBreak => self.push(" "),
+                Event::HardBreak => self.push("\n"),
+                Event::Start(Tag::Emphasis | Tag::Strong) => self.emphasis += 1,
+                Event::End(TagEnd::Emphasis | TagEnd::Strong) => self.emphasis -= 1,
+                Event::Start(Tag::Link { dest_url, .. }) => self.links.push(dest_url.into_string()),
+                Event::Start(Tag::Image { dest_url, .. }) => {
+                    self.push("picture: ");
+                    self.links.push(dest_url.into_string());
+                }
+                Event::End(TagEnd::Link | TagEnd::Image) => {
+                    let target = self.links.pop().unwrap_or_default();
+                    let is_shown = self
+                        .spans
+                        .last()
+                        .is_some_and(|span| span.text.ends_with(&target));
+                    if !is_shown && !target.starts_with("data:") {
+                        self.push(&format!(" ({target})"));
+                    }
+                }
+                event => return Some(event.into_static()),
+            }
+        }
+    }
+
     fn push(&mut self, text: &str) {
-        let is_anchor = self.links.last().is_some_and(|link| link.starts_with('#'));
-        self.list_has_content |= !is_anchor && !text.trim().is_empty();
-        self.text.push_str(text);
-    }
-
-    fn start(&mut self, tag: Tag<'_>) {
-        match tag {
-            Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. } => {
-                self.links.push(dest_url.into_string());
-            }
-            Tag::Emphasis | Tag::Strong => {}
-            Tag::TableCell => self.text.push_str("| "),
-            Tag::List(first) => {
-                self.end_prose();
-                self.list_has_content &= !self.lists.is_empty();
-                self.lists.push(first);
-            }
-            Tag::Item => match self.lists.as_mut_slice() {
-                [_] => self.items.push(ListItem::default()),
-                [.., Some(number)] => {
-                    self.bullet = format!("{number}. ");
-                    *number += 1;
-                }
-                _ => self.bullet = "- ".to_owned(),
-            },
-            _ => self.end_prose(),
+        let kind = if self.emphasis > 0 {
+            SpanKind::Strong
+        } else {
+            SpanKind::Plain
+        };
+        // A terminal would get the selector after an emoji as its number.
+        let text = text.replace('\u{fe0f}', "");
+        match self.spans.last_mut() {
+            Some(last) if last.kind == kind => last.text += &text,
+            _ => self.spans.push(Span { kind, text }),
         }
     }
 
-    fn end(&mut self, tag: TagEnd) {
-        match tag {
-            TagEnd::Link | TagEnd::Image => {
-                let target = self.links.pop().unwrap_or_default();
-                if !target.starts_with('#')
-                    && !target.starts_with("data:")
-                    && !self.text.ends_with(&target)
-                {
-                    self.text.extend([" (", &target, ")"]);
-                }
-            }
-            TagEnd::Emphasis | TagEnd::Strong => {}
-            TagEnd::TableCell => self.text.push(' '),
-            TagEnd::MetadataBlock(_) if self.blocks.is_empty() => self.text.clear(),
-            TagEnd::Heading(level) => {
-                self.text = without_html(&self.text).trim().to_owned();
-                self.end_block(|text| Block::Heading(level, text));
-            }
-            TagEnd::CodeBlock => self.end_block(Block::Code),
-            TagEnd::HtmlBlock => {
-                let is_code = self.text.trim_start().starts_with("<pre");
-                self.text = without_html(&self.text);
-                self.end_block(if is_code { Block::Code } else { Block::Prose });
-            }
-            TagEnd::List(_) => {
-                self.lists.pop();
-                if self.lists.is_empty() {
-                    let items = take(&mut self.items)
-                        .into_iter()
-                        .filter(|_| self.list_has_content);
-                    self.blocks.extend(items.map(Block::Item));
-                }
-            }
-            _ => self.end_prose(),
+    fn raw_text(&mut self) -> String {
+        let mut raw = String::new();
+        while let Some(Event::Text(text) | Event::Html(text)) = self.events.next() {
+            raw += &text;
         }
+        raw
     }
 
-    fn end_prose(&mut self) {
-        self.end_block(Block::Prose);
-    }
-
-    fn end_block(&mut self, block: impl FnOnce(String) -> Block) {
-        let text = take(&mut self.text)
-            .trim_start_matches('\n')
-            .trim_end()
-            .to_owned();
-        match self.items.last_mut() {
-            _ if text.is_empty() => {}
-            None => self.blocks.push(block(text)),
-            Some(item) => match take(&mut self.bullet) {
-                _ if take(&mut self.has_box) => item.boxes.push(text),
-                bullet if bullet.is_empty() => item.parts.push(text),
-                bullet => {
-                    let indent =
-                        "  ".repeat(self.lists.len().saturating_sub(2).min(INDENT_LEVELS_MAX));
-                    item.parts.push(format!("{indent}{bullet}{text}"));
+    fn table(&mut self) -> Block {
+        let (mut rows, mut cells) = (Vec::new(), Vec::new());
+        loop {
+            match self.next_block_event() {
+                Some(Event::End(TagEnd::TableCell)) => cells.push(take(&mut self.spans)),
+                Some(Event::End(TagEnd::TableHead | TagEnd::TableRow)) => {
+                    rows.push(take(&mut cells));
                 }
-            },
+                Some(Event::End(TagEnd::Table)) | None => return Block::Table(rows),
+                Some(_) => {}
+            }
         }
     }
 }
 
-/// Removes comments and the usual tags. Anything else in angle brackets may be a value to fill in.
-fn without_html(html: &str) -> String {
-    static MARKUP: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"(?s)<!--.*?-->|</?(a|b|br|code|details|div|em|p|pre|span|strong|summary)(\s[^>]*)?/?>")
-            .unwrap_or_else(|error| unreachable!("{error}"))
+/// A paragraph that has nothing but code with arguments can be copied like a block.
+fn paragraph(spans: Vec<Span>) -> Option<Block> {
+    match spans.as_slice() {
+        [
+            Span {
+                kind: SpanKind::Code,
+                text,
+            },
+        ] if text.contains(' ') => code(text.strip_prefix('`')?.strip_suffix('`')?),
+        _ => spans
+            .iter()
+            .any(|span| !span.text.trim().is_empty())
+            .then_some(Block::Prose(spans)),
+    }
+}
+
+fn code(text: &str) -> Option<Block> {
+    (!text.trim().is_empty())
+        .then(|| Block::Code(text.strip_suffix('\n').unwrap_or(text).to_owned()))
+}
+
+fn quote(mut blocks: Vec<Block>) -> Block {
+    let mut label = None;
+    if let Some(Block::Prose(spans)) = blocks.first_mut()
+        && let Some(first) = spans.first_mut()
+        && let Some((kind, rest)) = first
+            .text
+            .strip_prefix("[!")
+            .and_then(|text| text.split_once(']'))
+    {
+        label = Some(kind.to_uppercase());
+        first.text = rest.trim_start().to_owned();
+        let rest = paragraph(take(spans));
+        blocks.splice(..1, rest);
+    }
+    Block::Quote { label, blocks }
+}
+
+fn from_html(html: &str) -> Vec<Block> {
+    static PARTS: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r"(?s)(.*?)(?:<!--.*?-->|<pre(?:\s[^>]*)?>\n?(.*?)</pre>|```[^\n]*\n(.*?) *```|$)")
     });
-    let entities = [
+    let parts = PARTS.captures_iter(html).flat_map(|found| {
+        let part = |index| found.get(index).map_or("", |part| part.as_str());
+        let text = without_markup(part(1)).trim().to_owned();
+        [
+            paragraph(vec![Span {
+                kind: SpanKind::Plain,
+                text,
+            }]),
+            code(&without_markup(part(2))),
+            code(part(3)),
+        ]
+    });
+    parts.flatten().collect()
+}
+
+/// Removes comments and the usual tags. Anything else in angle brackets may be a value to fill in, or a link.
+fn without_markup(html: &str) -> String {
+    static MARKUP: LazyLock<Regex> = LazyLock::new(|| {
+        regex(
+            r"(?s)<!--.*?-->|<a (name|id)=[^>]*>|</a>|</?(b|code|details|div|em|p|span|strong|summary|Tabs)(\s[^>]*)?/?>",
+        )
+    });
+    let replacements = [
+        ("<br>", "\n"),
+        ("<br/>", "\n"),
+        ("<br />", "\n"),
         ("&lt;", "<"),
         ("&gt;", ">"),
         ("&quot;", "\""),
@@ -174,7 +266,7 @@ fn without_html(html: &str) -> String {
         ("&amp;", "&"),
     ];
     let text = MARKUP.replace_all(html, "").into_owned();
-    entities
+    replacements
         .into_iter()
-        .fold(text, |text, (entity, char)| text.replace(entity, char))
+        .fold(text, |text, (from, to)| text.replace(from, to))
 }

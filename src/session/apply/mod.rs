@@ -131,7 +131,9 @@ impl State {
             }
             Event::Confirmed { step, .. } => {
                 self.clear_recovered_results(step);
+                let is_unattended = self.is_unattended(event);
                 let step = self.step_mut(step)?;
+                step.is_unattended = is_unattended;
                 (step.confirmed, step.phrase_predates_resume) = (true, false);
             }
             Event::StepStarted { step, hosts } => self.step_started(step, hosts, at)?,
@@ -262,6 +264,8 @@ impl State {
             } => {
                 self.gate_rechecked(step, host, *gate, *finding, seen)?;
             }
+            Event::ForecastExpected => self.forecast = crate::Forecast::Expected,
+            Event::Forecast { warnings } => self.forecast = crate::Forecast::Made(warnings.clone()),
             Event::LockMissing { why } => self.missing_lock = Some(why.clone()),
             Event::Noted { text, .. } => {
                 let step = self.current_step().map(|step| step.id.clone());

@@ -71,6 +71,7 @@ impl State {
             needed_before: Vec::new(),
             time_factor: 1,
             failed_entries: Arc::default(),
+            forecast: crate::Forecast::None,
             missing_lock: None,
             outcome_parts: None,
 

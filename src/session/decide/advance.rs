@@ -189,7 +189,11 @@ impl DecisionDraft<'_> {
             .filter(|entry| self.state.settles(model, &entry.step))
             .filter(|entry| {
                 let step = self.state.step(id);
-                !step.is_some_and(|step| step.excludes_host(&entry.host))
+                // Nobody has lifted the block on an excluded host.
+                let is_block =
+                    matches!(entry.kind.role(), Some(runbook::kind::Role::Blocks { .. }));
+                !(step.is_some_and(|step| step.excludes_host(&entry.host))
+                    || is_block && self.state.exclusion(&entry.host).is_some())
             })
             .map(|entry| entry.id)
             .collect();

@@ -111,7 +111,9 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
     draft.execute(command)?;
     if matches!(
         command,
-        Command::ReplaceInventory { .. } | Command::NoteMissingLock { .. }
+        Command::ReplaceInventory { .. }
+            | Command::NoteMissingLock { .. }
+            | Command::ExpectForecast
     ) {
         // Effects are left to the process that resumes the session.
         draft.effects.clear();
@@ -206,6 +208,11 @@ impl<'a> DecisionDraft<'a> {
             Command::AskColleague { host } => self.ask_colleague(host),
             Command::TakeOffer { step } => self.take_offer(step),
             Command::Skip { step, reason } => self.skip(step, reason),
+            Command::SkipSection { step, outwards } => self.skip_section(step, *outwards),
+            Command::ExpectForecast => self.emit(Event::ForecastExpected),
+            Command::Forecast { warnings } => self.emit(Event::Forecast {
+                warnings: warnings.clone(),
+            }),
             Command::GoBack { step, reason } => self.go_back(step, reason),
             Command::ByHand { step, host, reason } => {
                 self.mark_done_by_hand(step, host.as_ref(), reason)

@@ -418,7 +418,7 @@ impl DecisionDraft<'_> {
         }
     }
 
-    pub(super) fn skip(&mut self, id: &StepId, reason: &str) -> DecideResult {
+    pub(crate) fn skip(&mut self, id: &StepId, reason: &str) -> DecideResult {
         let model = self.runbook_step(id)?;
         if !model.may_skip {
             let why = "this step cannot be skipped; do it by hand (h), or override a check (o)";

@@ -125,7 +125,12 @@ impl DecisionDraft<'_> {
         let open = self.state.attempts.get(&attempt);
         self.emit(Event::AttemptDoubted {
             attempt,
-            why: format!("{how}, but could not tell: {}", report.seen),
+            why: format!(
+                "{how}, but could not tell: {}",
+                silent.map_or(report.seen.clone(), |host| format!(
+                    "{host} does not answer"
+                ))
+            ),
             asked: false,
             silent: open.is_some_and(|open| silent == Some(&open.row_host)),
         })

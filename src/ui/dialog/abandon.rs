@@ -171,7 +171,7 @@ fn describe_undo(state: &State) -> String {
         .filter(|entry| !entry.is_partial)
         .collect();
     if changed.is_empty() {
-        return if state.irreversible_changes().is_empty() {
+        return if state.irreversible_changes().is_empty() && !crate::model::has_followed_text(state) {
             "nothing: no change is left on the cluster"
         } else {
             "nothing that Firstlight can undo"

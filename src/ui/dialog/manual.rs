@@ -18,9 +18,29 @@ pub struct Manual {
     pub step: StepId,
     /// Without a host, it is about all of them.
     pub host: Option<HostName>,
+    /// How often `y` was pressed. It copies one block of code after the other.
+    copies: usize,
 }
 
 impl Manual {
+    pub fn new(step: StepId, host: Option<HostName>) -> Self {
+        Self {
+            step,
+            host,
+            copies: 0,
+        }
+    }
+
+    /// The block that `y` copies next, with its number.
+    fn next_code(&self, state: &State) -> Option<(usize, String)> {
+        let blocks = crate::instructions::code_blocks(
+            state,
+            state.runbook_step(&self.step)?,
+            self.host.as_ref(),
+        );
+        (1..).zip(blocks).cycle().nth(self.copies)
+    }
+
     /// Handles `h`: the engineer has done the step by hand.
     pub fn did_by_hand(self, situation: Situation<'_>, ui: &mut UiState) {
         // If the step only asks a question, the answer is what the engineer did.
@@ -44,7 +64,7 @@ pub fn by_hand_text(state: &State, id: &StepId, width: u16) -> String {
             &format!("To do \u{201c}{}\u{201d} by hand:", model::title(state, id)),
         );
         doc.gap();
-        write_manual_commands(doc, "", &model::manual_commands(state, id, None));
+        write_manual_commands(state, doc, "", id, None);
     })
 }
 
@@ -56,7 +76,7 @@ impl DialogContent for Manual {
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
         let groups = model::manual_commands(state, &self.step, self.host.as_ref());
-        write_manual_commands(doc, "", &groups);
+        write_manual_commands(state, doc, "", &self.step, self.host.as_ref());
         doc.gap();
         let hosts = self
             .host
@@ -77,7 +97,21 @@ impl DialogContent for Manual {
         format!("By hand: {}", model::title(state, &self.step))
     }
 
+    fn on_copied(&mut self, situation: Situation<'_>) -> Option<String> {
+        let (number, _) = self.next_code(situation.state)?;
+        self.copies += 1;
+        Some(format!("copied code {number}; y copies the next one"))
+    }
+
     fn text_to_copy(&self, situation: Situation<'_>) -> Option<String> {
+        if situation
+            .state
+            .runbook_step(&self.step)?
+            .instructions
+            .is_some()
+        {
+            return Some(self.next_code(situation.state)?.1);
+        }
         let mut groups = model::manual_commands(situation.state, &self.step, self.host.as_ref());
         if groups.len() > 1 {
             for (lines, hosts) in &mut groups {

@@ -25,6 +25,7 @@ mod problem;
 mod reason;
 mod run;
 mod search;
+mod skip_section;
 mod take_rows;
 
 use std::time::Duration;
@@ -65,6 +66,7 @@ pub use problem::{ProblemPage, problem_text};
 pub use reason::{ReasonFor, TypeReason, ask_reason, propose_reason};
 pub use run::Run;
 pub use search::Search;
+pub use skip_section::SkipSection;
 pub use take_rows::TakeRows;
 
 /// Makes the list of dialogs from the names of their types.
@@ -100,7 +102,7 @@ macro_rules! dialogs {
 
 dialogs! {
     Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
-    Checklist OwnerMessages TakeOffer TypeReason PassCheck
+    Checklist OwnerMessages TakeOffer TypeReason PassCheck SkipSection
 }
 
 /// The size of a dialog, its keys, and what it prevents.
@@ -209,6 +211,11 @@ pub trait DialogContent {
     /// Called after Esc has closed it.
     fn on_cancelled(&self, _: &mut UiState) {}
 
+    /// Called after `y`. Returns a message to show instead of the usual one.
+    fn on_copied(&mut self, _: Situation<'_>) -> Option<String> {
+        None
+    }
+
     /// The text that `y` copies to the clipboard.
     fn text_to_copy(&self, _: Situation<'_>) -> Option<String> {
         None
@@ -296,7 +303,9 @@ pub fn handle_key(
         }
         Some(Intent::Copy) => {
             if let Some(text) = dialog.kind.content().text_to_copy(situation) {
+                let message = dialog.kind.content_mut().on_copied(situation);
                 ui.copy(text);
+                ui.message = message.or(ui.message.take());
             }
         }
         Some(Intent::DidByHand) => {

@@ -274,7 +274,7 @@ impl DialogContent for ProblemPage {
                 return PassCheck::open(situation, ui, step, action);
             }
             RemedyAction::CorrectInventory => return NewInventory::open(ui),
-            RemedyAction::ByHand => return ui.open_dialog(Manual { step, host: None }),
+            RemedyAction::ByHand => return ui.open_dialog(Manual::new(step, None)),
             RemedyAction::Abort => return ui.open_dialog(Abandon::default()),
             RemedyAction::Retry(hosts) => {
                 let must_confirm =

@@ -23,6 +23,8 @@ pub struct Run {
     pub seen_seq: u64,
     /// The phrase, and what was typed so far.
     pub phrase: Option<(String, Editor)>,
+    /// True if the page behind it has shown all instructions.
+    pub is_short: bool,
 }
 
 impl DialogContent for Run {
@@ -34,7 +36,11 @@ impl DialogContent for Run {
             } else {
                 KeyContext::Confirm
             },
-            height: DialogHeight::Screen,
+            height: if self.is_short {
+                DialogHeight::Text
+            } else {
+                DialogHeight::Screen
+            },
             allows_fast_typing: has_phrase,
             ..DialogOptions::confirm("run it")
         }
@@ -46,7 +52,15 @@ impl DialogContent for Run {
             // The decision above says what will run.
             return model::title(state, &self.step).to_owned();
         }
-        write_confirmation(state, &self.step, doc);
+        if self.is_short {
+            doc.text(TextRole::Strong, model::title(state, &self.step));
+            state
+                .forecast_warnings()
+                .iter()
+                .for_each(|warning| doc.warning("! ", warning));
+        } else {
+            write_confirmation(state, &self.step, doc);
+        }
         match state.runbook_step(&self.step) {
             Some(model) if model.is_manual() => "Have you done this step?",
             _ => "Run this step?",

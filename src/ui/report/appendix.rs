@@ -101,6 +101,9 @@ fn step_entry(
         .waited_ms
         .filter(|_| step.is_manual && step.status == "done")
     {
+        Some(_) if step.is_unattended => {
+            " according to the answers file; no person confirmed this work".to_owned()
+        }
         Some(waited) => format!(
             " by hand in {}",
             duration(waited + step.worked_ms.unwrap_or(0))

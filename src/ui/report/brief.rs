@@ -103,8 +103,16 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     out.extend(summary.describe_blocks().map(|text| line("no start", text)));
     for follow_up in state.follow_ups() {
         let host = &follow_up.host;
+        let when = if state
+            .exclusion(host)
+            .is_some_and(session::Exclusion::has_returned)
+        {
+            format!("{host} is back")
+        } else {
+            format!("when {host} returns")
+        };
         for (number, todo) in (1..).zip(&follow_up.tasks) {
-            out += &line("to do", format!("when {host} returns ({number}): {todo}"));
+            out += &line("to do", format!("{when} ({number}): {todo}"));
         }
         out += &line(
             "",
@@ -238,7 +246,7 @@ fn describe_completed(state: &State) -> String {
         }
     }
     if titles.is_empty() && !state.has_changed_anything() {
-        return "no changes yet".to_owned();
+        return format!("no changes{}", only_if(!state.is_over(), " yet"));
     }
     join_newest(titles)
 }

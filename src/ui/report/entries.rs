@@ -408,6 +408,9 @@ pub struct StepTime {
     /// True if a person does its work before it starts.
     #[serde(skip)]
     pub is_manual: bool,
+    /// True if an answers file confirmed it.
+    #[serde(skip)]
+    pub is_unattended: bool,
 }
 
 /// A line of the timeline.

@@ -132,13 +132,19 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
     let drivers = people.chain(drivers.filter(|_| !has_people));
     let last = summary.ended.as_ref().unwrap_or(&report.last);
     page.text(plain(format!(
-        "{} {}to {}: {}, {} of it waiting for decisions. Driven by {}.",
+        "{} {}to {}: {}{}. Driven by {}.",
         utc_time(report.began.utc_ms),
         only_if(!summary.over, "so far "),
         report.clock(last),
         duration(ms_between(report.began.utc_ms, last.utc_ms)),
-        // Several steps may wait at the same time.
-        duration(waited.min(report.took_ms)),
+        // Several steps may wait at the same time. A debrief has its own, more exact times.
+        only_if(
+            report.drill.is_none(),
+            format!(
+                ", {} of it waiting for decisions",
+                duration(waited.min(report.took_ms))
+            )
+        ),
         unique(drivers).joined(", then ")
     )));
 }

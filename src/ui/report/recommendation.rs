@@ -111,7 +111,11 @@ fn manual_repair(state: &State, model: &Step) -> Option<(String, Vec<String>)> {
     let mut hosts = state.included_hosts(group).into_iter();
     let host = hosts
         .find(|host| RenderContext::new(state, host).applies_if_known(Some(when)) == Some(true))?;
-    let commands = RenderContext::new(state, &host).render_commands(&model.by_hand);
+    let context = RenderContext::new(state, &host);
+    let commands = model.instructions.as_ref().map_or_else(
+        || context.render_commands(&model.by_hand),
+        |text| runbook::markdown::render(text, &context),
+    );
     Some((
         format!("repair it by hand on {host}"),
         commands.lines().map(str::to_owned).collect(),

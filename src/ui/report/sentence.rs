@@ -221,6 +221,13 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             }
         }
         Event::Began => format!("{by} started the procedure"),
+        Event::ForecastExpected => {
+            "the actions will be predicted before the first change".to_owned()
+        }
+        Event::Forecast { warnings } if warnings.is_empty() => {
+            "no later action is known to fail".to_owned()
+        }
+        Event::Forecast { warnings } => format!("warning: {}", warnings.join(". ")),
         Event::LockMissing { why } => format!("no lock keeps other sessions out: {why}"),
         Event::Noted { text, .. } => format!("{by} noted: {text}"),
         Event::UndoByHand { entry, reason } => format!(

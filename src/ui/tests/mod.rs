@@ -6,6 +6,7 @@ use aurora_kinds as _;
 mod by_hand;
 mod decisions;
 mod fixture;
+mod instructions;
 mod keys;
 mod mouse;
 mod pty;

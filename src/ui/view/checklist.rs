@@ -32,7 +32,9 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let mut can_undo = true;
     for section in &sections {
         lines.extend((!lines.is_empty()).then_some(ListLine::Blank));
-        lines.push(ListLine::Heading(section.heading()));
+        if !matches!(&section.items[..], [only] if only.title == section.title) {
+            lines.push(ListLine::Heading(section.heading()));
+        }
         for item in &section.items {
             lines.extend(
                 (item.has_no_undo && std::mem::take(&mut can_undo)).then_some(ListLine::NoUndo),

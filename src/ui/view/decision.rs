@@ -312,6 +312,12 @@ pub fn write_table_rows(
     if entries.is_empty() {
         return;
     }
+    // The hint would take the line of that row.
+    let max_rows = if entries.len() - 1 == max_rows {
+        entries.len()
+    } else {
+        max_rows
+    };
     let layout = pick_list::lay_out(doc.theme, &entries, &table.show, doc.remaining_width(2));
     doc.fact(&layout.heading, "");
     for ((line, is_usable), cut) in layout.lines.iter().zip(&layout.full_texts).take(max_rows) {
@@ -345,7 +351,9 @@ fn write_evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: 
     let reports = model::grouped_reports(step);
     // One short finding needs no more room than a hint where to read it.
     let is_short = matches!(reports.as_slice(), [(report, hosts)] if hosts.iter().all(|host| host.as_str() == LOCAL) && report.chars().count() <= doc.remaining_width(label.chars().count()));
-    let max_rows = max_rows.max(usize::from(is_short));
+    let max_rows = max_rows.max(
+        usize::from(is_short || max_rows > 0 && reports.len() == max_rows + 1) * reports.len(),
+    );
     for (report, hosts) in reports.iter().take(max_rows) {
         let named = hosts.iter().any(|host| host.as_str() != LOCAL);
         doc.fact(

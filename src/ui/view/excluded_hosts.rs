@@ -16,10 +16,11 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
         }
         doc.text(
             TextRole::Bad,
-            &match returned.and_then(|excluded| excluded.last_check.as_ref()) {
-                Some((_, finding)) => {
-                    format!("{host} IS BACK: {finding}. Do this now, then press x:")
+            &match returned.map(session::Exclusion::last_finding) {
+                Some(session::Finding::Fails) => {
+                    format!("{host} IS BACK, and its service RUNS. Do this now, then press x:")
                 }
+                Some(_) => format!("{host} IS BACK. Do this now, then press x:"),
                 None => format!(
                     "WHEN {host} RETURNS (excluded: {}), do this, then press x:",
                     follow_up.reason
@@ -27,12 +28,17 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
             },
         );
         for (number, todo) in (1..).zip(&follow_up.tasks) {
+            let (todo, commands) = todo.split_once('\n').unwrap_or((todo, ""));
             doc.marked(
                 TextRole::Bad,
                 &format!("  {number} "),
                 TextRole::Plain,
                 todo,
             );
+            commands.lines().for_each(|line| doc.code(4, line));
+        }
+        if state.inventory().practice {
+            doc.text(TextRole::Dim, "  In a practice, it is enough to read this.");
         }
         doc.gap();
     }

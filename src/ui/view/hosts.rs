@@ -134,7 +134,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
             .map(|(text, _)| text.width())
             .max()
             .unwrap_or(0)
-            .min(CELL_WIDTH_MAX);
+            .min(CELL_WIDTH_MAX.max(usize::from(area.width / 3)));
         let width = width.min(rest.width.into());
         if width < heading.width() {
             break;

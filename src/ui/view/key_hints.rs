@@ -21,6 +21,8 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         scene,
         context: scene.ui.key_context(scene.state()),
         selected: scene.selected(),
+        has_unread: canvas.layout.read_step.is_none()
+            && crate::instructions::has_unread(scene.state(), scene.ui),
         dialog_options: scene
             .ui
             .dialog
@@ -45,7 +47,25 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let last_width = last.iter().map(|(hint, _)| hint.width() + GAP).sum();
     let mut space = usize::from(area.width).saturating_sub(last_width);
     let mut hints = Vec::new();
-    for binding in keymap::bindings(keys.context).filter(|binding| keys.is_shown(binding.intent)) {
+    let mut shown: Vec<_> = keymap::bindings(keys.context)
+        .filter(|binding| keys.is_shown(binding.intent))
+        .collect();
+    if matches!(scene.page(), PageKind::Step)
+        && scene.shown_step().is_some_and(|(step, model)| {
+            model.is_manual() && step.status == session::StepStatus::Ready
+        })
+        && keys.context.is_page()
+    {
+        // The page already says how to do it by hand.
+        shown.retain(|binding| binding.intent != Intent::ByHand);
+        shown.sort_by_key(|binding| match binding.intent {
+            Intent::Run | Intent::Activate => 0,
+            Intent::Copy | Intent::SkipSection => 1,
+            Intent::Skip => 2,
+            _ => 3,
+        });
+    }
+    for binding in shown {
         let hint = keys.hint(binding);
         if let Some(remaining) = space.checked_sub(hint.width() + GAP) {
             space = remaining;
@@ -77,6 +97,7 @@ struct KeyHints<'a> {
     scene: Scene<'a>,
     context: KeyContext,
     selected: Option<PageItem>,
+    has_unread: bool,
     /// The form of the open dialog.
     dialog_options: DialogOptions,
 }
@@ -154,6 +175,7 @@ impl KeyHints<'_> {
             Intent::AskColleague if let Some(favour) = situation.state.favours().next() => {
                 return format!("[C] ask {}", favour.say);
             }
+            Intent::Activate if self.has_unread => "read on",
             Intent::Activate if matches!(scene.page(), PageKind::Debrief(_)) => "result",
             Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => "debrief",
             Intent::Activate | Intent::Submit

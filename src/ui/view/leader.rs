@@ -28,11 +28,11 @@ pub fn draw(scene: Scene<'_>, leader: &LeaderDisplay, area: Rect, canvas: &mut C
         .running_members
         .as_ref()
         .map(|status| theme.clean(&status.description));
-    // A warning if some hosts answer and others do not.
+    // Hosts that this session has stopped are no warning.
     let down_role = leader
         .running_members
         .as_ref()
-        .is_some_and(|status| status.has_failed)
+        .is_some_and(|status| status.has_failed && state.step_that_left_stopped().is_none())
         .then_some(TextRole::Bad);
     let age = now.since(leader.last_checked);
     let (role, sign) = match leader.phase {

@@ -9,6 +9,7 @@ mod hosts;
 mod key_hints;
 mod leader;
 mod line_mode;
+mod markdown;
 mod meanwhile;
 mod notices;
 mod offers;

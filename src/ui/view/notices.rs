@@ -30,6 +30,12 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
     {
         doc.message(message);
     }
+    if let Some(complaint) = scene.info.complaint
+        && matches!(page, PageKind::Plan | PageKind::Decision(_))
+        && !scene.state().has_changed_anything()
+    {
+        doc.warning("ticket  ", complaint);
+    }
     if let WriteAccess::ReadOnly(why) = scene.situation.health {
         doc.marked(TextRole::Bad, "read-only: ", TextRole::Bad, why);
     }
@@ -44,7 +50,7 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
                         format!("aborted: {reason}. The remaining steps clean up.")
                     }
                     EndReason::Early { outcome } => {
-                        format!("No other step is needed: {outcome}. Next, Firstlight cleans up.")
+                        format!("Only the clean-up is left: {outcome}.")
                     }
                 },
             );
@@ -252,6 +258,14 @@ fn write_next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
         "r"
     };
     match step.status {
+        StepStatus::Ready
+            if scene.shows_instructions() && steps_confirmed_with(state, model).is_empty() =>
+        {
+            doc.fact(
+                NEXT,
+                &format!("read to the end, do what applies, then press {key}"),
+            );
+        }
         StepStatus::Ready if model.is_manual() && steps_confirmed_with(state, model).is_empty() => {
             doc.labelled(
                 NEXT,

@@ -8,7 +8,7 @@ use crate::{
     model::PageItem,
     theme::TextRole,
 };
-use runbook::model::Danger;
+use runbook::model::{Danger, SUBSECTION_MARK};
 use session::RenderContext;
 
 pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
@@ -110,7 +110,16 @@ fn write_steps(state: &session::State, doc: &mut Doc) {
             TextRole::Strong,
             &format!("{number} {}{always}", phase.title),
         );
-        for (step_number, step) in (1..).zip(&phase.steps) {
+        let heading = phase
+            .title
+            .rsplit(SUBSECTION_MARK)
+            .next()
+            .unwrap_or_default();
+        // The steps of an imported section only repeat its heading.
+        for (step_number, step) in (1..)
+            .zip(&phase.steps)
+            .filter(|(_, step)| !(step.is_only_described() && step.title.starts_with(heading)))
+        {
             let role = if step.danger > Danger::Changes {
                 TextRole::Bad
             } else {

@@ -64,7 +64,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         doc.finding(
             "  ",
             Finding::Fails,
-            &format!("stopped{}", model::on_host(host)),
+            &format!("not done{}", model::on_host(host)),
         );
     }
     if step.rows.len() > 1 {

@@ -42,6 +42,8 @@ const HEADLINE_GAP_HEIGHT_MIN: u16 = 20;
 pub struct StaticInfo {
     /// A sentence about the speed of a practice cluster.
     pub practice_note: Option<String>,
+    /// In a drill: what users report.
+    pub complaint: Option<&'static str>,
     /// The length of earlier outages, for an exercise on a real cluster.
     pub outage_note: Option<String>,
     /// Path of the report.
@@ -80,6 +82,12 @@ impl<'a> Scene<'a> {
 
     pub fn decision(self) -> Option<PendingDecision<'a>> {
         pending_decision::pending_decision(self.situation, self.ui)
+    }
+
+    /// True if the step is a text in Markdown that a person follows.
+    pub fn shows_instructions(self) -> bool {
+        self.shown_step()
+            .is_some_and(|(_, model)| model.is_manual() && model.instructions.is_some())
     }
 
     pub fn selected(self) -> Option<PageItem> {
@@ -186,7 +194,9 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     }
     // The height of the output with its border.
     let output_height = match body.height {
-        _ if !matches!(page, PageKind::Step) || problem.is_some() => 0,
+        _ if !matches!(page, PageKind::Step) || problem.is_some() || scene.shows_instructions() => {
+            0
+        }
         ..OUTPUT_HEIGHT_MIN => 0,
         _ if scene.situation.output.is_empty() => u16::from(!has_panels),
         height @ 34.. => height * 3 / 10,
@@ -245,9 +255,20 @@ fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> usize {
         }
         PageKind::Decision(pending) => {
             let field = if scene.phrase_field().is_some() { 3 } else { 0 };
-            decision::build_page(scene, pending, &doc, usize::MAX).len() + field + notices + 1
+            let mut page = decision::build_page(scene, pending, &doc, usize::MAX);
+            // What an entry of a list would lose matters more than the hosts.
+            if let Some(input) = pending_decision::decision_question(scene.state(), pending.model)
+                .filter(|input| matches!(input.kind, runbook::model::InputKind::Pick { .. }))
+            {
+                super::offers::write_selected_details(scene.state(), &mut page, input, usize::MAX);
+            }
+            page.len() + field + notices + 1
         }
         PageKind::Progress => 10,
+        PageKind::Step if scene.shows_instructions() => {
+            step_page::write_page(scene, &mut doc);
+            doc.len() + notices + 3
+        }
         PageKind::Step => 19,
         PageKind::Plan => {
             plan::write_page(scene, &mut doc);
@@ -300,7 +321,10 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
             doc = decision::build_page(scene, pending, &doc, height);
         }
         PageKind::Progress => progress::write_page(scene, &mut doc, height),
-        PageKind::Step => step_page::write_page(scene, &mut doc),
+        PageKind::Step => {
+            step_page::write_page(scene, &mut doc);
+            doc.trim_end();
+        }
         PageKind::Summary => summary::write_page(scene, &mut doc),
         PageKind::Debrief(lines) => debrief::write_page(lines, &mut doc),
     }
@@ -318,11 +342,31 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
         );
     }
     let visible = scroll..scroll + height;
+    if doc.last_warning >= Some(visible.end)
+        && crate::instructions::has_unread(scene.state(), scene.ui)
+    {
+        let text = format!(
+            "{:1$}",
+            "A WARNING follows: read on before you do anything",
+            usize::from(width)
+        );
+        canvas.write(
+            split_bottom(notices_area, 1).1,
+            crate::theme::TextRole::Bad,
+            &text,
+        );
+    }
     let layout = &mut canvas.layout;
     layout.page_height = height;
     layout.page_scroll = scroll;
     layout.page_lines = doc.len();
     layout.visible_question = question.filter(|_| visible.end >= doc.required_lines);
+    let shown = scene.shown_step().filter(|_| {
+        matches!(page, PageKind::Step | PageKind::Decision(_)) && visible.end >= doc.required_lines
+    });
+    layout.read_step = shown
+        .map(|(step, _)| step.id.clone())
+        .filter(|id| scene.state().is_current(id));
     layout.is_selection_visible = doc
         .selected_lines
         .is_some_and(|(first, _)| visible.contains(&first));

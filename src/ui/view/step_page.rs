@@ -9,7 +9,9 @@ use crate::{
     model::{self, NAMED_HOSTS_MAX, PageItem, ago},
     theme::TextRole,
 };
-use runbook::model::{Confirm, Danger, HostName, Input, LOCAL, Step, StepId, Target, UndoPolicy};
+use runbook::model::{
+    Confirm, Danger, HostName, Input, LOCAL, SUBSECTION_MARK, Step, StepId, UndoPolicy,
+};
 use session::{
     CloseReason, Finding, RecordedAnswer, RenderContext, RowStatus, State, StepDisplayStatus,
     StepRow, StepState, StepStatus, display_status, gate_view,
@@ -21,6 +23,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let Some((step, model)) = scene.shown_step() else {
         return;
     };
+    for warning in state.forecast_warnings() {
+        doc.warning("! ", warning);
+    }
     write_remarks(state, doc, step);
     // The texts of a step that is not needed describe a situation that did not come.
     if !model::is_not_needed(step) {
@@ -31,9 +36,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         } else {
             write_explanation(state, doc, step, model);
             // A question is not asked for each host, and a person may need none.
-            let has_no_host =
-                model.is_manual() && model.on == Target::Local && model.gates.is_empty();
-            if !model.is_question_only() && !has_no_host {
+            if !model.is_question_only() && !model::has_no_host(model) {
                 write_rows(scene, doc, step, model);
             }
             write_planned_checks(state, doc, model);
@@ -87,11 +90,10 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
     let Some((step, model)) = model::step(state, id) else {
         return;
     };
-    doc.text(
-        TextRole::Strong,
-        &format!("{} {}", model::step_number(state, id), model.title),
-    );
-    doc.labelled("danger  ", danger_role(model.danger), model.danger_label());
+    doc.text(TextRole::Strong, &heading(state, model));
+    if !model.is_only_described() {
+        doc.labelled("danger  ", danger_role(model.danger), model.danger_label());
+    }
     // The page of a decision already shows it.
     if model.decision.is_none() {
         write_warnings(state, model, doc);
@@ -108,7 +110,13 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
         &RenderContext::local(state).display(&model.expect),
     );
     if model.danger == Danger::Reads && model.actions.is_empty() {
-        doc.fact("undo    ", "not needed: this only records your answer");
+        doc.optional_fact(
+            "undo    ",
+            only_if(
+                !model.is_only_described(),
+                "not needed: this only records your answer",
+            ),
+        );
     } else if model.is_manual() && model.undo.why_not_undone() == Some(runbook::CHANGES_NOTHING) {
         doc.fact("undo    ", "by hand");
     } else {
@@ -133,7 +141,7 @@ pub fn write_warnings(state: &State, model: &Step, doc: &mut Doc) {
         state.absent_hosts_warning(model),
         state.overrides_warning(model),
     ];
-    for warning in warnings.iter().flatten() {
+    for warning in warnings.iter().flatten().chain(state.forecast_warnings()) {
         doc.text(TextRole::Bad, warning);
     }
 }
@@ -224,10 +232,10 @@ pub fn build_header(scene: Scene<'_>, width: u16) -> Doc {
     let Some((step, model)) = scene.shown_step() else {
         return doc;
     };
-    doc.text(
-        TextRole::Strong,
-        &format!("{} {}", model::step_number(state, &step.id), model.title),
-    );
+    doc.text(TextRole::Strong, &heading(state, model));
+    if model.is_only_described() && step.status == StepStatus::Ready {
+        return doc;
+    }
     let (symbol, word, role) = scene.theme.condition(display_status(state, step, now));
     let confirm = match model.confirm {
         Confirm::None => "",
@@ -236,7 +244,10 @@ pub fn build_header(scene: Scene<'_>, width: u16) -> Doc {
         Confirm::Key => ", asks first",
         Confirm::Phrase(_) => ", asks for a phrase",
     };
-    let danger = format!("   {}{confirm}", model.danger_label());
+    let danger = only_if(
+        !model.is_only_described(),
+        format!("   {}{confirm}", model.danger_label()),
+    );
     doc.marked(
         role,
         &format!("{symbol} {word}"),
@@ -249,6 +260,20 @@ pub fn build_header(scene: Scene<'_>, width: u16) -> Doc {
         doc.text(TextRole::Strong, &tally);
     }
     doc
+}
+
+/// The number and the title of a step, after the sections around its own.
+fn heading(state: &State, model: &Step) -> String {
+    let outer = state
+        .phase_and_step(&model.id)
+        .and_then(|(phase, _)| phase.title.rsplit_once(SUBSECTION_MARK));
+    let outer = outer.map(|(outer, _)| format!("{outer}{SUBSECTION_MARK}"));
+    format!(
+        "{} {}{}",
+        model::step_number(state, &model.id),
+        outer.unwrap_or_default(),
+        model.title
+    )
 }
 
 /// Adds everything unusual that has happened to a step.
@@ -300,11 +325,21 @@ fn write_explanation(state: &State, doc: &mut Doc, step: &StepState, model: &Ste
     doc.optional_fact("why    ", context.display(&model.why).trim_end());
     doc.optional_fact("expect ", context.display(&model.expect).trim_end());
     doc.gap();
+    let has_instructions = model.instructions.is_some() && model.actions.is_empty();
+    if has_instructions {
+        write_manual_commands(state, doc, "", &model.id, None);
+        doc.trim_end();
+        doc.required_lines = doc.len();
+        doc.gap();
+    }
     write_checklist(state, doc, step, model);
     for input in state.questions_of(model) {
         write_question(state, doc, input, true);
     }
     doc.gap();
+    if has_instructions {
+        return;
+    }
     // With many hosts only the commands of the selected one: the question before the start lists all.
     let hosts = model::step_hosts(state, step, model);
     let host = doc
@@ -364,12 +399,13 @@ fn write_commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) 
 /// Lists the tasks of the engineer in a step without actions.
 pub fn write_manual_work(state: &State, doc: &mut Doc, model: &Step) {
     // The page of a decision says everything that is needed for its answer.
-    let explains_answer = model.decision.is_none() && !model.by_hand.0.is_empty();
+    let explains_answer =
+        model.decision.is_none() && (!model.by_hand.0.is_empty() || model.instructions.is_some());
     if model.is_manual()
         || model.confirm != Confirm::None && (!model.is_question_only() || explains_answer)
     {
         doc.text(TextRole::Dim, "do this yourself");
-        write_manual_commands(doc, "  ", &model::manual_commands(state, &model.id, None));
+        write_manual_commands(state, doc, "  ", &model.id, None);
         doc.gap();
     }
 }
@@ -379,24 +415,37 @@ pub fn instructions_text(state: &State, id: &StepId) -> String {
     let text = Doc::render_text(u16::MAX, |doc| {
         if state.runbook_step(id).is_some_and(Step::is_manual) {
             doc.text(TextRole::Dim, "for a person; Firstlight runs none of this:");
-            write_manual_commands(doc, "", &model::manual_commands(state, id, None));
+            write_manual_commands(state, doc, "", id, None);
         }
     });
     text.lines().map(|line| format!("   {line}\n")).collect()
 }
 
 /// Adds commands to type, each group below the names of its hosts.
-pub fn write_manual_commands(doc: &mut Doc, indent: &str, groups: &[(String, Vec<HostName>)]) {
-    for (lines, hosts) in groups {
+pub fn write_manual_commands(
+    state: &State,
+    doc: &mut Doc,
+    indent: &str,
+    id: &StepId,
+    host: Option<&HostName>,
+) {
+    let Some(model) = state.runbook_step(id) else {
+        return;
+    };
+    for (lines, hosts) in &model::manual_commands(state, id, host) {
         if hosts.iter().any(|host| host.as_str() != LOCAL) {
             doc.text(
                 TextRole::Dim,
                 &format!("{indent}on {}", model::host_list(hosts)),
             );
         }
-        lines
-            .lines()
-            .for_each(|line| doc.labelled("  ", TextRole::Strong, line));
+        if model.instructions.is_some() {
+            super::markdown::write(doc, lines);
+        } else if model.by_hand.0.is_empty() && model.actions.is_empty() {
+            doc.labelled("  ", TextRole::Strong, lines);
+        } else {
+            doc.code(2, lines);
+        }
     }
 }
 

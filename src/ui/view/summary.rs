@@ -38,7 +38,10 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             "found    ",
             cause
                 .split_once(": ")
-                .map_or(cause, |(headline, _)| headline),
+                .map_or(cause.as_str(), |(headline, _)| headline)
+                .split(". ")
+                .next()
+                .unwrap_or_default(),
         );
     }
     if let Some(watch) = &summary.watch {
@@ -111,15 +114,24 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         write_checks(doc, &service.checks);
     }
     // The report says why the other steps did not run.
-    for (step, model) in model::steps(state) {
-        if let StepStatus::Closed(CloseReason::Skipped { reason }) = &step.status {
-            let text = format!(
-                "step {} \u{201c}{}\u{201d}: {reason}",
-                model::step_number(state, &step.id),
-                model.title
-            );
-            doc.marked(TextRole::Warn, "skipped  ", TextRole::Plain, &text);
+    let skipped = model::steps(state).map(|(step, model)| match &step.status {
+        StepStatus::Closed(CloseReason::Skipped { reason }) => {
+            Some((reason, model::step_number(state, &step.id), &model.title))
         }
+        _ => None,
+    });
+    for run in skipped
+        .collect::<Vec<_>>()
+        .chunk_by(|one, next| one.as_ref().map(|one| one.0) == next.as_ref().map(|next| next.0))
+    {
+        let text = match run {
+            [Some((reason, number, title))] => format!("step {number} “{title}”: {reason}"),
+            [Some((reason, first, _)), .., Some((_, last, _))] => {
+                format!("steps {first} to {last}: {reason}")
+            }
+            _ => continue,
+        };
+        doc.marked(TextRole::Warn, "skipped  ", TextRole::Plain, &text);
     }
     for overridden in state.overrides.iter().filter(|entry| !entry.has_failed) {
         let step = model::step_number(state, &overridden.step);
@@ -280,6 +292,14 @@ fn write_losses(
             LOST,
             if is_nothing {
                 TextRole::Good
+            } else if losses
+                .to_tell
+                .totals
+                .by_owner
+                .iter()
+                .any(|sum| sum.gone_for_good > 0)
+            {
+                TextRole::Bad
             } else {
                 TextRole::Warn
             },
@@ -301,7 +321,7 @@ fn write_losses(
     let [to_create, to_deploy] = [losses.to_create.clone(), losses.to_deploy()]
         .map(|jobs| only_if(losses.to_act.is_empty(), jobs));
     for (label, who, suffix) in [
-        ("to act   ", &losses.to_act.join("; "), ""),
+        ("to act   ", &losses.to_act.join("\n"), ""),
         (
             "gone     ",
             &to_create,
@@ -387,6 +407,11 @@ fn write_remaining_changes(
     );
     if write_problems(doc, "STILL CHANGED on the cluster", &open) {
         doc.gap();
+    } else if model::has_followed_text(state) {
+        doc.fact(
+            "changed  ",
+            "what you did by hand stays; Firstlight has nothing to undo",
+        );
     } else if has_remaining || remains.left_stopped.is_some() {
         doc.labelled("changed  ", TextRole::Good, "nothing else is left to undo");
     } else {

@@ -1,38 +1,66 @@
 format: 1
 id: own
 title: Fail over the orders database
-summary: Use this page if the primary is lost.
 phases:
-- title: Prepare
+- title: Fail over the orders database
   steps:
-  - title: Tell the on-call team (https://chat.example/on-call)
-    why: Never do this during a backup.
+  - title: Fail over the orders database
+    instructions: |
+      - [Prepare](#prepare)
+      - [Switch](#switch)
+
+      Use this page if the **primary** is lost.
+    danger: reads
     may_skip: true
-  - title: Stop the writers
-    by_hand: |-
-      Stop the writers. They retry for ten minutes:
-      - the shop
-        1. web
-        2. jobs
+- title: 1. Prepare
+  steps:
+  - title: 1. Prepare (1 of 3)
+    instructions: |
+      Never do this during a backup.
+
+      1. Tell the [on-call team](https://chat.example/on-call).
+    may_skip: true
+  - title: 1. Prepare (2 of 3)
+    instructions: |
+      Never do this during a backup.
+
+      2. Stop the writers. They retry for
+         ten minutes:
+         - the shop
+           1. web
+           2. jobs
+         - [ ] No writer is left
     checklist:
     - No writer is left
     may_skip: true
-  - title: List the containers on <host>
-    by_hand: |-
-      docker ps --format '\{{.Names}}' |
-        sort
+  - title: 1. Prepare (3 of 3)
+    instructions: |
+      Never do this during a backup.
+
+      3. List the containers on <host>:
+
+         ```sh
+         docker ps --format '\{{.Names}}' |
+           sort
+         ```
     may_skip: true
-- title: 'Switch: Standby'
+- title: 2. Switch › Standby
   steps:
-  - title: Promote the standby
-    why: |-
-      | host | role
-      | db2 | standby
-    by_hand: |-
-      touch promoted
-      psql < check.sql
-    may_skip: true
-  - title: Start the writers again
+  - title: Standby
+    instructions: |
+      | host | role |
+      |---|---|
+      | db2 | standby |
+
+      Promote the standby:
+
+          touch promoted
+
+      <pre>
+      psql &lt; check.sql
+      </pre>
+
+      Start the writers again.
     may_skip: true
 - title: Go home
   steps:

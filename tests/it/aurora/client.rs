@@ -850,6 +850,9 @@ fn every_recorded_exchange_replays_with_the_same_result() {
             &server.url,
             ClientOptions {
                 protocol,
+                connect_timeout: Duration::from_secs(30),
+                read_timeout: Duration::from_secs(30),
+                total_timeout: Duration::from_secs(30),
                 ..quick()
             },
         )

@@ -208,7 +208,7 @@ fn last_page_shows_a_host_that_returns_after_the_end() {
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
     terminal.follow_until(|text| text.contains("WHEN s3 RETURNS"));
     switch(&rig, DEAD, ControlVerb::Start);
-    let text = terminal.wait("s3 IS BACK: ");
+    let text = terminal.wait("s3 IS BACK");
     assert!(
         text.contains("service stop s3") && text.contains("The session is over. Completed"),
         "{text}"

@@ -57,7 +57,7 @@ fn block_traffic(terminal: &mut Terminal) {
         terminal.press(key);
         terminal.wait(seen);
     }
-    press_until(terminal, UP, "▸ [ ]");
+    press_until(terminal, UP, "▸ Accept");
 }
 
 /// One machine loses power while all logs are moved aside. Its firewall rules are lost and are set again, its scheduler is

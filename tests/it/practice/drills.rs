@@ -126,7 +126,7 @@ fn a_full_disk_stops_the_recovery_until_there_is_space() {
     let ran = rig.start(&args).wait(RECOVERY_TIMEOUT).expect(0);
     let (before, page) = ran.out.split_once("DEBRIEF").unwrap();
     assert!(
-        before.contains("No space left on device. This is practice: delete "),
+        before.contains("No space left on device. In this practice, "),
         "{before}"
     );
     assert!(page.contains("The disk of s2 filled up"), "{page}");

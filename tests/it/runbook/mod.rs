@@ -5,6 +5,7 @@ pub mod includes;
 pub mod inventory;
 pub mod own_procedures;
 pub mod own_scripts;
+mod pages;
 pub mod safety_table;
 pub mod short_runbooks;
 pub mod templates;

@@ -180,6 +180,15 @@ fn lint_says_what_to_write_and_reports_everything_in_the_first_run() {
             "id: a, why: w, expect: e, by_hand: b, danger: reads",
             "`confirm: key` if a person does it",
         ),
+        ("by_hand: a, instructions: b", "either `by_hand` or"),
+        (
+            "gates: [command: { argv: [a], reads: true, output: { at_least: 2G, at_most: '0.5' } }]",
+            "compared with `2G`|`+0.5`",
+        ),
+        (
+            "inputs: [{ id: p, title: P, type: secret }], gates: [edit: { equals: { file: /a, text: '{{ inputs.p }}' } }]",
+            "is always refused",
+        ),
         ("inputs: [a]", "{ id: …, title: …, type: … }"),
         (
             "why: jobs, and tasks newer than that",
@@ -204,15 +213,15 @@ fn lint_says_what_to_write_and_reports_everything_in_the_first_run() {
 
 #[test]
 fn a_page_becomes_a_checklist() {
-    let yaml = runbook_from_page("own", PAGE).unwrap();
+    let yaml = runbook_from_page("own", PAGE, None).unwrap().yaml;
     crate::project::schemas::assert_committed("tests/data/runbook/failover.yaml", &yaml);
     load_clean(&yaml);
 }
 
 proptest! {
     #[test]
-    fn any_page_gives_a_valid_runbook_without_actions(page in "(\n|\r\n|\n# |\n## |\n- |\n  - |\n1\\. |\\[ \\] |\n```|\n> |<pre>|\\{|\\}|\\\\|: |\\. |é|Word|null|\t|\u{a0}|\u{1b}|'| ){0,30}") {
-        if let Some(yaml) = runbook_from_page("own", &page) {
+    fn any_page_gives_a_valid_runbook_without_actions(page in "(\n|\r\n|\n# |\n## |\n- |\n  - |\n1\\. |\\[ \\] |\n```|\n> |<pre>|\n!!! note|\n:::|\n    |`|\\{|\\}|\\\\|: |\\. |é|Word|null|\t|\u{a0}|\u{1b}|'| ){0,30}") {
+        if let Ok(runbook::markdown::ImportedPage { yaml, .. }) = runbook_from_page("own", &page, None) {
             prop_assert!(load_clean(&yaml).all_steps().all(runbook::model::Step::is_manual));
         }
     }
@@ -235,7 +244,7 @@ fn an_imported_page_runs_without_an_inventory_and_none_of_its_commands_does() {
         0,
     );
     let written = home.read(".config/firstlight/runbooks/own.yaml").unwrap();
-    assert!(written.ends_with(&runbook_from_page("own", PAGE).unwrap()));
+    assert!(written.ends_with(&runbook_from_page("own", PAGE, None).unwrap().yaml));
     home.allow("own");
     assert!(
         home.run("run own --answers answers.yaml", "", 0)
@@ -244,7 +253,7 @@ fn an_imported_page_runs_without_an_inventory_and_none_of_its_commands_does() {
     assert_eq!(home.read("promoted"), None);
     assert!(
         home.run("report last", "", 0)
-            .contains("Promote the standby**: done by hand")
+            .contains("Standby**: done according to the answers file")
     );
     assert!(
         home.run("run etcd-restore --answers answers.yaml", "", 2)
@@ -274,5 +283,52 @@ fn the_quick_start_has_the_outline_of_the_default_runbook() {
     assert!(
         include_str!("../../../assets/manual/quickstart.md").contains(&page),
         "{page}"
+    );
+}
+
+#[test]
+fn an_undo_of_everything_needs_no_undo() {
+    load_clean(&with_steps(
+        "{ title: T, danger: changes, confirm: key, do: [undo: everything] }",
+    ));
+}
+
+#[test]
+fn a_prediction_warns_before_the_first_change_and_stops_nothing() {
+    let home = Home::new();
+    let dir = home.0.path().display();
+    let change = |id: &str, action: &str| {
+        format!(
+            "{{ id: {id}, title: {id}, danger: changes, confirm: key, settles: [{id}], {action}, gates: [files: {{ exists: {{ path: {dir}/f }} }}] }}"
+        )
+    };
+    let steps = [
+        change(
+            "make",
+            &format!("do: [command: {{ argv: [touch, {dir}/f] }}], undo: {{ none: stays }}"),
+        ),
+        change(
+            "set",
+            &format!("do: [edit: {{ set: {{ file: {dir}/f, lines: {{ 'a=': b }} }} }}]"),
+        ),
+    ];
+    home.write("own.yaml", with_steps(&steps.join(", ")));
+    home.allow("own.yaml");
+    let said = home.run("run own.yaml --answers answers.yaml", "", 0);
+    let (before, _) = said.split_once("touch").unwrap();
+    assert!(before.contains("“set” may fail on local"), "{said}");
+    assert_eq!(home.read("f").unwrap(), "a=b\n");
+    let names = fs::read_dir(&home.0)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let originals: Vec<_> = names.filter(|name| name.contains("before")).collect();
+    assert!(
+        matches!(&originals[..], [name] if name.starts_with(".f.") && name.ends_with('~')),
+        "{originals:?}"
+    );
+    assert!(
+        !home
+            .run("brief last", "", 0)
+            .contains("stays on the cluster")
     );
 }

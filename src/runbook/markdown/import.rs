@@ -1,0 +1,230 @@
+//! Turns a Markdown page into a checklist: each section becomes a phase, with its text as `instructions`.
+//!
+//! A person does every step, so no command of the page ever runs. Only the page's structure counts, not its words.
+
+use std::sync::LazyLock;
+
+use pulldown_cmark::HeadingLevel;
+use regex_lite::Regex;
+use serde_json::{Value, json};
+
+use super::{
+    Block, SpanKind, admonitions,
+    blocks::flattened,
+    parse, plain_text, regex,
+    sections::{Part, Section, sections},
+};
+use crate::{
+    model::SUBSECTION_MARK,
+    raw::{FORMAT, text_of_key, to_yaml},
+};
+
+pub struct ImportedPage {
+    pub yaml: String,
+    /// The title of each phase, and its number of steps.
+    pub sections: Vec<(String, usize)>,
+}
+
+#[derive(Debug, PartialEq)]
+pub enum ImportError {
+    Empty,
+    /// The name means none or several of these sections.
+    UnclearSection(Vec<String>),
+}
+
+/// With `only`, the runbook has that section, its subsections, and the text of the sections around it.
+pub fn runbook_from_page(
+    id: &str,
+    page: &str,
+    only: Option<&str>,
+) -> Result<ImportedPage, ImportError> {
+    let page = page.replace("\r\n", "\n").replace('\r', "\n");
+    let (front_title, body) = split_front_matter(&page);
+    let mut sections = sections(&admonitions::as_quotes(body));
+    let title = take_title(&mut sections, front_title)
+        .map_or_else(|| id.to_owned(), |title| as_title(&title));
+    let paths = paths(&sections);
+    let chosen = only.map(|name| find(&paths, name)).transpose()?;
+    let (mut phases, mut listed) = (Vec::new(), Vec::new());
+    for (index, (mut section, path)) in sections.into_iter().zip(&paths).enumerate() {
+        match chosen.filter(|chosen| !path.starts_with(chosen)) {
+            Some(chosen) if chosen.starts_with(path) => section.keep_only_text(),
+            Some(_) => continue,
+            None => {}
+        }
+        // Any other heading without text is itself the instruction.
+        if section.is_empty()
+            && (path.is_empty()
+                || paths
+                    .get(index + 1)
+                    .is_some_and(|next| next.len() > path.len()))
+        {
+            continue;
+        }
+        let (lists, heading) = (section.lists(), path.last().unwrap_or(&title));
+        let name = if path.is_empty() {
+            title.clone()
+        } else {
+            path.join(SUBSECTION_MARK)
+        };
+        for (number, parts) in (1..).zip(&lists) {
+            // They may be alternatives, so skipping one must not skip the next.
+            let (name, heading) = match lists.len() {
+                1 => (name.clone(), heading.clone()),
+                _ => (
+                    format!("{name}{SUBSECTION_MARK}List {number}"),
+                    format!("List {number}"),
+                ),
+            };
+            let steps = (1..).zip(parts).map(|(position, part)| match parts.len() {
+                1 => step(&heading, part),
+                all => step(&format!("{heading} ({position} of {all})"), part),
+            });
+            phases.push(json!({ "title": name, "steps": steps.collect::<Vec<_>>() }));
+            listed.push((name, parts.len()));
+        }
+    }
+    if phases.is_empty() {
+        return Err(ImportError::Empty);
+    }
+    let title = chosen
+        .and_then(<[String]>::last)
+        .map_or(title.clone(), |section| format!("{title}: {section}"));
+    Ok(ImportedPage {
+        yaml: to_yaml(&json!({ "format": FORMAT, "id": id, "title": title, "phases": phases })),
+        sections: listed,
+    })
+}
+
+/// Returns the title in the front matter, and the page without that block.
+fn split_front_matter(page: &str) -> (Option<String>, &str) {
+    static FRONT: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r"(?s)\A(?:---|\+\+\+) *\n((?:#[^\n]*\n)*[\w-]+ *[:=].*?)\n(?:---|\+\+\+) *(?:\n|\z)")
+    });
+    let Some(found) = FRONT.captures(page) else {
+        return (None, page);
+    };
+    // A title in TOML is also one in YAML.
+    (
+        text_of_key(&found[1].replace(" = ", ": "), "title")
+            .filter(|title| !title.trim().is_empty()),
+        page.strip_prefix(&found[0]).unwrap_or(page),
+    )
+}
+
+/// A first heading that is above all others names the page, and no section.
+fn take_title(sections: &mut [Section], front_title: Option<String>) -> Option<String> {
+    let [_, first, others @ ..] = sections else {
+        return front_title;
+    };
+    let is_top = first.level == Some(HeadingLevel::H1);
+    if others.iter().all(|other| other.level > first.level)
+        && front_title
+            .as_ref()
+            .is_none_or(|title| is_top || *title == first.heading)
+    {
+        first.level = None;
+        return Some(first.heading.clone());
+    }
+    front_title.or_else(|| is_top.then(|| first.heading.clone()))
+}
+
+/// For each section, the headings that lead to it, and its own.
+fn paths(sections: &[Section]) -> Vec<Vec<String>> {
+    let mut open: Vec<&Section> = Vec::new();
+    let paths = sections.iter().map(|section| {
+        open.retain(|outer| outer.level < section.level);
+        open.extend(section.level.map(|_| section));
+        open.iter()
+            .map(|section| as_title(&section.heading))
+            .collect()
+    });
+    paths.collect()
+}
+
+/// A section is named by its heading, after as many outer ones as make it unique.
+fn find<'a>(paths: &'a [Vec<String>], name: &str) -> Result<&'a [String], ImportError> {
+    let simple = |text: &str| {
+        format!("{SUBSECTION_MARK}{}", text.trim())
+            .replace(SUBSECTION_MARK, " > ")
+            .replace('`', "")
+            .to_lowercase()
+    };
+    let all = paths
+        .iter()
+        .filter(|path| !path.is_empty())
+        .map(|path| (path, path.join(" > ")));
+    let matching: Vec<_> = all
+        .clone()
+        .filter(|(_, full)| simple(full).ends_with(&simple(name)))
+        .collect();
+    let exact = matching
+        .iter()
+        .find(|(_, full)| simple(full) == simple(name));
+    match (exact, matching.as_slice()) {
+        (Some((path, _)), _) | (None, [(path, _)]) => Ok(path),
+        _ => Err(ImportError::UnclearSection(
+            all.map(|(_, full)| full).collect(),
+        )),
+    }
+}
+
+fn step(title: &str, part: &Part) -> Value {
+    let blocks = parse(&part.source);
+    let blocks = flattened(&blocks);
+    let boxes: Vec<String> = blocks
+        .iter()
+        .filter_map(|block| match block {
+            Block::Item {
+                has_box: true,
+                blocks,
+                ..
+            } if let Some(Block::Prose(spans)) = blocks.first() => {
+                Some(escaped(&plain_text(spans)))
+            }
+            _ => None,
+        })
+        .collect();
+    let is_text = !part.is_numbered
+        && !blocks.is_empty()
+        && boxes.is_empty()
+        && !blocks.into_iter().any(may_be_command);
+    let keys = [
+        ("title", Some(json!(title))),
+        (
+            "instructions",
+            (!part.source.trim().is_empty()).then(|| json!(escaped(&part.source) + "\n")),
+        ),
+        ("checklist", (!boxes.is_empty()).then(|| json!(boxes))),
+        ("danger", is_text.then(|| json!("reads"))),
+        // A page says in words when a step is not needed, so the person decides.
+        ("may_skip", Some(json!(true))),
+    ];
+    keys.into_iter()
+        .filter_map(|(key, value)| Some((key, value?)))
+        .collect()
+}
+
+fn may_be_command(block: &Block) -> bool {
+    match block {
+        Block::Prose(spans) => spans
+            .iter()
+            .any(|span| span.kind == SpanKind::Code && span.text.contains(' ')),
+        _ => matches!(block, Block::Code(_)),
+    }
+}
+
+/// Double braces on the page are not placeholders.
+fn escaped(text: &str) -> String {
+    text.replace("{{", "\\{{")
+}
+
+/// A title has one line, and cannot have double braces at all.
+fn as_title(text: &str) -> String {
+    text.split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .replace("{{", "{ {")
+        .replace("{{", "{ {")
+        .replace(SUBSECTION_MARK, " > ")
+}

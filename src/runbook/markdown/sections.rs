@@ -1,0 +1,276 @@
+//! Cuts a page at its headings, and a section at its numbered items. The pieces stay Markdown as their author wrote it.
+
+use pulldown_cmark::{Event, HeadingLevel, Tag};
+
+use super::{Block, code_blocks, parse, parser, plain_text};
+
+/// Of a longer text above a list, later items repeat only the last paragraph and the admonitions.
+const REPEATED_BYTES_MAX: usize = 400;
+
+pub(super) struct Section {
+    /// `None` for the text above the first heading.
+    pub level: Option<HeadingLevel>,
+    pub heading: String,
+    pieces: Vec<Piece>,
+}
+
+struct Piece {
+    kind: PieceKind,
+    source: String,
+    /// The definitions of its links, which can stand anywhere on the page.
+    definitions: String,
+    has_code: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PieceKind {
+    Heading(HeadingLevel),
+    Paragraph,
+    Quote,
+    /// An item of a numbered list, with its number as a reader sees it.
+    Numbered(u64),
+    Other,
+}
+
+pub(super) fn sections(page: &str) -> Vec<Section> {
+    let mut sections = vec![Section {
+        level: None,
+        heading: String::new(),
+        pieces: Vec::new(),
+    }];
+    for mut piece in pieces(page) {
+        let blocks = parse(&piece.source);
+        piece.has_code = code_blocks(&blocks).next().is_some();
+        let (level, text) = match (piece.kind, blocks.first()) {
+            (_, None) => continue,
+            (PieceKind::Heading(level), Some(Block::Prose(spans))) => (level, plain_text(spans)),
+            (PieceKind::Heading(level), Some(Block::Code(text))) => (level, text.clone()),
+            _ => {
+                if let Some(section) = sections.last_mut() {
+                    section.pieces.push(piece);
+                }
+                continue;
+            }
+        };
+        let without_anchor = text
+            .rsplit_once(" {#")
+            .filter(|_| text.ends_with('}'))
+            .map_or(&*text, |(before, _)| before);
+        sections.push(Section {
+            level: Some(level),
+            heading: without_anchor.to_owned(),
+            pieces: Vec::new(),
+        });
+    }
+    sections
+}
+
+fn pieces(page: &str) -> Vec<Piece> {
+    let (mut pieces, mut depth, mut next_number) = (Vec::<Piece>::new(), 0, None);
+    for (event, range) in parser(page).into_offset_iter() {
+        let Event::Start(tag) = event else {
+            depth -= usize::from(matches!(event, Event::End(_)));
+            continue;
+        };
+        depth += 1;
+        let source = || {
+            // The indentation of the first line matters.
+            let start = page
+                .get(..range.start)
+                .and_then(|before| before.rfind('\n'))
+                .map_or(0, |at| at + 1);
+            page.get(start..range.end)
+                .unwrap_or_default()
+                .trim_end()
+                .to_owned()
+        };
+        next_number = next_number.filter(|_| depth > 1);
+        let kind = match (depth, tag) {
+            (1, Tag::Heading { level, .. }) => PieceKind::Heading(level),
+            (1, Tag::Paragraph) => PieceKind::Paragraph,
+            (1, Tag::BlockQuote(_)) => PieceKind::Quote,
+            (1, Tag::List(first @ Some(_))) if !is_table_of_contents(&source()) => {
+                next_number = first;
+                continue;
+            }
+            (1, _) => PieceKind::Other,
+            (2, Tag::Item) if let Some(number) = next_number => {
+                next_number = Some(number + 1);
+                PieceKind::Numbered(number)
+            }
+            (_, Tag::Link { id, dest_url, .. } | Tag::Image { id, dest_url, .. })
+                if !id.is_empty()
+                    && let Some(last) = pieces.last_mut() =>
+            {
+                last.definitions
+                    .extend(["\n\n[", &id, "]: <", &dest_url, ">"]);
+                continue;
+            }
+            _ => continue,
+        };
+        let source = match kind {
+            PieceKind::Numbered(number) => renumbered(&source(), number),
+            _ => source(),
+        };
+        pieces.push(Piece {
+            kind,
+            source,
+            definitions: String::new(),
+            has_code: false,
+        });
+    }
+    pieces
+}
+
+fn is_table_of_contents(list: &str) -> bool {
+    let mut items = list.lines().filter_map(|line| line.trim().split_once(' '));
+    items.all(|(_, text)| {
+        text.trim_start().starts_with('[') && text.contains("](#") && text.ends_with(')')
+    })
+}
+
+/// Authors write `1.` before every item, and refer to "step 3". A number of another width would change what belongs to
+/// the item; the step's title has it anyway.
+fn renumbered(item: &str, number: u64) -> String {
+    let written = item
+        .trim_start()
+        .split(['.', ')'])
+        .next()
+        .unwrap_or_default();
+    let number = number.to_string();
+    if written.len() == number.len() {
+        item.replacen(written, &number, 1)
+    } else {
+        item.to_owned()
+    }
+}
+
+impl Piece {
+    fn is_numbered(&self) -> bool {
+        matches!(self.kind, PieceKind::Numbered(_))
+    }
+
+    fn is_sentence(&self) -> bool {
+        self.kind == PieceKind::Paragraph && !self.has_code
+    }
+}
+
+/// The Markdown of one step.
+pub(super) struct Part {
+    pub source: String,
+    pub is_numbered: bool,
+}
+
+impl Part {
+    fn new<'a>(pieces: impl IntoIterator<Item = &'a Piece>) -> Self {
+        let pieces = Vec::from_iter(pieces);
+        let mut source = pieces
+            .iter()
+            .map(|piece| piece.source.as_str())
+            .collect::<Vec<_>>()
+            .join("\n\n");
+        source.extend(pieces.iter().map(|piece| piece.definitions.as_str()));
+        Self {
+            source,
+            is_numbered: pieces.iter().any(|piece| piece.is_numbered()),
+        }
+    }
+}
+
+impl Section {
+    pub fn is_empty(&self) -> bool {
+        self.pieces.is_empty()
+    }
+
+    /// Keeps what a reader knows on the way to a subsection: the text before the first command, and all admonitions.
+    pub fn keep_only_text(&mut self) {
+        let mut has_begun = false;
+        self.pieces.retain(|piece| {
+            has_begun |= piece.has_code || piece.is_numbered();
+            !has_begun || piece.kind == PieceKind::Quote
+        });
+    }
+
+    /// For each numbered list, a part for each item, with everything up to the next one. Or else the whole section.
+    pub fn lists(&self) -> Vec<Vec<Part>> {
+        let lead_len = self
+            .pieces
+            .iter()
+            .take_while(|piece| !piece.is_numbered())
+            .count();
+        let (lead, rest) = self.pieces.split_at(lead_len);
+        let items: Vec<_> = rest.chunk_by(|_, next| !next.is_numbered()).collect();
+        if items.len() < 2 {
+            return vec![vec![Part::new(&self.pieces)]];
+        }
+        let (mut all, mut above) = (Vec::new(), lead);
+        let mut lists = items
+            .chunk_by(|item, next| !begins_another_list(item, next))
+            .peekable();
+        while let Some(list) = lists.next() {
+            let Some([_, below @ ..]) = list.last() else {
+                continue;
+            };
+            // A warning right below a list can be about any of its items.
+            let warnings = below
+                .iter()
+                .take_while(|piece| piece.kind == PieceKind::Quote);
+            let mut parts = Vec::new();
+            for (position, item) in (1..).zip(list) {
+                let mut pieces = if all.is_empty() && position == 1 {
+                    lead.iter().collect()
+                } else {
+                    introduction(above)
+                };
+                pieces.extend(*item);
+                if position < list.len() {
+                    pieces.extend(warnings.clone());
+                } else if lists.peek().is_some() {
+                    pieces.pop_if(|last| only_introduces(last));
+                }
+                parts.push(Part::new(pieces));
+            }
+            all.push(parts);
+            above = below;
+        }
+        all
+    }
+}
+
+/// True for one sentence that ends with a colon. It says nothing about the command above it.
+fn only_introduces(piece: &Piece) -> bool {
+    piece.is_sentence() && piece.source.ends_with(':') && !piece.source.contains(['.', '!'])
+}
+
+/// Code that is not indented ends a list for Markdown, but not for its reader.
+fn begins_another_list(item: &[Piece], next: &[Piece]) -> bool {
+    let is_first = |item: &[Piece]| {
+        item.first()
+            .is_some_and(|piece| matches!(piece.kind, PieceKind::Numbered(0 | 1)))
+    };
+    let ends_with_colon = item
+        .last()
+        .is_some_and(|last| last.is_sentence() && last.source.trim_end_matches('*').ends_with(':'));
+    is_first(next) && (ends_with_colon || !is_first(item) && item.iter().any(Piece::is_sentence))
+}
+
+/// The text above a list that each item repeats. It has code only if the last sentence leads to that code.
+fn introduction(above: &[Piece]) -> Vec<&Piece> {
+    let (earlier, last) = above.split_at(
+        above
+            .iter()
+            .rposition(Piece::is_sentence)
+            .unwrap_or(above.len()),
+    );
+    let is_short = earlier.iter().all(|piece| !piece.has_code)
+        && earlier
+            .iter()
+            .map(|piece| piece.source.len())
+            .sum::<usize>()
+            <= REPEATED_BYTES_MAX;
+    earlier
+        .iter()
+        .filter(|piece| is_short || piece.kind == PieceKind::Quote)
+        .chain(last)
+        .collect()
+}

@@ -1,0 +1,95 @@
+//! Where the import cuts a page, and what each step keeps.
+
+use runbook::{
+    load_runbook,
+    markdown::{ImportError, runbook_from_page},
+    model::{Danger, Runbook},
+};
+
+fn import(page: &str, section: Option<&str>) -> Runbook {
+    load_runbook(
+        "own",
+        runbook_from_page("own", page, section)
+            .unwrap()
+            .yaml
+            .as_bytes(),
+    )
+    .unwrap()
+}
+
+/// The words of each step, without their markup.
+fn words(runbook: &Runbook) -> String {
+    let steps = runbook.all_steps().map(|step| {
+        let words = step
+            .instructions
+            .iter()
+            .flat_map(|text| text.0.split(|char: char| !char.is_alphabetic()));
+        words
+            .filter(|word| !word.is_empty())
+            .collect::<Vec<_>>()
+            .join(" ")
+    });
+    steps.collect::<Vec<_>>().join(" | ")
+}
+
+#[test]
+fn each_item_has_the_text_that_concerns_it() {
+    for (page, wanted) in [
+        ("If:\n- a\n- b\n\n```\nc\n```\nwarn", "If a b c warn"),
+        ("If:\n1. a\n2. b\n\nafter", "If a | If b after"),
+        ("If:\n1. a\n2. b\n\n> warn", "If a warn | If b warn"),
+        (
+            "If:\n1. a\n2. b\n\nElse:\n1. c\n2. d",
+            "If a | If b | Else c | Else d",
+        ),
+        ("If:\n1. a\n```\nx\n```\nwarn\n\n1. b", "If a x warn | If b"),
+        ("Run\n```\nx\n```\nIf:\n1. a\n2. b", "Run x If a | If b"),
+        ("1. [a][r]\n2. b\n\n[r]: url", "a r r url | b"),
+        (
+            "<Tabs>\n<TabItem value='a' label='Old'>\n\n1. b\n2. c\n\n</TabItem>\n</Tabs>",
+            "TAB Old b c",
+        ),
+        ("1. [a](#x)\n2. [b](#y)", "a x b y"),
+        ("!!! danger \"Why\"\n\n    1. a\n    2. b", "DANGER Why a b"),
+        (
+            ":::tip[Why]\n# a\n:::\n# Next\n# Last\nb",
+            "TIP Why a |  | b",
+        ),
+    ] {
+        assert_eq!(words(&import(page, None)), wanted, "{page}");
+    }
+}
+
+#[test]
+fn one_section_comes_with_the_text_above_it() {
+    let page = "---\ntitle: 'Keys: rotate'\n---\nwarn\n## Do\n### Check\na\n## Undo\nonly if\n```\nx\n```\n### Check\n1. b\n#### More\nc";
+    let one = import(page, Some("undo > check"));
+    assert_eq!(
+        (&*one.title, &*words(&one)),
+        ("Keys: rotate: Check", "warn | only if | b | c")
+    );
+    assert_eq!(
+        one.all_steps()
+            .map(|step| step.danger == Danger::Changes)
+            .collect::<Vec<_>>(),
+        [false, false, true, false]
+    );
+    for unclear in ["Check", "None"] {
+        assert!(
+            matches!(runbook_from_page("own", page, Some(unclear)), Err(ImportError::UnclearSection(all)) if all.len() == 5)
+        );
+    }
+}
+
+#[test]
+fn each_list_of_a_section_can_be_skipped_alone() {
+    let runbook = import("# Log\nIf:\n1. a\n2. b\n\nElse:\n1. c", None);
+    assert_eq!(
+        runbook
+            .phases
+            .iter()
+            .map(|phase| &*phase.title)
+            .collect::<Vec<_>>(),
+        ["Log › List 1", "Log › List 2"]
+    );
+}
