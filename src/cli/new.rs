@@ -136,11 +136,17 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
             count(*steps as u64, "step")
         )
     });
+    let includes = imported.includes.iter().map(|line| {
+        format!(
+            "NOT IMPORTED, so add its text yourself: {}\n",
+            text::clean::line(line)
+        )
+    });
     let advice = format!(
         "The wizard shows these sections in order:\n{}\
          Is one an alternative or a rollback? In the wizard, S skips it.\n\
          `--section HEADING` imports a single one.\n  firstlight plan {name}\n  firstlight start {name}",
-        sections.collect::<String>()
+        sections.chain(includes).collect::<String>()
     );
     Ok((yaml, advice))
 }

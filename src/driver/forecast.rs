@@ -6,7 +6,8 @@ use tokio::time::timeout;
 
 use crate::{predict, run::RunningSession};
 use engine::Executor;
-use session::{ActionPrediction, Command, Finding, State};
+use runbook::model::{Condition, Step};
+use session::{ActionPrediction, Command, Finding, RenderContext, State};
 
 /// The first change waits no longer.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -32,6 +33,19 @@ pub async fn serve(running: &RunningSession) -> std::convert::Infallible {
     std::future::pending().await
 }
 
+/// Leaves out what depends on a later result. Such a condition usually exists because the action is not always possible.
+fn without_undecided(state: &State, step: &Step) -> Option<Step> {
+    let is_decided = |when: &Condition| {
+        !RenderContext::local(state)
+            .evaluate(when)
+            .is_err_and(|error| error.is_not_yet_known())
+    };
+    let mut step = step.when.iter().all(is_decided).then(|| step.clone())?;
+    step.actions
+        .retain(|action| action.when.iter().all(is_decided));
+    Some(step)
+}
+
 async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
     let found = RefCell::new(Vec::new());
     let all = async {
@@ -40,8 +54,9 @@ async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
             .runbook()
             .all_steps()
             .skip_while(|step| !state.is_current(&step.id))
+            .filter_map(|step| without_undecided(state, step))
         {
-            predict::for_step(state, step, &mut earlier, async |host, kind, earlier| {
+            predict::for_step(state, &step, &mut earlier, async |host, kind, earlier| {
                 // A check may depend on the changes before it.
                 if kind.is_read_only() {
                     return ActionPrediction::new(Finding::Unknown, "");

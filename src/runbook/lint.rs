@@ -88,6 +88,9 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         for (path, kind) in kinds {
             lint_hidden_failure(&mut checker, kind, &path.key("command"));
             lint_secrets(&mut checker, runbook, kind, &path);
+            if let Some(why) = kind.why_never() {
+                checker.error(&path, why);
+            }
             let output = kind
                 .get::<Command>()
                 .and_then(|command| command.output.as_ref());

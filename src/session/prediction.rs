@@ -21,7 +21,7 @@ impl State {
             && steps().any(Step::has_changes)
             && !steps()
                 .flat_map(Step::kinds)
-                .any(runbook::kind::Kind::predicts_steps)
+                .any(|kind| kind.predicts_steps() || kind.looks_ahead())
     }
 
     pub fn awaits_forecast(&self, model: &Step) -> bool {

@@ -10,6 +10,7 @@ pub struct SkippableSection<'a> {
     pub title: &'a str,
     /// Its open steps, beginning with the current one.
     pub steps: Vec<&'a Step>,
+    pub next: Option<&'a Step>,
 }
 
 impl State {
@@ -53,6 +54,16 @@ impl State {
                     .then(|| SkippableSection {
                         title,
                         steps: open.collect(),
+                        next: all.last().and_then(|last| {
+                            self.runbook()
+                                .all_steps()
+                                .skip_while(|step| step.id != last.id)
+                                .skip(1)
+                                .find(|step| {
+                                    !crate::undo::is_added_undo_step(step)
+                                        || self.open_change_count() > 0
+                                })
+                        }),
                     })
             });
         let mut sections: Vec<_> = sections.collect();

@@ -50,6 +50,10 @@ fields! {
 }
 
 impl Spec for EtcdReplace {
+    fn looks_ahead(&self) -> bool {
+        matches!(self, Self::Possible { .. })
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         matches!(self, Self::Rejoin { .. } | Self::Promote { .. })
             .then(|| ChangeSpec::new("changes the members of etcd"))

@@ -98,6 +98,10 @@ fields! {
 }
 
 impl Spec for EtcdRestore {
+    fn looks_ahead(&self) -> bool {
+        matches!(self, Self::Possible { .. })
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         let script = |effect| ChangeSpec {
             can_reattach: true,

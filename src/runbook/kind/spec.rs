@@ -91,6 +91,16 @@ pub trait Spec: Fields + ErasedSpec {
         Vec::new()
     }
 
+    /// Says why it fails on every host. Unlike `validate`, this lets a stored runbook load; only `lint` reports it.
+    fn why_never(&self) -> Option<String> {
+        None
+    }
+
+    /// True if it checks whether later steps can work.
+    fn looks_ahead(&self) -> bool {
+        false
+    }
+
     /// True if it may install this program.
     fn may_install_program(&self, _program: &str) -> bool {
         false

@@ -2,10 +2,13 @@
 
 use std::{mem::take, sync::LazyLock};
 
-use pulldown_cmark::{Event, Parser, Tag, TagEnd};
+use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 use regex_lite::Regex;
 
 use super::{DEPTH_MAX, parser, regex};
+
+/// A longer command within a sentence becomes a block, so that it can be copied.
+const INLINE_BYTES_MAX: usize = 60;
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Block {
@@ -91,7 +94,7 @@ impl Reader<'_> {
     fn container(&mut self, depth: usize) -> (Vec<Block>, bool) {
         let (mut blocks, mut has_box, mut next_number, mut too_deep) = (Vec::new(), false, None, 0);
         while let Some(event) = self.next_block_event() {
-            blocks.extend(paragraph(take(&mut self.spans)));
+            blocks.extend(with_long_commands(&take(&mut self.spans)));
             match event {
                 Event::TaskListMarker(_) => has_box = true,
                 Event::Start(Tag::List(first)) => next_number = first,
@@ -108,7 +111,12 @@ impl Reader<'_> {
                     next_number = next_number.map(|number| number + 1);
                 }
                 Event::Start(Tag::BlockQuote(_)) => blocks.push(quote(self.container(depth + 1).0)),
-                Event::Start(Tag::CodeBlock(_)) => blocks.extend(code(&self.raw_text())),
+                Event::Start(Tag::CodeBlock(kind)) => {
+                    blocks.extend(caption(&kind).into_iter().chain(code(&self.raw_text())));
+                }
+                Event::Start(Tag::FootnoteDefinition(name)) => {
+                    blocks.push(strong(format!("[^{name}]:")));
+                }
                 Event::Start(Tag::HtmlBlock) => blocks.extend(from_html(&self.raw_text())),
                 Event::Start(Tag::Table(_)) => blocks.push(self.table()),
                 Event::Start(Tag::Heading { .. }) => self.emphasis += 1,
@@ -129,6 +137,7 @@ impl Reader<'_> {
                     kind: SpanKind::Code,
                     text: format!("`{code}`"),
                 }),
+                Event::FootnoteReference(name) => self.push(&format!("[^{name}]")),
                 Event::SoftBreak => self.push(" "),
                 Event::HardBreak => self.push("\n"),
                 Event::Start(Tag::Emphasis | Tag::Strong) => self.emphasis += 1,
@@ -188,6 +197,37 @@ impl Reader<'_> {
             }
         }
     }
+}
+
+fn strong(text: String) -> Block {
+    Block::Prose(vec![Span {
+        kind: SpanKind::Strong,
+        text,
+    }])
+}
+
+/// A `title` after the language often says where the code belongs.
+fn caption(kind: &CodeBlockKind<'_>) -> Option<Block> {
+    static TITLE: LazyLock<Regex> = LazyLock::new(|| regex(r#"title=("[^"]+"|'[^']+'|[^\s}]+)"#));
+    let CodeBlockKind::Fenced(info) = kind else {
+        return None;
+    };
+    Some(strong(
+        TITLE.captures(info)?[1]
+            .trim_matches(['"', '\''])
+            .to_owned(),
+    ))
+}
+
+fn with_long_commands(spans: &[Span]) -> impl Iterator<Item = Block> {
+    let is_long = |span: &Span| {
+        span.kind == SpanKind::Code && span.text.len() > INLINE_BYTES_MAX && span.text.contains(' ')
+    };
+    spans
+        .chunk_by(move |one, next| !is_long(one) && !is_long(next))
+        // Below a command, the full stop would look like its argument.
+        .filter(|part| spans.len() == 1 || plain_text(part) != ".")
+        .filter_map(|part| paragraph(part.to_vec()))
 }
 
 /// A paragraph that has nothing but code with arguments can be copied like a block.

@@ -23,6 +23,8 @@ pub struct ImportedPage {
     pub yaml: String,
     /// The title of each phase, and its number of steps.
     pub sections: Vec<(String, usize)>,
+    /// The lines that a site generator replaces with another file.
+    pub includes: Vec<String>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -93,6 +95,10 @@ pub fn runbook_from_page(
     Ok(ImportedPage {
         yaml: to_yaml(&json!({ "format": FORMAT, "id": id, "title": title, "phases": phases })),
         sections: listed,
+        includes: regex(r"--8<--.*|\{(%-?|\{[<%#]) *include\b.*")
+            .find_iter(body)
+            .map(|found| found.as_str().to_owned())
+            .collect(),
     })
 }
 
@@ -210,6 +216,14 @@ fn may_be_command(block: &Block) -> bool {
         Block::Prose(spans) => spans
             .iter()
             .any(|span| span.kind == SpanKind::Code && span.text.contains(' ')),
+        // Such as a list in a tab. A table of contents orders nothing.
+        Block::Item {
+            number: Some(_),
+            blocks,
+            ..
+        } => {
+            !matches!(blocks.first(), Some(Block::Prose(spans)) if plain_text(spans).contains(" (#"))
+        }
         _ => matches!(block, Block::Code(_)),
     }
 }

@@ -37,7 +37,10 @@ pub fn render(instructions: &Text, lookup: &dyn Lookup) -> String {
 const DEPTH_MAX: usize = 12;
 
 fn parser(source: &str) -> Parser<'_> {
-    Parser::new_ext(source, Options::ENABLE_TABLES | Options::ENABLE_TASKLISTS)
+    Parser::new_ext(
+        source,
+        Options::ENABLE_TABLES | Options::ENABLE_TASKLISTS | Options::ENABLE_FOOTNOTES,
+    )
 }
 
 fn regex(pattern: &str) -> Regex {

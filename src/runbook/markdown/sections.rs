@@ -1,5 +1,7 @@
 //! Cuts a page at its headings, and a section at its numbered items. The pieces stay Markdown as their author wrote it.
 
+use std::collections::BTreeMap;
+
 use pulldown_cmark::{Event, HeadingLevel, Tag};
 
 use super::{Block, code_blocks, parse, parser, plain_text};
@@ -17,7 +19,7 @@ pub(super) struct Section {
 struct Piece {
     kind: PieceKind,
     source: String,
-    /// The definitions of its links, which can stand anywhere on the page.
+    /// The definitions of its links and footnotes, which can stand anywhere on the page.
     definitions: String,
     has_code: bool,
 }
@@ -67,7 +69,14 @@ pub(super) fn sections(page: &str) -> Vec<Section> {
 
 fn pieces(page: &str) -> Vec<Piece> {
     let (mut pieces, mut depth, mut next_number) = (Vec::<Piece>::new(), 0, None);
+    let footnotes = footnotes(page);
     for (event, range) in parser(page).into_offset_iter() {
+        if let Event::FootnoteReference(name) = &event
+            && let (Some(text), Some(last)) =
+                (footnotes.get(&name.to_lowercase()), pieces.last_mut())
+        {
+            last.definitions.extend(["\n\n", text]);
+        }
         let Event::Start(tag) = event else {
             depth -= usize::from(matches!(event, Event::End(_)));
             continue;
@@ -87,6 +96,7 @@ fn pieces(page: &str) -> Vec<Piece> {
         next_number = next_number.filter(|_| depth > 1);
         let kind = match (depth, tag) {
             (1, Tag::Heading { level, .. }) => PieceKind::Heading(level),
+            (1, Tag::Paragraph) if source().lines().all(is_mdx_import) => continue,
             (1, Tag::Paragraph) => PieceKind::Paragraph,
             (1, Tag::BlockQuote(_)) => PieceKind::Quote,
             (1, Tag::List(first @ Some(_))) if !is_table_of_contents(&source()) => {
@@ -122,6 +132,22 @@ fn pieces(page: &str) -> Vec<Piece> {
     pieces
 }
 
+fn footnotes(page: &str) -> BTreeMap<String, &str> {
+    parser(page)
+        .into_offset_iter()
+        .filter_map(|(event, range)| match event {
+            Event::Start(Tag::FootnoteDefinition(name)) => {
+                Some((name.to_lowercase(), page.get(range)?.trim_end()))
+            }
+            _ => None,
+        })
+        .collect()
+}
+
+fn is_mdx_import(line: &str) -> bool {
+    line.starts_with("import ") && line.contains("@theme/")
+}
+
 fn is_table_of_contents(list: &str) -> bool {
     let mut items = list.lines().filter_map(|line| line.trim().split_once(' '));
     items.all(|(_, text)| {
@@ -148,6 +174,14 @@ fn renumbered(item: &str, number: u64) -> String {
 impl Piece {
     fn is_numbered(&self) -> bool {
         matches!(self.kind, PieceKind::Numbered(_))
+    }
+
+    /// True for an admonition, and for a paragraph that begins in bold and introduces nothing.
+    fn stands_out(&self) -> bool {
+        self.kind == PieceKind::Quote
+            || self.is_sentence()
+                && self.source.starts_with("**")
+                && !self.source.trim_end_matches('*').ends_with(':')
     }
 
     fn is_sentence(&self) -> bool {
@@ -187,7 +221,7 @@ impl Section {
         let mut has_begun = false;
         self.pieces.retain(|piece| {
             has_begun |= piece.has_code || piece.is_numbered();
-            !has_begun || piece.kind == PieceKind::Quote
+            !has_begun || piece.stands_out()
         });
     }
 
@@ -211,10 +245,14 @@ impl Section {
             let Some([_, below @ ..]) = list.last() else {
                 continue;
             };
-            // A warning right below a list can be about any of its items.
+            // A warning below a list can be about any of its items.
             let warnings = below
                 .iter()
-                .take_while(|piece| piece.kind == PieceKind::Quote);
+                .take_while(|piece| {
+                    lists.peek().is_none() || piece.stands_out() || !piece.is_sentence()
+                })
+                .filter(|piece| piece.stands_out())
+                .collect::<Vec<_>>();
             let mut parts = Vec::new();
             for (position, item) in (1..).zip(list) {
                 let mut pieces = if all.is_empty() && position == 1 {
@@ -224,7 +262,7 @@ impl Section {
                 };
                 pieces.extend(*item);
                 if position < list.len() {
-                    pieces.extend(warnings.clone());
+                    pieces.extend(&warnings);
                 } else if lists.peek().is_some() {
                     pieces.pop_if(|last| only_introduces(last));
                 }
@@ -270,7 +308,7 @@ fn introduction(above: &[Piece]) -> Vec<&Piece> {
             <= REPEATED_BYTES_MAX;
     earlier
         .iter()
-        .filter(|piece| is_short || piece.kind == PieceKind::Quote)
+        .filter(|piece| is_short || piece.stands_out())
         .chain(last)
         .collect()
 }

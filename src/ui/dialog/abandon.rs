@@ -119,7 +119,16 @@ fn describe_next_steps(state: &State) -> &'static str {
 fn show_consequences(state: &State, doc: &mut Doc) {
     let cluster = &state.inventory().cluster;
     if !state.has_changed_anything() {
-        let text = format!("Nothing was changed. {cluster} stays as it is.");
+        let text = if state
+            .attempts
+            .values()
+            .all(|attempt| attempt.kind.is_read_only())
+        {
+            format!("Nothing was changed. {cluster} stays as it is.")
+        } else {
+            "A change is still running, or its result is unknown. What can be undone depends on it."
+                .to_owned()
+        };
         return doc.text(TextRole::Strong, &text);
     }
     if let Some(model) = state.passed_point_of_no_return() {

@@ -85,15 +85,9 @@ impl DialogContent for SkipSection {
                     .strip_prefix(SUBSECTION_MARK)
             });
             doc.optional_fact("with  ", &unique(inner).joined("; "));
-            let next = section.steps.last().and_then(|last| {
-                state
-                    .runbook()
-                    .all_steps()
-                    .nth(state.position(&last.id)? + 1)
-            });
             doc.fact(
                 "then  ",
-                next.map_or("the session ends", |step| &step.title),
+                section.next.map_or("the session ends", |step| &step.title),
             );
         }
         doc.text(

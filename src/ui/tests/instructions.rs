@@ -214,3 +214,33 @@ fn a_rejected_answer_can_be_given_again() {
         session::RemedyAction::AnswerAgain("p".into())
     );
 }
+
+#[test]
+fn captions_footnotes_and_long_commands_in_a_sentence_reach_the_engineer() {
+    let command = format!("rm{}", " /a/b".repeat(20));
+    let mut fixture = with_page(&format!(
+        "# A\nRun[^1] `{command}`.\n```sh title=\"on db1 only\"\nx\n```\n# B\n[^1]: Never twice"
+    ));
+    fixture.assert_shows("on db1 only");
+    fixture.assert_shows("Never twice");
+    assert_eq!(copied(&mut fixture), Some(command));
+}
+
+const CHANGE: &str = "{ id: a, title: A, danger: changes, confirm: key, may_skip: true, do: [files: { move_aside: { path: /a/b } }] }";
+
+#[test]
+fn skipping_the_last_section_announces_no_undo() {
+    let mut fixture = with_steps(CHANGE);
+    fixture.char('S');
+    fixture.assert_shows("the session ends");
+}
+
+#[test]
+fn an_abort_during_the_first_change_does_not_deny_it() {
+    let mut fixture = with_steps(CHANGE);
+    fixture.enter();
+    fixture.enter();
+    assert!(!fixture.state.attempts.is_empty());
+    fixture.char('A');
+    fixture.assert_shows("A change is still running");
+}

@@ -205,6 +205,7 @@ fn snapshot_is_restored_if_no_member_survived() {
         journal.contains("stop service etcd") && !journal.contains("data.tools"),
         "programs that are installed as links need no copy: {journal}"
     );
+    assert!(!journal.contains("may fail"), "{journal}");
 }
 
 #[test]

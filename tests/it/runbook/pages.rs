@@ -49,6 +49,13 @@ fn each_item_has_the_text_that_concerns_it() {
             "<Tabs>\n<TabItem value='a' label='Old'>\n\n1. b\n2. c\n\n</TabItem>\n</Tabs>",
             "TAB Old b c",
         ),
+        (
+            "1. a\n2. b\n\nafter\n\n**Stop:** warn",
+            "a Stop warn | b after Stop warn",
+        ),
+        ("1. a\n2. b\n```\nx\n```\n> warn", "a warn | b x warn"),
+        ("1. a[^1]\n2. b\n\n[^1]: only if", "a only if | b only if"),
+        ("import Tabs from '@theme/Tabs';\n\na", "a"),
         ("1. [a](#x)\n2. [b](#y)", "a x b y"),
         ("!!! danger \"Why\"\n\n    1. a\n    2. b", "DANGER Why a b"),
         (
@@ -92,4 +99,16 @@ fn each_list_of_a_section_can_be_skipped_alone() {
             .collect::<Vec<_>>(),
         ["Log › List 1", "Log › List 2"]
     );
+}
+
+#[test]
+fn a_list_in_a_tab_may_change_something() {
+    let runbook = import("=== \"Old\"\n\n    1. Delete it", None);
+    assert_eq!(runbook.phases[0].steps[0].danger, Danger::Changes);
+}
+
+#[test]
+fn the_import_names_included_files() {
+    let page = runbook_from_page("own", "a\n\n--8<-- \"warn.md\"\n", None).unwrap();
+    assert_eq!(page.includes, ["--8<-- \"warn.md\""]);
 }

@@ -189,6 +189,18 @@ fn lint_says_what_to_write_and_reports_everything_in_the_first_run() {
             "inputs: [{ id: p, title: P, type: secret }], gates: [edit: { equals: { file: /a, text: '{{ inputs.p }}' } }]",
             "is always refused",
         ),
+        (
+            "danger: changes, confirm: key, settles: [t], gates: [files: { exists: { path: /a/b } }], do: [edit: { write: { file: /a/b, keep: /a//b, text: t } }]",
+            "is the file itself",
+        ),
+        (
+            "gates: [edit: { equals: { file: '', text: t } }]",
+            "`file` is empty",
+        ),
+        (
+            "gates: [command: { argv: [a], reads: true, ok: [300] }]",
+            "from 0 to 255",
+        ),
         ("inputs: [a]", "{ id: …, title: …, type: … }"),
         (
             "why: jobs, and tasks newer than that",
@@ -305,11 +317,17 @@ fn a_prediction_warns_before_the_first_change_and_stops_nothing() {
     let steps = [
         change(
             "make",
-            &format!("do: [command: {{ argv: [touch, {dir}/f] }}], undo: {{ none: stays }}"),
+            &format!(
+                "do: [{{ command: {{ argv: [touch, {dir}/f] }}, register: made }}], undo: {{ none: stays }}"
+            ),
         ),
         change(
             "set",
             &format!("do: [edit: {{ set: {{ file: {dir}/f, lines: {{ 'a=': b }} }} }}]"),
+        ),
+        change(
+            "perhaps",
+            "when: { text: '{{ outputs.made.stdout }}', is: x }, do: [files: { move_aside: { path: /no/such } }]",
         ),
     ];
     home.write("own.yaml", with_steps(&steps.join(", ")));
@@ -317,6 +335,7 @@ fn a_prediction_warns_before_the_first_change_and_stops_nothing() {
     let said = home.run("run own.yaml --answers answers.yaml", "", 0);
     let (before, _) = said.split_once("touch").unwrap();
     assert!(before.contains("“set” may fail on local"), "{said}");
+    assert!(!said.contains("“perhaps” may fail"), "{said}");
     assert_eq!(home.read("f").unwrap(), "a=b\n");
     let names = fs::read_dir(&home.0)
         .unwrap()

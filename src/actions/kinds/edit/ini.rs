@@ -40,6 +40,16 @@ pub(super) fn check_unambiguous(
             ));
         }
         if let Some(found) = section_name(line) {
+            if continues.is_some() && (is_inside || found == section) {
+                return Err(format!(
+                    "line {number} may begin a section, or continue the setting above it. Remove its indentation, or use `edit: write`"
+                ));
+            }
+            if found.eq_ignore_ascii_case(section) && found != section {
+                return Err(format!(
+                    "line {number} writes [{section}] in another case. Use the same spelling in the file and in the runbook"
+                ));
+            }
             (is_inside, open) = (found == section, None);
             continue;
         }
@@ -52,6 +62,12 @@ pub(super) fn check_unambiguous(
                 "line {number} writes {name} in another case. Use the same spelling in the file and in the runbook"
             ));
         }
+    }
+    if is_continued && (is_inside || text.lines().all(|line| section_name(line) != Some(section))) {
+        return Err(format!(
+            "line {} or the last setting above it ends with `\\`, so a new line would continue it. Remove that mark",
+            text.lines().count()
+        ));
     }
     Ok(())
 }
@@ -202,6 +218,9 @@ mod tests {
             "a =\n  b\n  port = 1",
             "port = 1 \\\n3",
             "Port = 1",
+            "[DB]",
+            "a = 1 \\",
+            "a =\n  [n]\nport = 1",
         ] {
             assert!(
                 set(&format!("[db]\n{unclear}\n"), "port", "2")

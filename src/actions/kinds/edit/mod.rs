@@ -7,7 +7,7 @@
 mod ini;
 mod lines;
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
 
 use crate::{
     kinds::files::{Files, check_path, read_files, with_mode},
@@ -23,7 +23,7 @@ fields! {
     pub enum Edit {
         /// Change lines, each identified by its beginning. `{ "PORT=": "8080" }` changes the line that begins with `PORT=`
         /// into `PORT=8080`, also if it is indented, or adds it at the end. A list item such as `- --port=` is added after
-        /// the last similar one. The change is refused if several lines begin like this. You see the difference first, and
+        /// the last similar one. The change is refused if several lines begin like this. The key `w` shows the difference, and
         /// the original is kept next to the file, under a hidden name.
         Set {
             /// The file.
@@ -33,11 +33,12 @@ fields! {
             /// The path of the saved original. Without it, `.NAME.before-…~` next to the file.
             keep: Option<Text> = default,
             /// A section of an INI file, such as `mysqld`. The keys of `lines` are then names of settings in it:
-            /// `{ port: "3307" }` also changes `port = 3306`. A missing setting or section is added. A setting that may
+            /// `{ port: "3307" }` also changes `port = 3306`. A comment after the old value goes with it.
+            /// A missing setting or section is added. A setting that may
             /// continue on another line, or that the file writes in another case, is refused.
             section: Option<Text> = default,
         },
-        /// Write a whole file. You see the difference first. An existing file keeps its owner and mode, and its original
+        /// Write a whole file. The key `w` shows the difference. An existing file keeps its owner and mode, and its original
         /// is kept next to it. A new file gets the owner of its directory, and the undo removes it.
         Write {
             /// The file.
@@ -242,6 +243,14 @@ impl Spec for Edit {
         }
     }
 
+    fn why_never(&self) -> Option<String> {
+        match self {
+            Self::Set { file, keep: Some(keep), .. } | Self::Write { file, keep: Some(keep), .. } if Path::new(file.as_str()) == Path::new(keep.as_str()) =>
+                Some("`keep` is the file itself, so its original would be lost: name another path, or leave `keep` out".to_owned()),
+            _ => self.file_and_wanted().0.as_str().is_empty().then(|| "`file` is empty: write its path".to_owned()),
+        }
+    }
+
     fn may_install_program(&self, program: &str) -> bool {
         matches!(self, Self::Write { file, .. } if file_name(file.as_str()) == file_name(program))
     }
@@ -394,6 +403,9 @@ impl PreparedEdit {
 impl Edit {
     async fn prepare(&self, context: &Context<'_>) -> Result<PreparedEdit, ActionError> {
         let (file, wanted) = self.file_and_wanted();
+        if let Some(why) = self.why_never() {
+            return refused(why);
+        }
         let [content] = read_files(context, [file.as_str()]).await?;
         let (old_text, attributes) = match (&content, self) {
             (Some(content), _) => (

@@ -502,7 +502,7 @@ impl<'a> DirectoryCopy<'a> {
             + &links.unwrap_or_default()
             + &text_if(
                 self.tar != Some(Tar::Gnu),
-                "; without GNU tar, sparse files are filled and extended attributes are lost",
+                "; GNU tar cannot be used, so sparse files are filled and extended attributes are lost",
             );
         Ok(format!(
             "{from} from {from_host} to {to} ({}){warning}",
