@@ -462,7 +462,7 @@ fn answer_label(context: &RenderContext<'_>, input: &Input, answer: &RecordedAns
     }
 }
 
-fn entry_name(entry: &Value, value: &str) -> String {
+pub(super) fn entry_name(entry: &Value, value: &str) -> String {
     str_member(entry, "name")
         .or(str_member(entry, "what"))
         .unwrap_or(value)

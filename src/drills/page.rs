@@ -137,6 +137,7 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
         .number()
         .zip(debrief.best_loss)
         .map(|(lost, best)| lost.saturating_sub(best));
+    let guessing = debrief.loss_by_guessing.map_or("", |_| " without guessing");
     let (role, text) = match (debrief.outage, excess.zip(record.system.loss_unit())) {
         (Outage::Ongoing, _) => {
             return (
@@ -167,19 +168,12 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
         ),
         (_, Some((0, _))) => (
             TextRole::Good,
-            format!(
-                "RECOVERED, with the smallest loss that was possible{}.",
-                if debrief.loss_by_guessing.is_some() {
-                    " without guessing"
-                } else {
-                    ""
-                }
-            ),
+            format!("RECOVERED, with the smallest loss that was possible{guessing}."),
         ),
         (_, Some((more, unit))) => (
             TextRole::Warn,
             format!(
-                "RECOVERED, but {} could have been saved.",
+                "RECOVERED, but {} could have been saved{guessing}.",
                 count(more, unit)
             ),
         ),

@@ -200,16 +200,11 @@ fn first_reaction(
                 Some(format!("Wait for {row}"))
             }
             Event::Answered {
-                input,
-                answer: Some(RecordedAnswer::Picked { value, .. }),
-            } if is_noticed && happened.file.is_some() && !happened.has_damaged(value) => {
-                let input = state.runbook().input(input);
-                Some(
-                    input
-                        .map(|(_, input)| input.title.clone())
-                        .unwrap_or_default(),
-                )
-            }
+                answer: Some(RecordedAnswer::Picked { value, entry }),
+                ..
+            } if is_noticed && happened.file.is_some() && !happened.has_damaged(value) => Some(
+                format!("Go on with {}", super::debrief::entry_name(entry, value)),
+            ),
             _ => host.and_then(|host| describe_host_event(event, host)),
         };
         if let Some(what) = what {

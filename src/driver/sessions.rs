@@ -149,7 +149,7 @@ pub fn remaining_changes(state: &State) -> Option<String> {
             .rev()
             .find_map(|action| Some(action.kind.stopped_service()?.as_str()));
         let (service, title) = (service.unwrap_or("a service"), clean::line(&step.title));
-        format!("{service} is STOPPED since \u{201c}{title}\u{201d}")
+        format!("{service} was STOPPED by \u{201c}{title}\u{201d}")
     });
     // After the end, this data belongs to the person who put it there.
     let count = state.changes_left_as_found().count();
@@ -170,7 +170,8 @@ pub fn repairs_on_return(state: &State) -> Vec<String> {
     let lines = state.follow_ups().into_iter().map(|follow_up| {
         let (host, todo) = (&follow_up.host, clean::line(follow_up.describe()));
         format!(
-            "when {host} returns: {todo} Then: `firstlight settle {host} --session {id} --because HOW`"
+            "{}: {todo} Then: `firstlight settle {host} --session {id} --because HOW`",
+            state.when_to_repair(host)
         )
     });
     lines.collect()

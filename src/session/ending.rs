@@ -25,7 +25,7 @@ impl OutcomeParts {
     }
 
     pub fn describe(&self) -> String {
-        self.with_health(self.with_repairs("must be repaired when back"))
+        self.with_health(self.without_health())
     }
 
     /// The outcome after the repairs.

@@ -192,6 +192,15 @@ impl State {
         ))
     }
 
+    /// Says when an excluded host can be repaired.
+    pub fn when_to_repair(&self, host: &HostName) -> String {
+        if self.exclusion(host).is_some_and(Exclusion::has_returned) {
+            format!("now that {host} is back")
+        } else {
+            format!("when {host} returns")
+        }
+    }
+
     /// The repairs that excluded hosts still need.
     pub fn follow_ups(&self) -> Vec<FollowUp> {
         let unrepaired = self
@@ -264,7 +273,8 @@ impl State {
             description: "it takes part".to_owned(),
             finding: Finding::Unknown,
             message: match &excluded.last_check {
-                Some((Finding::Holds | Finding::Fails, seen)) => {
+                Some((Finding::Holds, _)) => format!("excluded: {}; it is back", excluded.reason),
+                Some((Finding::Fails, seen)) => {
                     format!("excluded: {}; it is back: {seen}", excluded.reason)
                 }
                 Some((Finding::Unknown, _)) | None => match &excluded.repair_note {

@@ -103,14 +103,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     out.extend(summary.describe_blocks().map(|text| line("no start", text)));
     for follow_up in state.follow_ups() {
         let host = &follow_up.host;
-        let when = if state
-            .exclusion(host)
-            .is_some_and(session::Exclusion::has_returned)
-        {
-            format!("{host} is back")
-        } else {
-            format!("when {host} returns")
-        };
+        let when = state.when_to_repair(host);
         for (number, todo) in (1..).zip(&follow_up.tasks) {
             out += &line("to do", format!("{when} ({number}): {todo}"));
         }
@@ -189,7 +182,8 @@ fn describe_decisions(state: &State) -> String {
     let confirmed = steps(state).filter(|(step, model)| {
         step.confirmed
             && step.started_at.is_some()
-            && (model.with.is_empty() || model.may_be_agreed())
+            && (model.with.is_empty()
+                || model.may_be_agreed() && (step.is_unattended || state.is_decided_anew(model)))
     });
     let decisions = confirmed.filter_map(|(_, model)| {
         let answers =

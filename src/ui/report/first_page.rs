@@ -137,11 +137,11 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         only_if(!summary.over, "so far "),
         report.clock(last),
         duration(ms_between(report.began.utc_ms, last.utc_ms)),
-        // Several steps may wait at the same time. A debrief has its own, more exact times.
+        // It lacks the time on problem pages. A debrief has its own, more exact times.
         only_if(
             report.drill.is_none(),
             format!(
-                ", {} of it waiting for decisions",
+                ", at least {} of it waiting for decisions",
                 duration(waited.min(report.took_ms))
             )
         ),
@@ -314,7 +314,7 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
         page.push(ReportBlock::Ordered(to_undo));
     }
     for excluded in &remains.left_out {
-        let when = strong(format!("When {} returns", excluded.host))
+        let when = strong(text::words::capitalized(&excluded.when))
             .plain(format!(" (excluded: {})", excluded.reason));
         if let Some(how) = &excluded.seen_to {
             page.text(plain(format!(

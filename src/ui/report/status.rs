@@ -376,6 +376,7 @@ impl Leftovers {
                     .map(|follow_up| follow_up.tasks.clone())
                     .unwrap_or_default(),
                 seen_to: excluded.repair_note.clone(),
+                when: state.when_to_repair(&excluded.host),
             }
         });
         let aside = session::aside_paths(state).into_iter();
@@ -413,6 +414,8 @@ pub struct ExcludedHost {
     pub todo: Vec<String>,
     /// How it was repaired, if it was.
     pub seen_to: Option<String>,
+    #[serde(skip)]
+    pub when: String,
 }
 
 /// A change by this session.

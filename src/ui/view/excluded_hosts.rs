@@ -27,6 +27,9 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
                 ),
             },
         );
+        if state.inventory().practice {
+            doc.text(TextRole::Dim, "  In a practice, it is enough to read this.");
+        }
         for (number, todo) in (1..).zip(&follow_up.tasks) {
             let (todo, commands) = todo.split_once('\n').unwrap_or((todo, ""));
             doc.marked(
@@ -36,9 +39,6 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
                 todo,
             );
             commands.lines().for_each(|line| doc.code(4, line));
-        }
-        if state.inventory().practice {
-            doc.text(TextRole::Dim, "  In a practice, it is enough to read this.");
         }
         doc.gap();
     }

@@ -412,7 +412,7 @@ fn write_remaining_changes(
             "changed  ",
             "what you did by hand stays; Firstlight has nothing to undo",
         );
-    } else if has_remaining || remains.left_stopped.is_some() {
+    } else if has_remaining || remains.left_stopped.is_some() || !state.follow_ups().is_empty() {
         doc.labelled("changed  ", TextRole::Good, "nothing else is left to undo");
     } else {
         doc.labelled("changed  ", TextRole::Good, "nothing is left to undo");

@@ -394,3 +394,23 @@ fn a_file_that_has_failed_is_no_longer_usable() {
         assert!(state.agreed_command(input).is_none());
     });
 }
+
+#[test]
+fn a_rename_that_a_started_scheduler_prevented_goes_on_after_the_new_stop() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        walk.sim.world.next_outcome = Some(
+            Outcome::refused("it is in use".to_owned())
+                .with_cause(Some(session::Cause::ChangedSinceGuard)),
+        );
+        walk.follow_file(&text, &|walk| walk.sim.world.next_outcome.is_none());
+        walk.sim.world.start(1);
+        for _ in 0..500 {
+            walk.run_next();
+        }
+        assert!(walk.sim.state.rerun_problem(walk.sim.now).is_some());
+        let problem = walk.next_problem(&text);
+        assert!(problem.is_none(), "{problem:?}");
+    });
+}

@@ -183,7 +183,7 @@ fn the_session_ends_without_an_excluded_host_and_reports_it() {
         panic!("{:?}", sim.state.lifecycle)
     };
     assert!(
-        outcome.contains(WHY) && outcome.contains("s3 must be repaired when back"),
+        outcome.contains(WHY) && outcome.contains("s3 must be repaired"),
         "{outcome}"
     );
     assert_eq!(
@@ -567,4 +567,49 @@ fn reopening_a_step_reopens_the_step_that_settles_it() {
         status(&sim.state, "let-go", "s1"),
         RowStatus::Done { .. }
     ));
+}
+
+#[test]
+fn a_step_on_another_host_does_not_settle_the_block_of_an_excluded_one() {
+    let runbook = RUNBOOK.replace(
+        "danger: destroys",
+        "danger: destroys\n        settles: [hold]",
+    );
+    let mut sim = Sim::new(&runbook, Mode::Recovery, Scripted::default());
+    sim.begin();
+    sim.settle(100);
+    sim.run().unwrap();
+    sim.settle(100);
+    let mut sim = sim.fork(dead());
+    sim.send(&exclude("s3")).unwrap();
+    sim.run().unwrap();
+    sim.settle(100);
+    assert_eq!(sim.state.open_change_count(), 0);
+    assert!(follow_ups(&sim.state)[0].contains("undo this change"));
+}
+
+#[test]
+fn only_in_a_practice_a_colleague_switches_a_host_on() {
+    for is_practice in [false, true] {
+        let inventory = super::sim::INVENTORY
+            .replace(
+                "name: west",
+                &format!("name: west\n  practice: {is_practice}"),
+            )
+            .replacen(
+                "      http_at:",
+                "      switch_on: power\n      http_at:",
+                1,
+            );
+        let mut sim = Sim::over(&inventory, RUNBOOK, Mode::Recovery, dead());
+        sim.begin();
+        sim.settle(100);
+        sim.send(&exclude("s3")).unwrap();
+        let mut ask = |host: &str| {
+            sim.send(&Command::AskColleague { host: host.into() })
+                .is_ok()
+        };
+        assert_eq!([ask("s2"), ask("s3")], [false, is_practice]);
+        assert_eq!(sim.state.side_actions.len(), usize::from(is_practice));
+    }
 }
