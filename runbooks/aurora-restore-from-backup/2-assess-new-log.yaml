@@ -106,7 +106,7 @@
   on: schedulers
   when: replaces_log
   decision:
-    headline: Reinitialize the replicated log on every host
+    headline: Reinitialize the replicated log
     means: The old logs are renamed and kept.
     costs: "{{ session.unread }} IS BACK. Before the commit, Firstlight reads its log, and offers the changes that it has."
   danger: destroys

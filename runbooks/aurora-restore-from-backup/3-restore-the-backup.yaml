@@ -319,8 +319,8 @@
   by_hand: Compare it with the other backups, and ask for a second opinion.
   when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
   decision:
-    headline: This backup is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
-    means: "{{ outputs.impact.kills_text }}. To choose another backup, go back (b). The newest is on top."
+    headline: The newest data in this file is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
+    means: "{{ outputs.impact.kills_text }}. To choose another backup, go back (b)."
   danger: reads
   checklist:
     - id: owners-told

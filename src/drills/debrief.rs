@@ -310,8 +310,11 @@ impl DebriefBuilder<'_> {
                 };
                 self.add_reaction(Some(step), at, what);
             }
-            // A watch goes back by itself.
-            Event::WentBack { step, .. } if !self.is_watched(step) => {
+            Event::WentBack {
+                step,
+                automatic: false,
+                ..
+            } => {
                 self.add_reaction(
                     current,
                     at,
@@ -335,20 +338,6 @@ impl DebriefBuilder<'_> {
             }
             _ => {}
         }
-    }
-
-    fn is_watched(&self, target: &StepId) -> bool {
-        let mut watching = self
-            .state
-            .runbook()
-            .all_steps()
-            .filter(|model| model.watch.is_some());
-        self.state
-            .excluded_hosts
-            .iter()
-            .any(session::Exclusion::has_returned)
-            && watching
-                .any(|model| &model.id == target || model.again_from.as_ref() == Some(target))
     }
 
     /// Adds a decision that only a person makes, however fast.
@@ -593,6 +582,26 @@ mod tests {
         assert_eq!(debrief.deviations, [against]);
         assert!(matches!(debrief.outage, Outage::Ended(_, true)));
         assert!(debrief.diagnosis_ms.unwrap() < debrief.took_ms);
+    }
+
+    #[test]
+    fn the_verdict_does_not_deny_a_guess() {
+        let debrief = Debrief {
+            best_loss: Some(9),
+            loss_by_guessing: Some(7),
+            ..told(AGAINST, Scenario::LostQuorum, &[])
+        };
+        let lines = crate::drills::page::lines(
+            &drill(&[]),
+            &Scenario::LostQuorum.into(),
+            &debrief,
+            None,
+            &[],
+        );
+        assert_eq!(
+            lines[1].text,
+            "RECOVERED, with the smallest loss that was possible."
+        );
     }
 
     #[test]

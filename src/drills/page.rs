@@ -132,12 +132,13 @@ pub fn render(record: &DrillRecord, lines: &[DebriefLine]) -> String {
 }
 
 fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (TextRole, String) {
-    let excess = debrief
-        .lost
-        .number()
-        .zip(debrief.best_loss)
-        .map(|(lost, best)| lost.saturating_sub(best));
-    let guessing = debrief.loss_by_guessing.map_or("", |_| " without guessing");
+    let lost = debrief.lost.number();
+    let (best, guessing) = match debrief.loss_by_guessing {
+        Some(least) if lost < debrief.best_loss => (Some(least), ""),
+        Some(_) => (debrief.best_loss, " without guessing"),
+        None => (debrief.best_loss, ""),
+    };
+    let excess = lost.zip(best).map(|(lost, best)| lost.saturating_sub(best));
     let (role, text) = match (debrief.outage, excess.zip(record.system.loss_unit())) {
         (Outage::Ongoing, _) => {
             return (

@@ -106,6 +106,16 @@ impl WaitTimes {
                 }
             }
         }
+        // The step's question is gone, and the time at it belongs to no later answer.
+        if matches!(
+            record.event,
+            Event::WentBack {
+                automatic: true,
+                ..
+            }
+        ) {
+            self.steps.clear();
+        }
         self.has_begun |= matches!(record.event, Event::Began);
         if state.is_unattended(&record.event) {
             self.has_person = false;

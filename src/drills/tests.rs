@@ -367,6 +367,13 @@ fn going_back_counts_as_a_separate_decision() {
             ("Choose what to do", 3)
         ]
     );
+    // If the session goes back, nobody has decided that.
+    for record in &mut drill.records {
+        if let Event::WentBack { automatic, .. } = &mut record.event {
+            *automatic = true;
+        }
+    }
+    assert_eq!(times(&drill.debrief())[1], ("Choose what to do", 3));
 }
 
 #[test]

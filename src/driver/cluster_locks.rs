@@ -217,7 +217,7 @@ fn lock_gone_error(dir: &SessionDir) -> anyhow::Error {
 fn warn_unlocked_hosts(hosts: &[String]) {
     if !hosts.is_empty() {
         tell!(
-            "firstlight: these hosts have no lock against other sessions and no copy of the record: {}. If a host answers, but nobody may write next to its log, \
+            "firstlight: the lock against other sessions and the copy of the record could not be written to these hosts: {}. If a host answers, but nobody may write next to its log, \
              name another directory as `session_dir` in the inventory",
             hosts.join("; ")
         );

@@ -240,7 +240,13 @@ pub enum Event {
     /// The engineer skipped a step.
     StepSkipped { step: StepId, reason: String },
     /// The engineer went back to a step. It and all later ones have not run, as far as the session is concerned.
-    WentBack { step: StepId, reason: String },
+    WentBack {
+        step: StepId,
+        reason: String,
+        /// True if the session did so itself, because the step's result was outdated.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        automatic: bool,
+    },
     /// A completed step has to run again.
     StepReopened {
         step: StepId,

@@ -155,6 +155,14 @@ fn remedy(action: RemedyAction, label: impl Into<String>, cost: impl Into<String
     }
 }
 
+fn stop_service(host: &HostName, service: &str) -> Remedy {
+    remedy(
+        RemedyAction::StopService(host.clone(), service.to_owned()),
+        format!("Stop the {service} on {host}"),
+        "its data stays as it is",
+    )
+}
+
 impl State {
     /// The first answer is recommended, if it may be.
     pub(super) fn remedies(
@@ -289,11 +297,7 @@ impl State {
                 },
             )],
             ProblemKind::ServiceRuns { host, service } => vec![
-                remedy(
-                    Do::StopService(host.clone(), service.clone()),
-                    format!("Stop the {service} on {host}"),
-                    "its data stays as it is",
-                ),
+                stop_service(host, service),
                 remedy(
                     Do::Include(host.clone()),
                     format!("Include {host} again"),
@@ -358,9 +362,14 @@ impl State {
                     }
                     _ => "if the cause is gone",
                 });
+                let stop = self
+                    .unwanted_service()
+                    .map(|(host, service)| stop_service(host, service));
                 self.choose_again(model, cause.as_ref())
                     .into_iter()
-                    .chain([retry, inventory, by_hand])
+                    .chain([retry])
+                    .chain(stop)
+                    .chain([inventory, by_hand])
                     .collect()
             }
             ProblemKind::Gate {

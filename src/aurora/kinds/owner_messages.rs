@@ -30,7 +30,7 @@ impl Duty {
             Self::Check { kills } => format!("{} killed. Check its instances and its version", count(kills, "task")),
             Self::Create { kills } => format!("{} killed. The job is lost: create it again", count(kills, "task")),
             Self::ResumeUpdate => format!("its update is paused until you run `aurora update resume {cluster}/{job}`"),
-            Self::CheckUpdate => format!("its update goes on, unless we pause it. Check it with `aurora update info {cluster}/{job}`"),
+            Self::CheckUpdate => format!("its update may go on, and kill more tasks. Check it with `aurora update info {cluster}/{job}`"),
             Self::RepeatChange => "its latest changes are lost. Make them again, unless they were a mistake".to_owned(),
             Self::SetQuota => "the latest change of this role's quota is lost. Have it set again".to_owned(),
             Self::Deploy => "its tasks keep running, but Aurora may have an older configuration. Deploy it again".to_owned(),

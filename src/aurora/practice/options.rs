@@ -104,8 +104,8 @@ scenarios! {
     /// Like `corrupt-log`, and the newest backup is nine hours old.
     "stale-backup" StaleBackup "the log is damaged, and the newest backup is nine hours old" {
         fault: "The replicated log was damaged on every scheduler, and the newest backup was nine hours old.",
-        best_recovery: "Restore the newest backup with the log's later changes, and tell the owners first. No recovery loses less. A \
-            warning about old backups would have.",
+        best_recovery: "Restore the newest backup with the log's later changes, and tell the owners first. An alert on \
+            old backups would have prevented the rest of the loss.",
         loses_nothing: false,
     }
     /// One host does not answer, and the others have lost their log.

@@ -9,7 +9,10 @@ use crate::{
     member_host::{MemberHost, VARS, visit_vars},
     observe,
 };
-use actions::{kinds::Files, prelude::*};
+use actions::{
+    kinds::{Files, Process},
+    prelude::*,
+};
 use etcd_formats::{
     database::ReadError,
     limits::{COPIES, FileNeeds, common_authority, obstacles, unknowns},
@@ -370,7 +373,21 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
     let had_data = had == "yes";
     let printed = host
         .change(context, include_str!("scripts/save-data.sh"), &[had])
-        .await?;
+        .await;
+    // Files vanish during the copy if somebody starts the member.
+    if matches!(printed, Err(ActionError::Failed(_)))
+        && let Ok(Report {
+            seen,
+            cause: Some(cause),
+            ..
+        }) = Probe::check(&Process::Absent("etcd".into()), context).await
+    {
+        return Err(
+            ActionError::Failed(format!("the data changed while it was copied: {seen}"))
+                .with_cause(cause),
+        );
+    }
+    let printed = printed?;
     let read = if printed.has("saved") {
         Some(host.read_database(&host.saved_path()).await)
     } else {

@@ -250,7 +250,7 @@ impl State {
                 )?;
             }
             Event::StepReopened { step, why, hosts } => self.step_reopened(step, why, hosts)?,
-            Event::WentBack { step, reason: _ } => self.went_back(step)?,
+            Event::WentBack { step, .. } => self.went_back(step)?,
             Event::RecheckStarted { step, host } => {
                 self.row_mut(step, host)?.rechecked_at = Some(at);
                 self.begin_recheck();

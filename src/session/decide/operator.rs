@@ -443,6 +443,7 @@ impl DecisionDraft<'_> {
         why_cannot_go_back(&self.state, id).map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.emit(Event::WentBack {
+            automatic: false,
             step: id.clone(),
             reason: reason.to_owned(),
         })

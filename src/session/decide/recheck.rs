@@ -30,7 +30,11 @@ impl DecisionDraft<'_> {
                     self.reopen(&step, why, Vec::new())?;
                 }
                 RedoScope::Rows(hosts) => self.restart_rows(&step, hosts)?,
-                RedoScope::AllFromHere => self.emit(Event::WentBack { step, reason: why })?,
+                RedoScope::AllFromHere => self.emit(Event::WentBack {
+                    step,
+                    reason: why,
+                    automatic: true,
+                })?,
             }
         }
         Ok(has_any)

@@ -13,7 +13,7 @@ use crate::{
 };
 use session::State;
 
-const NONE: &str = "no step has found an owner to tell";
+const NONE: &str = "no step has written messages to owners";
 
 /// Recipients and texts, from the last step that has such an output.
 pub fn owner_messages(state: &State) -> Vec<(&str, &str)> {

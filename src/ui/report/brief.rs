@@ -266,7 +266,7 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
                 by_host.insert(&change.host, change.is_start);
             }
         }
-        for (on, how) in [(false, "is kept STOPPED"), (true, "was started")] {
+        for (on, how) in [(false, "was STOPPED"), (true, "was started")] {
             let hosts = by_host
                 .iter()
                 .filter_map(|(host, is_on)| (*is_on == on).then_some(host))

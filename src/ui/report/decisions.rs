@@ -168,7 +168,11 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
                 &format!("its result was lost, so Firstlight checked: {how}"),
             )
         }
-        Event::WentBack { step, reason } => (
+        Event::WentBack {
+            step,
+            reason,
+            automatic: false,
+        } => (
             format!("Went back to \u{201c}{}\u{201d}", title(state, step)),
             reason,
         ),

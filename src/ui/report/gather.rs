@@ -240,10 +240,19 @@ impl<'a> Gatherer<'a> {
                     ..self.remark(Some(step), reason)
                 });
             }
-            Event::StepReopened { step, why, .. } => {
+            Event::StepReopened { step, why, .. }
+            | Event::WentBack {
+                step,
+                reason: why,
+                automatic: true,
+            } => {
                 self.report.reopened.push(self.remark(Some(step), why));
             }
-            Event::WentBack { step, reason } => {
+            Event::WentBack {
+                step,
+                reason,
+                automatic: false,
+            } => {
                 let why = format!("{} went back to it: {reason}", self.driver);
                 self.report.reopened.push(self.remark(Some(step), &why));
             }

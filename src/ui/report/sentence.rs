@@ -58,12 +58,21 @@ fn describe_step_event(names: &dyn EventNames, event: &Event) -> Option<String> 
             step,
             &format!(": {reason}"),
         ),
-        Event::WentBack { step, reason } => (
+        Event::WentBack {
+            step,
+            reason,
+            automatic: false,
+        } => (
             &format!("{operator} went back to "),
             step,
             &format!(": {reason}"),
         ),
-        Event::StepReopened { step, why, .. } => ("", step, &format!(" has to run again: {why}")),
+        Event::StepReopened { step, why, .. }
+        | Event::WentBack {
+            step,
+            reason: why,
+            automatic: true,
+        } => ("", step, &format!(" has to run again: {why}")),
         Event::UndoSettled { entry, by: step } => (
             "permanent since ",
             step,

@@ -412,5 +412,12 @@ fn a_rename_that_a_started_scheduler_prevented_goes_on_after_the_new_stop() {
         assert!(walk.sim.state.rerun_problem(walk.sim.now).is_some());
         let problem = walk.next_problem(&text);
         assert!(problem.is_none(), "{problem:?}");
+        assert!(!walk.sim.events.iter().any(|(_, event)| matches!(
+            event,
+            session::Event::WentBack {
+                automatic: false,
+                ..
+            }
+        )));
     });
 }

@@ -28,6 +28,16 @@ impl ScriptedSession for Sim<Healthy> {
 }
 
 impl Simulation<'_> {
+    fn resume(&mut self) {
+        self.try_command(&Command::Resume {
+            operator: "bob".into(),
+            machine: "m".into(),
+            version: "9.0.0".into(),
+            pid: 1,
+        })
+        .unwrap();
+    }
+
     /// Lets the wizard and the session work until the screen has this text.
     fn wait_for(&mut self, wizard: &mut ScriptedWizard, text: &str) -> String {
         for _ in 0..500 {
@@ -73,13 +83,7 @@ fn every_prefix_of_a_recovery_resumes_on_a_page_of_the_wizard() {
 fn one_enter_continues_a_resumed_series_of_steps() {
     story([Some(Damaged); 3], |walk| {
         walk.reach(&answers(Scenario::CorruptLog), "hold");
-        walk.try_command(&Command::Resume {
-            operator: "bob".into(),
-            machine: "m".into(),
-            version: "9.0.0".into(),
-            pid: 1,
-        })
-        .unwrap();
+        walk.resume();
         let mut wizard = ScriptedWizard::resumed();
         insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "Continue with"));
         wizard.press(walk, &[KeyCode::Enter]);
@@ -134,5 +138,25 @@ fn a_scheduler_that_was_stopped_again_is_no_problem_any_more() {
         walk.follow_file(&text, &|walk| walk.sim.state.is_current(&"hold".into()));
         walk.run_until_user_needed().unwrap();
         assert_eq!(walk.sim.state.problem(walk.sim.now), None);
+    });
+}
+
+#[test]
+fn a_refusal_from_before_the_resume_still_offers_the_stop() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        let cause = Cause::ServiceRuns {
+            host: "s1".into(),
+            service: "scheduler".into(),
+        };
+        walk.sim.world.next_outcome =
+            Some(Outcome::refused("it runs".to_owned()).with_cause(Some(cause)));
+        walk.follow_file(&text, &|walk| {
+            walk.sim.state.problem(walk.sim.now).is_some()
+        });
+        walk.resume();
+        let page = walk.wait_for(&mut ScriptedWizard::resumed(), "may be solved");
+        assert!(page.contains("2  Stop the scheduler on s1"), "{page}");
     });
 }

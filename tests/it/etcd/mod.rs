@@ -493,3 +493,37 @@ fn discover_finds_the_members() {
         assert!(found.contains(line.trim()), "{line}: {found}");
     }
 }
+
+#[test]
+#[ignore = "long"]
+fn a_member_that_starts_during_the_copy_is_named_as_the_cause() {
+    use std::os::unix::fs::PermissionsExt as _;
+    if !installed() {
+        return;
+    }
+    let drill = Drill::new();
+    let (dir, cp) = (
+        drill.cluster().display().to_string(),
+        drill.0.path().join("cp"),
+    );
+    std::fs::write(&cp, format!("#!/bin/sh\ncase $PWD in *.replay) cd /; {dir}/member start \"${{MEMBER%%=*}}\"; sleep 1; exit 1 ;; esac\nexec /bin/cp \"$@\"\n")).unwrap();
+    std::fs::set_permissions(&cp, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let out = Command::new(PROGRAM)
+        .args(drill.args(&dir, &["--headless"]))
+        .env("XDG_STATE_HOME", drill.state())
+        .env(
+            "PATH",
+            format!(
+                "{}:{}",
+                drill.0.path().display(),
+                std::env::var("PATH").unwrap()
+            ),
+        )
+        .output()
+        .unwrap();
+    let said = String::from_utf8_lossy(&out.stderr);
+    assert!(
+        said.contains("the data changed while it was copied"),
+        "{said}"
+    );
+}

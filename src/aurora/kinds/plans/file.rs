@@ -38,13 +38,17 @@ impl PlanFile {
         Ok(())
     }
 
+    fn is_plain(&self) -> bool {
+        matches!(
+            self.costs.offer.way,
+            super::Way::Backup | super::Way::OtherBackup
+        )
+    }
+
     fn lines(&self) -> Vec<String> {
         let mut lines = self.report.describe();
         // Only the updates of a plain backup are changed.
-        if matches!(
-            self.costs.offer.way,
-            super::Way::Backup | super::Way::OtherBackup
-        ) {
+        if self.is_plain() {
             lines = self
                 .report
                 .repairs
@@ -146,7 +150,7 @@ impl PlanFile {
             .is_some_and(|(own, theirs)| own.is_subset(theirs));
         let deploy_again: Vec<_> = offer.adopts.iter().map(clean::line).collect();
         let members = json!({
-            "name": format!("{}-{mark}-replayed", base["name"].as_str().unwrap_or_default()),
+            "name": format!("{}-{mark}-{}", base["name"].as_str().unwrap_or_default(), if self.is_plain() { "paused" } else { "replayed" }),
             "replayed": offer.what.clone() + &text_if(offer.has_holes, " (some changes may be lost)"),
             "saves": self.costs.saves(plain),
             "amended": { "changes": self.page(), "deploy_again": deploy_again },
