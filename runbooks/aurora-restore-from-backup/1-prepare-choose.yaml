@@ -101,7 +101,7 @@
           means: such as “{{ outputs.plans.suspect.change }}”
           when: { text: "{{ outputs.plans.suspect.change }}", known: true }
         - choice: another backup
-          means: shows the list
+          means: shows the list; no later changes
           when: { text: "{{ outputs.newest.usable }}", is: ["yes"] }
         - choice: do not restore
           shown: stop here
@@ -182,7 +182,7 @@
   by_hand: firstlight backup list --cluster {{ cluster.name }}
   when: wants_other_backup
   decision:
-    headline: The cluster goes back to the moment of a backup
+    headline: The cluster goes back to a backup, without the log's later changes
     means: Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
   danger: reads
   confirm: key

@@ -24,7 +24,7 @@
     This is the last diagnosis before the log is reinitialized. The verdict before the stop:
     {{ outputs.verdict.headline }}.
   expect: >-
-    Usually the same verdict. No replica is registered in ZooKeeper any more. If one is, its scheduler is missing
+    Usually the same verdict. No replica is registered in ZooKeeper any more. If one is, its scheduler was started again or is missing
     from the inventory, and would vote in the new log.
   by_hand: |-
     # Answer the three questions again. No replica may be listed here:

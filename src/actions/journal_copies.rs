@@ -248,7 +248,10 @@ enum CopyError {
 
 impl From<HostError> for CopyError {
     fn from(error: HostError) -> Self {
-        Self::Unreachable(error.to_string())
+        Self::Unreachable(match error {
+            HostError::Unreachable { why, .. } => why,
+            other => other.to_string(),
+        })
     }
 }
 

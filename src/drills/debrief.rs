@@ -305,6 +305,11 @@ impl DebriefBuilder<'_> {
                     .filter(|row| row.status.is_stopped()) =>
             {
                 let what = match row.silent_host() {
+                    // Asking the colleague was the decision.
+                    Some(silent) if self.favours.iter().any(|(_, host, _)| host == silent) => {
+                        self.waits.take_ms(step);
+                        return;
+                    }
                     Some(silent) => format!("Wait for {silent}"),
                     None => format!("Try again: {}", title(&self.state, step)),
                 };

@@ -20,7 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait for a typed phrase to appear on the screen.
 const PHRASE: Duration = Duration::from_secs(2);
 /// The wizard's messages for a confirmation that came too soon after another key, or before its question was drawn.
-const REFUSED: [&str; 3] = [
+const REFUSED: [&str; 4] = [
+    "Press Enter to confirm",
     "read it, then press it again",
     "a key that is held down",
     "an action is running or has an unknown result",

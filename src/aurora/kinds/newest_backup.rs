@@ -122,7 +122,7 @@ impl Probe for NewestBackup {
         };
         let warning = format!(
             "The newest usable backup is {how_old}, {verdict} your limit of {limit}. Look for a newer one before you \
-             restore: tasks started since then are killed."
+             restore: tasks started since then may be killed."
         );
         let report = Report::passes(format!(
             "{how_old}, on {host}: {relation} the limit of {limit}"

@@ -181,13 +181,12 @@ impl State {
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
         }
-        if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role() {
-            self.unenforced_blocks.retain(|host| *host != attempt.host);
-            if report.outputs.get(crate::ENFORCED_OUTPUT) == Some(&Value::Bool(false))
-                || crate::old_journals::is_unenforced_block(&report.seen)
-            {
-                self.unenforced_blocks.push(attempt.host.clone());
-            }
+        // A later block does not clear this, because its result may be lost.
+        if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role()
+            && (report.outputs.get(crate::ENFORCED_OUTPUT) == Some(&Value::Bool(false))
+                || crate::old_journals::is_unenforced_block(&report.seen))
+        {
+            self.unenforced_blocks.push(attempt.host.clone());
         }
         let service_change = ServiceChange::from_action(
             &attempt.kind,

@@ -8,6 +8,11 @@ use crate::{
 };
 use runbook::model::{HostName, StepId};
 
+/// A service that crashes and restarts is easy to miss, so the intervals grow slowly once they are long.
+fn recheck_interval_ms(waited_ms: u64) -> u64 {
+    (waited_ms / 5).max(waited_ms.min(8_000))
+}
+
 impl DecisionDraft<'_> {
     /// Runs everything again that this cause has made invalid. Returns false if there is nothing.
     pub(crate) fn redo_outdated(&mut self, cause: OutdatedCause<'_>) -> Result<bool, Refusal> {
@@ -76,7 +81,7 @@ impl DecisionDraft<'_> {
         let is_due = views.get(gate).is_some_and(|view| view.overdue)
             && row
                 .rechecked_at
-                .is_none_or(|at| self.now.since(since) > 2 * at.since(since))
+                .is_none_or(|at| self.now.since(at) > recheck_interval_ms(at.since(since)))
             && self.state.rechecking.is_empty()
             && self.state.relies_on_any_gate();
         if !is_due {

@@ -55,7 +55,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     };
     let has_no_driver = !driven && !summary.over;
     let what = format!(
-        "{}; {mode}; {}{}, driven{} by {}",
+        "{}; {mode}; {}{}, driven{} from the login {}",
         state.runbook().title,
         duration_in_seconds(summary.took_ms),
         only_if(!summary.over, " so far"),

@@ -336,3 +336,24 @@ fn an_override_does_not_make_the_cluster_count_as_up() {
         Availability::Up
     );
 }
+
+#[test]
+fn earlier_results_are_checked_often_enough_to_catch_a_restarting_service() {
+    let runbook = "{ format: 1, id: own, title: Own, phases: [{ title: P, steps: [
+        { title: A, danger: changes, confirm: key, idempotent: true, undo: { none: x }, do: [command: { argv: [stop] }], holds_until: c, gates: [files: { exists: { path: /a/b } }] },
+        { title: B, danger: reads, gates: [{ command: { argv: [x], reads: true }, within: 45s }] },
+        { title: C }] }] }";
+    let world = super::cases::Scripted {
+        check: Some(|check| (check.kind.name() == "command").then(|| session::Report::fails("no"))),
+        ..Default::default()
+    };
+    let mut sim = super::sim::Sim::new(runbook, runbook::Mode::Recovery, world);
+    sim.begin();
+    sim.run().unwrap();
+    while sim.now.mono_ms < 90_000 && sim.run_one_effect() {}
+    let rechecks = sim
+        .events
+        .iter()
+        .filter(|(_, event)| matches!(event, session::Event::RecheckStarted { .. }));
+    assert_eq!(rechecks.count(), 4, "{:?}", sim.current());
+}
