@@ -82,7 +82,7 @@ pub fn list_incidents(
                             finding: Finding::Holds,
                             ..
                         } if on == host && *finding == Finding::Fails => {
-                            format!("Stop the service on {host}")
+                            format!("Stop the {} on {host}", state.main_service()?)
                         }
                         event => describe_host_event(event, host.as_str())?,
                     },
@@ -296,8 +296,8 @@ fn describe_host_event(event: &Event, host: &str) -> Option<String> {
         Event::HostExcluded { host, .. } => ("Exclude", host),
         Event::HostIncluded { host, .. } => ("Include", host),
         Event::HostRepaired { host, .. } => ("Repair", host),
-        Event::SideActionStarted { host, kind, .. } if kind.stopped_service().is_some() => {
-            ("Stop the service on", host)
+        Event::SideActionStarted { host: on, kind, .. } if on.as_str() == host => {
+            return Some(format!("Stop the {} on {host}", kind.stopped_service()?));
         }
         _ => return None,
     };

@@ -10,6 +10,7 @@ use runbook::{kind::catalog, model::HostName};
 use session::{Cause, CheckPurpose, CheckRequest, EarlierOutputs, Finding};
 
 const INTERVAL: Duration = Duration::from_secs(5);
+const INTERVAL_MIN: Duration = Duration::from_secs(1);
 const TIMEOUT_MS: u64 = 8_000;
 /// The hosts of a larger cluster take turns, so that watching them costs no more.
 const HOSTS_PER_ROUND: usize = 7;
@@ -37,7 +38,9 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                 })
                 .collect();
             checks.join_all().await;
-            tokio::time::sleep(INTERVAL).await;
+            // The table must not lag behind the status line above it.
+            let changed = tokio::time::timeout(INTERVAL, board.members_changed());
+            let _ = tokio::join!(changed, tokio::time::sleep(INTERVAL_MIN));
         }
     }))
 }

@@ -5,6 +5,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use tokio::sync::Notify;
+
 use runbook::model::HostName;
 use text::units::Stamp;
 
@@ -86,6 +88,7 @@ pub type HostSights = BTreeMap<HostName, HostSight>;
 pub struct SharedLeader {
     latest: Arc<Mutex<(Option<LeaderDisplay>, Option<RunningMembers>)>>,
     hosts: Arc<Mutex<HostSights>>,
+    members_changed: Arc<Notify>,
 }
 
 impl SharedLeader {
@@ -110,7 +113,14 @@ impl SharedLeader {
 
     /// Replaces the number of running members.
     pub fn set_running_members(&self, members: RunningMembers) {
-        self.lock().1 = Some(members);
+        if self.lock().1.replace(members.clone()) != Some(members) {
+            self.members_changed.notify_one();
+        }
+    }
+
+    /// Waits until the running members differ from those at the last call.
+    pub async fn members_changed(&self) {
+        self.members_changed.notified().await;
     }
 
     /// Returns the known facts; `None` if the leader is not watched.
@@ -125,5 +135,28 @@ impl SharedLeader {
     fn lock(&self) -> MutexGuard<'_, (Option<LeaderDisplay>, Option<RunningMembers>)> {
         // The value is complete even if a writer has panicked.
         self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::{Context, Waker};
+
+    use super::*;
+
+    #[test]
+    fn only_other_members_wake_the_table_of_hosts() {
+        let board = SharedLeader::default();
+        let wakes = ["3 up", "3 up", "2 up"].map(|description| {
+            board.set_running_members(RunningMembers {
+                description: description.to_owned(),
+                has_failed: false,
+            });
+            let changed = std::pin::pin!(board.members_changed());
+            changed
+                .poll(&mut Context::from_waker(Waker::noop()))
+                .is_ready()
+        });
+        assert_eq!(wakes, [true, false, true]);
     }
 }

@@ -100,6 +100,12 @@ impl UndoEntry {
             command
         }
     }
+
+    /// [`Self::by_hand`] after some words. A command gets its own line, so that no view wraps it like a sentence.
+    pub fn instruction(&self, lead: &str, state: &State) -> String {
+        let gap = self.kind.undo_command().map_or(' ', |_| '\n');
+        format!("{lead}:{gap}{}", self.by_hand(state))
+    }
 }
 
 impl UndoStatus {

@@ -243,6 +243,13 @@ impl Doc {
         }
     }
 
+    /// Adds work that is left to do: one line of text, and any further lines as its commands.
+    pub fn task(&mut self, mark: &str, task: &str) {
+        let (text, commands) = task.split_once('\n').unwrap_or((task, ""));
+        self.marked(TextRole::Bad, mark, TextRole::Plain, text);
+        commands.lines().for_each(|line| self.code(4, line));
+    }
+
     /// Makes the lines since the last item a part of it.
     pub fn extend_item(&mut self) {
         if let Some((first, last, item)) = self.items.last_mut() {

@@ -192,7 +192,7 @@ impl DialogContent for TypeReason {
                     .filter(|follow_up| &follow_up.host == host)
                 {
                     for todo in &follow_up.tasks {
-                        doc.fact("  - ", todo);
+                        doc.task("  - ", todo);
                     }
                 }
             }

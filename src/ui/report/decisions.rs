@@ -34,11 +34,21 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     let mut state = last.rewound((**opened).clone());
     let mut driver = &opened.operator;
     let mut last_driven = *at;
+    // A resume ends all earlier confirmations, so the next step is asked for.
+    let mut is_just_resumed = false;
     for JournalRecord { at, event, .. } in rest {
         if let Event::Resumed { operator, .. } | Event::InventoryReplaced { operator, .. } = event {
             driver = operator;
         }
-        if let Some(decision) = decision_for_event(&state, event, at.since(last_driven)) {
+        is_just_resumed |= matches!(event, Event::Resumed { .. });
+        let decision = match event {
+            Event::Confirmed { step, typed, .. } => {
+                let was_asked = std::mem::take(&mut is_just_resumed);
+                decision_for_confirmation(&state, step, typed.clone(), was_asked)
+            }
+            _ => decision_for_event(&state, event, at.since(last_driven)),
+        };
+        if let Some(decision) = decision {
             decisions.push(DecisionEntry {
                 at: (*at).into(),
                 by: driver.clone(),
@@ -112,9 +122,6 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             ),
             "",
         ),
-        Event::Confirmed { step, typed, .. } => {
-            return decision_for_confirmation(state, step, typed.clone());
-        }
         Event::Waived {
             step,
             host,
@@ -229,10 +236,12 @@ fn decision_for_confirmation(
     state: &State,
     id: &StepId,
     typed: Option<String>,
+    was_asked: bool,
 ) -> Option<DecisionEntry> {
     let (step, model) = model::step(state, id)?;
     let inputs: Vec<_> = state.questions_of(model).collect();
-    if !model.with.is_empty() && !state.is_decided_anew(model)
+    let is_anew = state.is_decided_anew(model) || was_asked && model.decision.is_some();
+    if !model.with.is_empty() && !is_anew
         || model.decision.is_none()
             && inputs.is_empty()
             && model.checklist.is_empty()

@@ -31,14 +31,7 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
             doc.text(TextRole::Dim, "  In a practice, it is enough to read this.");
         }
         for (number, todo) in (1..).zip(&follow_up.tasks) {
-            let (todo, commands) = todo.split_once('\n').unwrap_or((todo, ""));
-            doc.marked(
-                TextRole::Bad,
-                &format!("  {number} "),
-                TextRole::Plain,
-                todo,
-            );
-            commands.lines().for_each(|line| doc.code(4, line));
+            doc.task(&format!("  {number} "), todo);
         }
         doc.gap();
     }

@@ -363,12 +363,8 @@ fn write_remaining_changes(
     doc: &mut Doc,
 ) {
     let open = state.open_changes().map(|entry| {
-        format!(
-            "{}, step {}; to undo it: {}",
-            entry.host,
-            model::step_number(state, &entry.step),
-            entry.by_hand(state)
-        )
+        let step = model::step_number(state, &entry.step);
+        entry.instruction(&format!("{}, step {step}; to undo it", entry.host), state)
     });
     let open: Vec<_> = open.collect();
     let not_undone = state
@@ -425,7 +421,7 @@ fn write_problems(doc: &mut Doc, heading: &str, list: &[String]) -> bool {
         doc.text(TextRole::Bad, heading);
     }
     for problem in list {
-        doc.marked(TextRole::Bad, "  - ", TextRole::Plain, problem);
+        doc.task("  - ", problem);
     }
     !list.is_empty()
 }

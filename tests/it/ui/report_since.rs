@@ -187,3 +187,48 @@ fn an_interrupted_and_repeated_rename_is_listed_once() {
         .collect();
     assert_eq!(kept, ["s1", "s2", "s3"]);
 }
+
+#[test]
+fn a_question_that_a_resume_asks_again_is_a_decision() {
+    let runbook = RUNBOOK.replace(
+        "        settles: [stop]\n",
+        "        with: stop\n        decision: { headline: Once more? }\n",
+    );
+    for is_resumed in [false, true] {
+        let world = || Late { is_closed: true };
+        let mut sim = Sim::new(&runbook, Mode::Recovery, world());
+        let opened = sim.state.clone();
+        sim.begin();
+        sim.run().unwrap();
+        sim.settle(30);
+        if is_resumed {
+            sim = sim.resumed_after_crash(&opened, sim.events.len(), world());
+            sim.settle(30);
+        }
+        sim.run().unwrap();
+        let report = build_report(&crate::ui::report::records_of(&sim), &sim.replay());
+        assert_eq!(
+            report
+                .decisions
+                .iter()
+                .any(|decision| decision.what == "Look again"),
+            is_resumed
+        );
+    }
+}
+
+#[test]
+fn a_command_for_an_excluded_host_has_its_own_line() {
+    let runbook = RUNBOOK.replace("log_dir] }", "log_dir], remain: \"2\" }");
+    let mut sim = Sim::new(&runbook, Mode::Recovery, Late::default());
+    sim.begin();
+    sim.run().unwrap();
+    sim.settle(30);
+    sim.send(&Command::ExcludeHost {
+        host: "s3".into(),
+        reason: "dead".to_owned(),
+    })
+    .unwrap();
+    let task = &sim.state.follow_ups()[0].tasks[0];
+    assert!(task.starts_with("undo this change:\nsudo mv "), "{task}");
+}
