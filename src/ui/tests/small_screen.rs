@@ -179,7 +179,7 @@ fn the_permanent_losses_of_a_commit_are_visible() {
         &[
             "14 later",
             "payments/prod/refunds",
-            "create it",
+            "create it again. 3 ",
             "m shows the rest",
             "e shows all",
         ],

@@ -194,7 +194,10 @@ fn write_body(
         doc.warning("again, because ", why);
     }
     if let Some(means) = &decision.means {
-        doc.truncated_text(context.display(means).trim(), explanation);
+        // An empty placeholder between two sentences leaves its spaces behind.
+        let means = context.display(means);
+        let sentences = means.split_inclusive(". ").map(|part| part.trim_start_matches(' '));
+        doc.truncated_text(sentences.collect::<String>().trim(), explanation);
     }
     if let Some(costs) = context.render_if_known(decision.costs.as_ref()) {
         doc.text(TextRole::Bad, costs.trim_end());

@@ -401,7 +401,9 @@ fn write_remaining_changes(
         "STILL IN PLACE, not undone by Firstlight",
         &remains.stays,
     );
-    if write_problems(doc, "STILL CHANGED on the cluster", &open) {
+    if !open.is_empty() {
+        doc.text(TextRole::Bad, "STILL CHANGED on the cluster");
+        open.iter().for_each(|change| doc.task("  - ", change));
         doc.gap();
     } else if model::has_followed_text(state) {
         doc.fact(
@@ -421,7 +423,7 @@ fn write_problems(doc: &mut Doc, heading: &str, list: &[String]) -> bool {
         doc.text(TextRole::Bad, heading);
     }
     for problem in list {
-        doc.task("  - ", problem);
+        doc.marked(TextRole::Bad, "  - ", TextRole::Plain, problem);
     }
     !list.is_empty()
 }
