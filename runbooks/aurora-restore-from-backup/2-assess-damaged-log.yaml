@@ -96,6 +96,7 @@
         begin: "{{ outputs.beyond.at }}"
         master: "{{ cluster.master_url }}"
         logs: logs
+        verdict: verdict
       register: rebuilt
   # The file is only on this machine. Anyone who takes the session over builds it again, before a log is renamed.
   holds_until: set-lost-aside

@@ -52,6 +52,8 @@ fields! {
         pub master: Text,
         /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
         pub logs: Option<String> = default,
+        /// The register of an earlier `verdict`. An excluded host whose log it found empty has no newer entries.
+        pub verdict: Option<String> = default,
     }
 }
 
@@ -78,7 +80,7 @@ impl Spec for RebuiltLog {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.replicas, &[&self.logs])
+        register_names(&self.replicas, &[&self.logs, &self.verdict])
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -90,6 +92,22 @@ impl Spec for RebuiltLog {
 const SAVED_LOG_NAME: &str = "rebuilt-log.bin";
 /// Value for "keep the positions of the old log".
 const IN_PLACE: &str = "none";
+
+impl RebuiltLog {
+    /// The excluded hosts that may have entries.
+    fn unread_hosts(&self, context: &Context<'_>) -> Vec<String> {
+        let useless = self.verdict.as_deref().and_then(|verdict| {
+            context
+                .first_result(verdict)
+                .filter(|found| found["decision"] == "survivor")?
+                .get("useless")?
+                .as_array()
+        });
+        let mut hosts = context.excluded_hosts();
+        hosts.retain(|host| !useless.is_some_and(|useless| useless.contains(&json!(host))));
+        hosts
+    }
+}
 
 #[async_trait]
 impl Probe for RebuiltLog {
@@ -143,7 +161,7 @@ impl Probe for RebuiltLog {
             &mut outputs,
             &built.report,
             &loses,
-            &context.excluded_hosts(),
+            &self.unread_hosts(context),
             saved,
             &details,
         );

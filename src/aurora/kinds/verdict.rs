@@ -143,12 +143,17 @@ impl Spec for Verdict {
 const MANUAL_BACKUP_NOTE: &str =
     "you need that backup only if you work by hand: Firstlight renames the old logs and keeps them";
 
-fn hosts_with_lost_logs(decision: &LogDecision, evidence: &VerdictInput) -> Vec<String> {
+fn hosts_with_lost_logs(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> Vec<String> {
+    // Without a quorum, an empty replica cannot get entries later.
+    if matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. }) {
+        let empty = judged.replicas.iter().filter(|replica| replica.is_empty());
+        return empty.map(|replica| replica.host.clone()).collect();
+    }
     let read = evidence
         .replicas
         .iter()
         .filter(|replica| replica.summary.is_some());
-    read.filter(|_| *decision == LogDecision::Reinitialize)
+    read.filter(|_| judged.decision == LogDecision::Reinitialize)
         .map(|replica| replica.host.clone())
         .collect()
 }
@@ -236,14 +241,14 @@ impl Probe for Verdict {
             initialize: judged.decision == LogDecision::Reinitialize,
             reason: reason.to_owned(),
             host: host.unwrap_or_default().to_owned(),
-            useless: hosts_with_lost_logs(&judged.decision, &evidence),
+            useless: hosts_with_lost_logs(&judged, &evidence),
             only_copy: host.filter(|_| is_survivor).map(str::to_owned),
             path: host
                 .and_then(|host| replica_path(context, &self.replicas, host))
                 .unwrap_or_default()
                 .to_owned(),
             headline: judged.headline(),
-            diagnosis: json!(judged.diagnosis()),
+            diagnosis: json!(describe_situation(&judged, &evidence)),
             way_back: judged.describe_recovery()
                 + &phrase(". ", logs_elsewhere(&judged, &evidence), ""),
             elsewhere: phrase("", logs_elsewhere(&judged, &evidence), "."),
@@ -316,6 +321,14 @@ async fn judge(
             judged
         }
     }
+}
+
+/// A log is not lost while a host that nobody has read may have it.
+fn describe_situation(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
+    if judged.decision == LogDecision::Reinitialize && logs_elsewhere(judged, evidence).is_some() {
+        return "The replicated log may be lost".to_owned();
+    }
+    judged.diagnosis()
 }
 
 /// Says which other hosts may still have the state.

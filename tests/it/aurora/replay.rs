@@ -273,3 +273,52 @@ fn silent_master() -> String {
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     format!("http://{}", closed.local_addr().unwrap())
 }
+
+async fn judged(world: &actions::Environment, known: &EarlierOutputs) -> serde_json::Value {
+    let verdict = json!({ "verdict": { "replicas": "replicas", "quorum": "2", "flapping": "", "messages": "", "damaged": "" } });
+    run_check(world, verdict, known).await.outputs
+}
+
+fn exclude_s3(known: &mut EarlierOutputs) {
+    known.insert(
+        session::EXCLUDED_HOSTS_REGISTER.into(),
+        [("s3".into(), json!("dead"))].into(),
+    );
+    known
+        .get_mut(&"replicas".into())
+        .unwrap()
+        .remove(&"s3".into());
+}
+
+#[tokio::test]
+async fn an_excluded_host_may_have_newer_entries_unless_it_was_found_empty() {
+    for (disaster, replicas, newer) in [
+        ("disasters/recovered-log-runs-twice", 1, "no"),
+        (DISASTER, 3, "yes"),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let (world, mut known) = diagnosed_as(dir.path(), disaster, replicas).await;
+        let world = world.with_evidence(actions::EvidenceStore::in_session(dir.path()));
+        let verdict = judged(&world, &known).await;
+        known.insert("verdict".into(), [("local".into(), verdict)].into());
+        exclude_s3(&mut known);
+        let kind = json!({ "rebuilt_log": { "replicas": "replicas", "around": "s1", "begin": "none", "master": silent_master(), "verdict": "verdict" } });
+        let rebuilt = run_saving(&world, kind, &known).await;
+        assert_eq!(rebuilt["newer"], newer, "{rebuilt}");
+    }
+}
+
+#[tokio::test]
+async fn a_log_is_only_called_lost_if_every_host_was_read() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed_as(dir.path(), DISASTER, 0).await;
+    assert_eq!(
+        judged(&world, &known).await["diagnosis"],
+        "The replicated log is lost"
+    );
+    exclude_s3(&mut known);
+    assert_eq!(
+        judged(&world, &known).await["diagnosis"],
+        "The replicated log may be lost"
+    );
+}

@@ -70,6 +70,11 @@ impl ReplicaVerdict {
             .any(|state| self.log == state.label())
     }
 
+    /// True if it was read completely, does not vote, and has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.log == ReplicaState::Empty.label()
+    }
+
     /// True if it is intact, but ends before the others begin. It may be from before a restore, or may catch up.
     pub fn is_behind(&self) -> bool {
         self.log == BEHIND
