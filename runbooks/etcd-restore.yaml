@@ -707,7 +707,7 @@ phases:
       - id: watchers
         title: Restart the clients that watch for changes
         why: >-
-          The revision is lower than before, and this release of etcd's tools cannot raise it. Clients that remember a higher revision miss
+          The revision may be lower than before, and this release of etcd's tools cannot raise it. Clients that remember a higher revision miss
           every change until etcd reaches it again.
         expect: Every client that watches for changes or has a cache reads everything again.
         by_hand: restart them; for Kubernetes kube-apiserver, then kube-controller-manager, kube-scheduler and every kubelet
@@ -720,7 +720,7 @@ phases:
         decision:
           headline: Restart the clients that watch {{ cluster.name }}
           means: >-
-            The revision is lower than before, so they would miss changes. For Kubernetes, restart kube-apiserver, then
+            The revision may be lower than before; then they miss changes. For Kubernetes, restart kube-apiserver, then
             kube-controller-manager, kube-scheduler and every kubelet.
         danger: reads
         checklist:

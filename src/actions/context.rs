@@ -458,7 +458,10 @@ impl From<ActionError> for Outcome {
             ActionError::Refused(why) | ActionError::Unreadable(why) => Self::refused(why),
             ActionError::Failed(why) => Self::failed(why),
             ActionError::Caused(error, cause) => Self::from(*error).with_cause(Some(cause)),
-            ActionError::InDoubt(why) => Self::InDoubt { why },
+            // That remark is true of the last request, but not of the whole action.
+            ActionError::InDoubt(why) => Self::InDoubt {
+                why: why.replace(HostError::NOTHING_DONE, ""),
+            },
             ActionError::Cancelled(why) => Self::Cancelled { why },
         }
     }
@@ -490,4 +493,19 @@ pub fn worse_finding(first: Finding, second: Finding) -> Finding {
 /// Creates the prediction of an action that is possible now.
 pub fn feasible(would: impl Into<String>) -> ActionPrediction {
     ActionPrediction::new(Finding::Holds, would)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_result_never_says_that_nothing_was_done() {
+        let why = "s3 does not answer".to_owned();
+        let error = HostError::Unreachable { why: why.clone() };
+        assert_eq!(
+            Outcome::from(ActionError::InDoubt(error.into())),
+            Outcome::InDoubt { why }
+        );
+    }
 }

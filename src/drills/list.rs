@@ -221,10 +221,12 @@ pub fn comparable_drills(
 pub fn describe_earlier(
     sessions: &SessionStore,
     id: &str,
+    system: &DrillSystem,
     scenario: &str,
 ) -> anyhow::Result<Vec<String>> {
-    let rows = finished_up_to(sessions, id)?
-        .filter(|row| row.session != id && row.scenario.as_deref() == Some(scenario));
+    let rows = finished_up_to(sessions, id)?.filter(|row| {
+        row.session != id && row.system == *system && row.scenario.as_deref() == Some(scenario)
+    });
     let lines = rows.take(EARLIER_MAX).map(|row| {
         let [_, _, _, took, outage, lost, ..] = row.cells();
         let lost = prefixed(", lost ", row.system.loss_unit().and(Some(lost)));

@@ -435,7 +435,7 @@ fn render_debrief(
         .context("the records contradict each other")?;
     let activity = activity::read(sessions.dir(id)?.path());
     let result = debrief.result(&fault, activity.as_deref());
-    let earlier = list::describe_earlier(sessions, id, &result.scenario)?;
+    let earlier = list::describe_earlier(sessions, id, &record.system, &result.scenario)?;
     let page = page::lines(record, &fault, &debrief, activity.as_deref(), &earlier);
     Ok(Some((page, result)))
 }

@@ -253,7 +253,12 @@ fn add_timeline(page: &mut Lines, debrief: &Debrief) {
             debrief
                 .decisions
                 .iter()
-                .map(|decision| decision.took_ms)
+                // The lines below show whole seconds, and must add up to this.
+                .map(|decision| if decision.took_ms < 1_000 {
+                    decision.took_ms
+                } else {
+                    decision.took_ms / 1_000 * 1_000
+                })
                 .sum()
         )
     ));

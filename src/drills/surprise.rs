@@ -172,7 +172,7 @@ impl TriggeredSurprise {
         let host = self.host.as_deref().unwrap_or("a host");
         let sentence = match self.what {
             SurpriseKind::HostDies => format!("{host} died"),
-            SurpriseKind::HostReturns => format!("{host} returned with its old data"),
+            SurpriseKind::HostReturns => format!("{host} was switched on again"),
             SurpriseKind::ColleagueStartsScheduler => format!("A colleague started {host}"),
             SurpriseKind::NewestBackupDamaged => "The newest backup was damaged".to_owned(),
             SurpriseKind::DiskFills => format!("The disk of {host} filled up"),

@@ -63,11 +63,13 @@ impl LeaderDisplay {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunningMembers {
     pub description: String,
     /// True if some are down, although most are up.
     pub has_failed: bool,
+    /// For each host, whether the port of its service is open. Empty if the ports are not watched.
+    pub open_ports: BTreeMap<String, bool>,
 }
 
 /// What a host answered when it was last asked.
@@ -150,7 +152,7 @@ mod tests {
         let wakes = ["3 up", "3 up", "2 up"].map(|description| {
             board.set_running_members(RunningMembers {
                 description: description.to_owned(),
-                has_failed: false,
+                ..RunningMembers::default()
             });
             let changed = std::pin::pin!(board.members_changed());
             changed

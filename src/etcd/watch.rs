@@ -38,7 +38,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
             let show = |description: &str| {
                 board.set_running_members(RunningMembers {
                     description: description.to_owned(),
-                    has_failed: false,
+                    ..RunningMembers::default()
                 });
             };
             let watch = async {
@@ -93,6 +93,7 @@ fn describe(members: &[(&str, Finding)]) -> RunningMembers {
     RunningMembers {
         description: parts.join("; "),
         has_failed: !down.is_empty(),
+        ..RunningMembers::default()
     }
 }
 

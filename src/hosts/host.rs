@@ -74,7 +74,7 @@ pub enum HostError {
     #[error("the safety check no longer passes: {0}")]
     PreconditionFailed(String),
     /// The host cannot be reached; nothing was requested.
-    #[error("{why}; nothing was done there")]
+    #[error("{why}{}", HostError::NOTHING_DONE)]
     Unreachable {
         /// The reason, and what to do about it.
         why: String,
@@ -150,6 +150,9 @@ pub struct AsidePlan<'a> {
 }
 
 impl HostError {
+    /// Ends the message of a request that never reached its host.
+    pub const NOTHING_DONE: &str = "; nothing was done there";
+
     pub(crate) fn io(operation: &'static str, path: impl Display, why: impl Display) -> Self {
         Self::Io {
             operation,

@@ -42,10 +42,14 @@ impl State {
             }
             _ => self.switch_on(row.silent_host()?),
         });
-        let away = self
-            .excluded_hosts
-            .iter()
-            .filter(move |out| step.is_some() && out.repair_note.is_none() && !out.has_returned());
+        // A safety check may notice that a host is back before its watch does.
+        let running = self.unwanted_service().map(|(host, _)| host);
+        let away = self.excluded_hosts.iter().filter(move |out| {
+            step.is_some()
+                && out.repair_note.is_none()
+                && !out.has_returned()
+                && running != Some(&out.host)
+        });
         for_rows.chain(away.filter_map(|out| self.switch_on(&out.host)))
     }
 

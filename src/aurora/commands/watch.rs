@@ -26,10 +26,11 @@ pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
         let counting = async {
             if let Some(watch) = ClusterWatch::from_environment(&env) {
                 watch
-                    .run(&changed, |description, has_failed| {
+                    .run(&changed, |description, open_ports| {
                         board.set_running_members(engine::RunningMembers {
                             description,
-                            has_failed,
+                            has_failed: open_ports.values().any(|is_open| !is_open),
+                            open_ports,
                         });
                     })
                     .await;

@@ -2,7 +2,7 @@
 //!
 //! The counts are no evidence and allow no step. The requests are cheap, however large the cluster is.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::future::join_all;
 use tokio::{net::TcpStream, sync::Notify, time::timeout};
@@ -51,17 +51,21 @@ impl ClusterWatch {
         })
     }
 
-    /// Counts until it is dropped, and passes each result as text, and whether a scheduler has failed.
+    /// Counts until it is dropped, and passes each result as text, and whether each host's port is open.
     /// `refresh` requests a count immediately.
-    pub async fn run(&self, refresh: &Notify, mut on_count: impl FnMut(String, bool)) {
+    pub async fn run(
+        &self,
+        refresh: &Notify,
+        mut on_count: impl FnMut(String, BTreeMap<String, bool>),
+    ) {
         loop {
-            let (text, has_failed) = self.status().await;
-            on_count(text, has_failed);
+            let (text, open_ports) = self.status().await;
+            on_count(text, open_ports);
             drop(timeout(COUNT_INTERVAL, refresh.notified()).await);
         }
     }
 
-    async fn status(&self) -> (String, bool) {
+    async fn status(&self) -> (String, BTreeMap<String, bool>) {
         let checks = self
             .ports
             .iter()
@@ -70,13 +74,19 @@ impl ClusterWatch {
         let down: Vec<&str> = down.into_iter().flatten().collect();
         let (total, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, their names are not useful.
-        let has_failed = !down.is_empty();
         let down_names = text_if(
-            has_failed && up > down.len(),
+            !down.is_empty() && up > down.len(),
             format!(", {} DOWN", down.join(", ")),
         );
         let schedulers = (total > 0).then(|| format!("{up} of {total} up{down_names}"));
-        (schedulers.into_iter().chain(tasks).joined(", "), has_failed)
+        let open_ports = self
+            .ports
+            .iter()
+            .map(|(host, _)| (host.clone(), !down.contains(&host.as_str())));
+        (
+            schedulers.into_iter().chain(tasks).joined(", "),
+            open_ports.collect(),
+        )
     }
 
     async fn task_count_text(&self) -> Option<String> {

@@ -97,7 +97,7 @@ scenarios! {
     }
     /// Every log directory is gone.
     "wiped-log" WipedLog "the log directories of all schedulers are gone" {
-        fault: "The log directories of all schedulers were gone.",
+        fault: "The log directories of all schedulers had been deleted, so they started with empty ones.",
         best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
         loses_nothing: false,
     }

@@ -203,7 +203,7 @@ pub fn shrink_warning(context: &Context<'_>, group: &str) -> Option<String> {
     );
     (!gone.is_empty()).then(|| {
         format!(
-            "The new cluster has only {}. Keep {} switched off.{risk}",
+            "The new cluster has only {}. Do not let etcd run on {}.{risk}",
             left.iter().joined(", "),
             gone.join(", ")
         )

@@ -74,7 +74,7 @@ impl State {
         }
         let step = self.step_mut(id)?;
         for (host, reason) in exclusions {
-            let report = Some(format!("excluded: {reason}"));
+            let report = Some(format!("was excluded: {reason}"));
             let status = RowStatus::Excluded { reason };
             match step.rows.iter_mut().find(|row| row.host == host) {
                 // Completed rows stay completed.

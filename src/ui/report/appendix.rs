@@ -294,7 +294,12 @@ fn write_not_done(report: &SessionReport, page: &mut ReportPage) {
             let mut hosts: Vec<_> = hosts.into_iter().flatten().collect();
             hosts.sort_unstable();
             let on = prefixed(" on ", non_empty(&hosts.join(", ")));
-            strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
+            // Only the entries of single actions have a host.
+            let part = only_if(!hosts.is_empty(), "a part of ");
+            strong(how).plain(format!(
+                ": {part}{step}{on}{}",
+                prefixed(": ", non_empty(why))
+            ))
         });
     let mut entry = TimelineItem {
         what: plain("Steps and actions that did not run, with the reasons"),

@@ -165,10 +165,13 @@ fn ending_line(state: &State, summary: &SessionSummary) -> String {
     }
 }
 
-fn join_newest(items: Vec<String>) -> String {
+fn join_newest(items: Vec<String>, noun: &str) -> String {
     let earlier = items.len().saturating_sub(RECENT_MAX);
     items.iter().skip(earlier).joined("; ")
-        + &only_if(earlier > 0, format!("; and {earlier} earlier ones"))
+        + &only_if(
+            earlier > 0,
+            format!("; and {}", text::words::count(earlier as u64, noun)),
+        )
 }
 
 fn join_first_few(items: Vec<String>) -> String {
@@ -204,7 +207,7 @@ fn describe_decisions(state: &State) -> String {
         // A confirmation without an answer is in the line "done".
         (!answers.is_empty()).then(|| format!("{}: {}", model.title, answers.join(", ")))
     });
-    join_newest(decisions.collect())
+    join_newest(decisions.collect(), "earlier answer")
 }
 
 /// True if a step changed something on this host.
@@ -242,7 +245,7 @@ fn describe_completed(state: &State) -> String {
     if titles.is_empty() && !state.has_changed_anything() {
         return format!("no changes{}", only_if(!state.is_over(), " yet"));
     }
-    join_newest(titles)
+    join_newest(titles, "earlier change")
 }
 
 /// Describes the services that were running at the last check, and those that this session has stopped or started.

@@ -285,7 +285,9 @@ fn describe_answer(state: &State, input: &Input) -> Option<String> {
                 return Some(value);
             };
             let members = show.iter().filter_map(|name| {
-                Some(match entry.get(name)? {
+                let (member, name) = (entry.get(name)?, name.replace('_', " "));
+                Some(match member {
+                    serde_json::Value::String(text) if text.is_empty() => return None,
                     serde_json::Value::String(text) if name == "name" => text.clone(),
                     serde_json::Value::String(text) => format!("{name} {text}"),
                     other => format!("{name} {other}"),

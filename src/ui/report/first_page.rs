@@ -326,7 +326,7 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
         } else {
             page.notice(Tone::Bad, when.plain(", do this, in this order:"));
             page.push(ReportBlock::Ordered(
-                excluded.todo.iter().map(plain).collect(),
+                excluded.todo.iter().map(|task| task_line(task)).collect(),
             ));
         }
     }
@@ -347,6 +347,13 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
     if page.blocks.len() == before {
         page.text(plain("Nothing is left to undo."));
     }
+}
+
+/// The lines after the first are commands.
+fn task_line(task: &str) -> ReportLine {
+    let mut lines = task.lines();
+    let text = plain(lines.next().unwrap_or_default());
+    lines.fold(text, |line, command| line.plain(" ").code(command))
 }
 
 /// The directories that the session renamed or copied and keeps, or who has removed them since.
@@ -381,7 +388,7 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
     let mut lines = Vec::new();
     for excluded in &report.remains.left_out {
         let what = format!(
-            ": {}, since {}: nothing was done or checked there",
+            ": {}, since {}: the later steps ran without it",
             excluded.host,
             report.clock(&excluded.at)
         );

@@ -59,6 +59,7 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         elections: 0,
         running_members: beside.map(|description| engine::RunningMembers {
             has_failed: description.contains("DOWN"),
+            open_ports: HOSTS.map(|host| (host.to_owned(), host != "s3")).into(),
             description,
         }),
     });
@@ -225,4 +226,26 @@ fn the_last_page_names_the_copies_of_damaged_logs() {
     }
     fixture.size = (80, 60);
     shows(&mut fixture, &["copied   /"]);
+}
+
+#[test]
+fn the_table_of_hosts_never_contradicts_the_status_line() {
+    let mut fixture = at("stop-schedulers", &[]);
+    for (host, runs) in HOSTS.into_iter().zip([true, false, true]) {
+        let sight = engine::HostSight {
+            answers: Some(true),
+            runs: Some(runs),
+            at: fixture.now,
+        };
+        fixture.ui.hosts.insert(host.into(), sight);
+    }
+    shows(
+        &mut fixture,
+        &[
+            "s3 DOWN",
+            "s1  runs",
+            "s2  port open",
+            "s3  runs, port closed",
+        ],
+    );
 }

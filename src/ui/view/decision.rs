@@ -196,7 +196,9 @@ fn write_body(
     if let Some(means) = &decision.means {
         // An empty placeholder between two sentences leaves its spaces behind.
         let means = context.display(means);
-        let sentences = means.split_inclusive(". ").map(|part| part.trim_start_matches(' '));
+        let sentences = means
+            .split_inclusive(". ")
+            .map(|part| part.trim_start_matches(' '));
         doc.truncated_text(sentences.collect::<String>().trim(), explanation);
     }
     if let Some(costs) = context.render_if_known(decision.costs.as_ref()) {

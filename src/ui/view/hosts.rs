@@ -169,6 +169,11 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
         .leader
         .and_then(|leader| leader.host.as_deref())
         == Some(host.as_str());
+    let members = scene
+        .situation
+        .leader
+        .and_then(|leader| leader.running_members.as_ref());
+    let is_open = members.and_then(|members| members.open_ports.get(host.as_str()).copied());
     let (text, role) = match (state.exclusion(host), runs) {
         (Some(excluded), _) if excluded.repair_note.is_none() => match excluded.last_finding() {
             Finding::Fails => ("excluded, RUNS", TextRole::Bad),
@@ -176,6 +181,9 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
         },
         _ if answers == Some(false) => ("no answer", TextRole::Bad),
         _ if state.unwanted_service().is_some_and(|(on, _)| on == host) => ("RUNS", TextRole::Bad),
+        // The status line counts ports, and asks at other moments.
+        (_, Some(true)) if is_open == Some(false) => ("runs, port closed", TextRole::Warn),
+        (_, Some(false)) if is_open == Some(true) => ("port open", TextRole::Warn),
         (_, Some(true)) if leads => ("LEADER", TextRole::Strong),
         (_, Some(true)) => ("runs", TextRole::Plain),
         (_, Some(false)) => ("stopped", TextRole::Plain),

@@ -52,19 +52,23 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         TextRole::Strong,
         &model.title,
     );
-    for host in step
+    for row in step
         .rows
         .iter()
         .filter(|row| {
             model::is_stopped(row) && row.silent_host().is_none_or(|silent| *silent == row.host)
         })
         .take(model::NAMED_HOSTS_MAX)
-        .map(|row| &row.host)
     {
+        let (finding, result) = if matches!(row.status, session::RowStatus::InDoubt { .. }) {
+            (Finding::Unknown, "result unknown")
+        } else {
+            (Finding::Fails, "not done")
+        };
         doc.finding(
             "  ",
-            Finding::Fails,
-            &format!("not done{}", model::on_host(host)),
+            finding,
+            &format!("{result}{}", model::on_host(&row.host)),
         );
     }
     if step.rows.len() > 1 {

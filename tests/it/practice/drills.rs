@@ -223,3 +223,18 @@ fn the_newest_drill_is_not_passed_over_if_its_record_is_damaged() {
         ran.tail()
     );
 }
+
+#[test]
+fn a_fault_of_the_same_name_in_another_system_is_no_earlier_drill() {
+    let rig = Rig::bare();
+    let [first, second] = ["clocks", "watches"].map(|name| {
+        let dir = rig.path(name).display().to_string();
+        rig.run(&["new", "--practice", &dir]).expect(0);
+        dir
+    });
+    let has_earlier = [&first, &second, &first].map(|dir| {
+        let ran = rig.run(&["drill", dir, "--headless", "--scenario", "crashed"]);
+        ran.expect(0).out.contains("Earlier drills")
+    });
+    assert_eq!(has_earlier, [false, false, true]);
+}

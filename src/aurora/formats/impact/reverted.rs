@@ -472,9 +472,10 @@ fn update_after_restore(status: Option<JobUpdateStatus>) -> (RevertedChange, Str
         );
     };
     match status {
-        JobUpdateStatus::RollForwardPaused | JobUpdateStatus::RollBackPaused => {
-            (RevertedChange::Stays, format!("{status}: stays paused"))
-        }
+        JobUpdateStatus::RollForwardPaused | JobUpdateStatus::RollBackPaused => (
+            RevertedChange::Stays,
+            format!("{status} in the restored file: stays paused"),
+        ),
         JobUpdateStatus::RollForwardAwaitingPulse | JobUpdateStatus::RollBackAwaitingPulse => (
             RevertedChange::Waits,
             format!("{status}: waits for a pulse, then resumes"),

@@ -333,7 +333,7 @@ impl ReplayReport {
             .collect();
         missing.extend(
             self.start_may_be_lost
-                .then(|| "perhaps changes between the backup and the readable log".to_owned()),
+                .then(|| "perhaps changes right after the backup, which no log has".to_owned()),
         );
         missing.extend(
             self.end_may_be_lost

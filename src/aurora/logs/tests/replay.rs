@@ -148,7 +148,7 @@ fn both_backups_and_the_log_equal_the_final_backup() {
 #[test]
 fn each_known_hole_has_its_repair() {
     for (positions, said) in [
-        (&[68][..], "perhaps changes between"),
+        (&[68][..], "perhaps changes right after"),
         (&[70], "added the host"),
         (&[85], " LOST: "),
         (&[145], " LOST: "),
