@@ -39,7 +39,7 @@
   title: Choose what to do
   why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
   expect: >-
-    “stop here” ends the session and changes nothing. Each plan starts the outage: Firstlight stops the schedulers, and
+    “stop here” ends the session and changes nothing. For each plan, Firstlight stops the schedulers, and
     nobody can change a job until the end. It then compares the plans again, and asks you if the result differs.
     A replica can only copy the log from a good one. If none is good, copying never ends.
   # One bad replica needs no restore: its scheduler copies the log from the others.

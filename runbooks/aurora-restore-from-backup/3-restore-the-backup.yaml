@@ -319,12 +319,12 @@
   by_hand: Compare it with the other backups, and ask for a second opinion.
   when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
   decision:
-    headline: The newest data in this file is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
+    headline: The newest data to restore is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
     means: "{{ outputs.impact.kills_text }}. To choose another backup, go back (b)."
   danger: reads
   checklist:
     - id: owners-told
-      text: The owners of the jobs know that all changes since then are lost.
+      text: The owners of the jobs know that at least the changes since then are lost.
   confirm: { type: "restore an old backup of {{ cluster.name }}" }
 
 - id: copy-backup

@@ -183,6 +183,7 @@ pub fn open_next(sessions: &SessionStore, id: &str) -> Result<Option<OpenSession
     else {
         return Ok(None);
     };
+    tell!("That session is over. A new one runs {next}:");
     let setup = SessionSetup {
         source: locate::runbook_for(next, state.inventory())?,
         inventory_name: state.session.opened.inventory_name.clone(),

@@ -66,8 +66,7 @@ impl DrillRules for Etcd {
                 fault.complaint = "The billing team reports that its namespace is gone.";
             }
             if fault.name == LOST_MEMBER {
-                fault.follow_up =
-                    " Replacing the lost member is a session of its own, with etcd-replace-member.";
+                fault.follow_up = " Replacing the lost member is a session of its own, which this debrief does not cover.";
             }
         }
         Ok(faults)

@@ -137,7 +137,8 @@ impl State {
         let before = if since == self.session.opened_at {
             "before "
         } else {
-            ""
+            // It may not have served before the stop, either.
+            "at least "
         };
         Some(format!(
             "{} is DOWN since {before}{}",

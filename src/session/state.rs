@@ -641,7 +641,7 @@ impl State {
     /// Number of changes that are still in place, without those of failed actions.
     pub fn open_change_count(&self) -> usize {
         self.open_changes()
-            .filter(|entry| !entry.is_partial)
+            .filter(|entry| !entry.is_partial && !self.was_tried_again(entry))
             .count()
     }
 

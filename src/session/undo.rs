@@ -39,6 +39,22 @@ impl State {
                 && !runs_always(changed_by))
     }
 
+    /// True for a failed try of a change that a later entry names, too. Both are undone, but people see only one.
+    pub fn was_tried_again(&self, entry: &UndoEntry) -> bool {
+        let describe = runbook::plan::describe;
+        let mut later = self
+            .undo
+            .iter()
+            .rev()
+            .take_while(|other| other.id != entry.id);
+        entry.has_failed
+            && later.any(|other| {
+                other.host == entry.host
+                    && other.status == entry.status
+                    && describe(&other.kind) == describe(&entry.kind)
+            })
+    }
+
     pub(super) fn register_undo(&mut self, attempt: &Attempt, is_partial: bool) {
         let uses_inverse = self
             .runbook_step(&attempt.step)

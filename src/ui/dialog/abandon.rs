@@ -177,7 +177,7 @@ pub fn abandon_text(state: &State, width: u16) -> String {
 fn describe_undo(state: &State) -> String {
     let changed: Vec<_> = state
         .open_changes()
-        .filter(|entry| !entry.is_partial)
+        .filter(|entry| !entry.is_partial && !state.was_tried_again(entry))
         .collect();
     if changed.is_empty() {
         return if state.irreversible_changes().is_empty() && !crate::model::has_followed_text(state) {

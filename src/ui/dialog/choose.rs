@@ -191,6 +191,9 @@ fn describe_change(state: &State, entry: &UndoEntry) -> String {
     let (host, step) = (&entry.host, model::step_number(state, &entry.step));
     let undo = plan::describe(&entry.kind);
     match &entry.status {
+        UndoStatus::Open if state.was_tried_again(entry) => {
+            format!("failed on {host} in step {step}, and was tried again")
+        }
         UndoStatus::Open if entry.is_partial => {
             format!(
                 "may be left on {host} by step {step}, which was not completed; to remove it: {undo}"

@@ -365,6 +365,12 @@ fn write_table(report: &SessionReport, heading: &'static str, page: &mut ReportP
     if !rows.is_empty() {
         page.push(ReportBlock::Table(head, rows));
     }
+    if jobs
+        .iter()
+        .any(|job| job.restarts.is_some_and(|fates| fates.restarted > 0))
+    {
+        page.text(plain("Aurora may start a new task before it kills the old one. Until then, the instance runs twice."));
+    }
     if omitted > 0 {
         page.text(plain(format!("The owners of all {} jobs:", totals.jobs)));
         page.list(

@@ -118,6 +118,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
                 &entry.host == host
                     && entry.status == UndoStatus::Open
                     && state.replacing_step(entry).is_none()
+                    && !state.was_tried_again(entry)
             })
             .count();
         (

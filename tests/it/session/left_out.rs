@@ -613,3 +613,26 @@ fn only_in_a_practice_a_colleague_switches_a_host_on() {
         assert_eq!(sim.state.side_actions.len(), usize::from(is_practice));
     }
 }
+
+#[test]
+fn a_block_that_was_tried_again_counts_once() {
+    let mut sim = begun(Scripted::default()).fork(Scripted {
+        attempt: Some(|order| {
+            (order.host.as_str() == "s3").then(|| Outcome::failed("the disk is full".to_owned()))
+        }),
+        ..Scripted::default()
+    });
+    sim.run().unwrap();
+    sim.settle(100);
+    let mut sim = sim.fork(Scripted::default());
+    sim.send(&Command::Retry {
+        step: "hold".into(),
+        host: "s3".into(),
+    })
+    .unwrap();
+    sim.settle(100);
+    assert_eq!(
+        (sim.state.undo.len(), sim.state.open_change_count()),
+        (4, 3)
+    );
+}

@@ -64,10 +64,12 @@ impl VerdictBuilder<'_> {
         let bad = self.replicas_in(&BAD_STATES);
         let unknown = self.count(ReplicaState::Unknown);
         if !bad.is_empty() {
-            return (
-                TriageAnswer::Yes,
-                format!("missing, damaged or empty on {}", host_list(&bad)),
-            );
+            let mut seen = format!("missing, damaged or empty on {}", host_list(&bad));
+            let copying = self.replicas_in(&[ReplicaState::CatchingUp]);
+            if !copying.is_empty() {
+                seen = format!("{seen}; half copied on {}", host_list(&copying));
+            }
+            return (TriageAnswer::Yes, seen);
         }
         if unknown > 0 || self.replica_states.is_empty() {
             let are_foreign = self
