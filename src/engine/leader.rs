@@ -66,7 +66,7 @@ impl LeaderDisplay {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunningMembers {
     pub description: String,
-    /// True if some are down, although most are up.
+    /// True if at least one is down.
     pub has_failed: bool,
     /// For each host, whether the port of its service is open. Empty if the ports are not watched.
     pub open_ports: BTreeMap<String, bool>,
@@ -115,7 +115,11 @@ impl SharedLeader {
 
     /// Replaces the number of running members.
     pub fn set_running_members(&self, members: RunningMembers) {
-        if self.lock().1.replace(members.clone()) != Some(members) {
+        // The description also counts tasks, which change all the time on a busy cluster.
+        let old = self.lock().1.replace(members.clone());
+        if old.is_none_or(|old| {
+            old.has_failed != members.has_failed || old.open_ports != members.open_ports
+        }) {
             self.members_changed.notify_one();
         }
     }
@@ -149,16 +153,19 @@ mod tests {
     #[test]
     fn only_other_members_wake_the_table_of_hosts() {
         let board = SharedLeader::default();
-        let wakes = ["3 up", "3 up", "2 up"].map(|description| {
-            board.set_running_members(RunningMembers {
-                description: description.to_owned(),
-                ..RunningMembers::default()
-            });
-            let changed = std::pin::pin!(board.members_changed());
-            changed
-                .poll(&mut Context::from_waker(Waker::noop()))
-                .is_ready()
-        });
+        let wakes = [("7 tasks", true), ("8 tasks", true), ("8 tasks", false)].map(
+            |(description, is_open)| {
+                board.set_running_members(RunningMembers {
+                    description: description.to_owned(),
+                    open_ports: [("s1".to_owned(), is_open)].into(),
+                    ..RunningMembers::default()
+                });
+                let changed = std::pin::pin!(board.members_changed());
+                changed
+                    .poll(&mut Context::from_waker(Waker::noop()))
+                    .is_ready()
+            },
+        );
         assert_eq!(wakes, [true, false, true]);
     }
 }
