@@ -66,7 +66,8 @@ impl DrillRules for Etcd {
                 fault.complaint = "The billing team reports that its namespace is gone.";
             }
             if fault.name == LOST_MEMBER {
-                fault.follow_up = " Replacing the lost member is a session of its own, which this debrief does not cover.";
+                fault.follow_up =
+                    " This debrief does not cover the next runbook, etcd-replace-member.";
             }
         }
         Ok(faults)
