@@ -43,7 +43,7 @@ impl FollowUp {
             .iter()
             .enumerate()
             .map(|(index, task)| format!("({}) {}", index + 1, task.trim_end_matches('.')));
-        tasks.collect::<Vec<_>>().join("; ") + "."
+        tasks.collect::<Vec<_>>().join("; ").replace('\n', " ") + "."
     }
 }
 

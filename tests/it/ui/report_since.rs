@@ -231,4 +231,6 @@ fn a_command_for_an_excluded_host_has_its_own_line() {
     .unwrap();
     let task = &sim.state.follow_ups()[0].tasks[0];
     assert!(task.starts_with("undo this change:\nsudo mv "), "{task}");
+    let line = sim.state.follow_ups()[0].describe();
+    assert!(line.contains("undo this change: sudo mv "), "{line}");
 }
