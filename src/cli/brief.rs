@@ -11,6 +11,11 @@ pub fn run(id: Option<String>) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
     let id = id.or_else(|| Some(sessions.unfinished(RECENT_SESSIONS_MAX).ok()?.next()?.id));
     let (_, state, listing) = load_and_warn(sessions.root(), id.as_deref().unwrap_or("last"))?;
+    if let Some(next) = sessions.successors(&listing.id).last() {
+        print(&format!(
+            "OUT OF DATE: another session has continued this work. See: firstlight brief {next}\n"
+        ))?;
+    }
     print(&ui::report::brief(
         &state,
         system_clock(),

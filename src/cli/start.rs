@@ -119,7 +119,7 @@ fn run_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> 
     let exit = run_and_print_paths(sessions, session, frontend, &HOOKS)?;
     if exit == Exit::Left {
         tell!("It is not finished. Continue it with `firstlight resume {id}`.");
-    } else if is_chained && let Some(next) = driver::run::open_next(sessions, &id)? {
+    } else if is_chained && let Some(next) = driver::run::open_next(sessions, &id, &HOOKS)? {
         return run_in_wizard(sessions, next);
     }
     Ok(exit)

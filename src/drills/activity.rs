@@ -26,6 +26,8 @@ pub struct ActivityEntry {
 
 /// Returns a function that appends to the file, if the session in this directory is a drill.
 pub fn recorder(dir: &Path) -> Option<OnActivity> {
+    let sessions = engine::journal::SessionStore::new(dir.parent()?);
+    let dir = &dir.with_file_name(sessions.origin(dir.file_name()?.to_str()?));
     DrillRecord::read(dir).ok()??;
     let file = File::options()
         .append(true)

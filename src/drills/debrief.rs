@@ -34,6 +34,8 @@ pub struct Debrief {
     /// From the start to the first decision about the recovery.
     pub diagnosis_ms: Option<u64>,
     pub outage: Outage,
+    /// True if it was up at the end, but parts of it were down.
+    pub is_degraded: bool,
     /// True if users would still report the same.
     pub has_complaint_left: bool,
     /// Lost tasks or revisions.
@@ -115,6 +117,31 @@ impl DrillLoss {
 }
 
 impl Debrief {
+    /// Adds the session that this one has led into. The diagnosis and the surprises belong to the first.
+    pub fn followed_by(mut self, mut next: Self) -> Self {
+        let offset_ms = u64::try_from(next.began_ms - self.began_ms).unwrap_or(0);
+        for decision in &mut next.decisions {
+            decision.at_ms += offset_ms;
+        }
+        self.decisions.append(&mut next.decisions);
+        self.deviations.append(&mut next.deviations);
+        self.overrides.append(&mut next.overrides);
+        next.people.retain(|name| !self.people.contains(name));
+        self.people.append(&mut next.people);
+        Self {
+            took_ms: offset_ms + next.took_ms,
+            outage: match next.outage {
+                Outage::None => self.outage,
+                Outage::Ended(ms, true) => Outage::Ended(offset_ms + ms, true),
+                other => other,
+            },
+            is_degraded: next.is_degraded,
+            to_repair: next.to_repair,
+            was_handed_over: self.was_handed_over || next.was_handed_over,
+            ..self
+        }
+    }
+
     /// The numbers for the list of drills.
     pub fn result(&self, fault: &DrillFault, activity: Option<&[ActivityEntry]>) -> DrillResult {
         let mistyped = activity.map(|activity| activity::mistyped(activity).count());
@@ -186,6 +213,9 @@ pub fn compute_debrief(
             .since(began),
         diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
         outage,
+        is_degraded: state
+            .cluster_health()
+            .is_some_and(|health| health.availability == Availability::Degraded),
         has_complaint_left: reader.has_complaint
             && (outage == Outage::None || !system.rules().answers_complaint(state)),
         loss_by_guessing: system.rules().loss_by_guessing(state),
@@ -266,7 +296,12 @@ impl DebriefBuilder<'_> {
             }
             Event::Began => {
                 let took_ms = self.waits.before_start_ms;
-                self.add_decision(took_ms, at, "Start the session".to_owned(), Vec::new());
+                self.add_decision(
+                    took_ms,
+                    at,
+                    format!("Start “{}”", self.state.runbook().title),
+                    Vec::new(),
+                );
             }
             Event::Confirmed { step, .. } => {
                 if let Some((_, model)) = self.state.phase_and_step(step) {
@@ -305,6 +340,8 @@ impl DebriefBuilder<'_> {
                     .filter(|row| row.status.is_stopped()) =>
             {
                 let what = match row.silent_host() {
+                    // Firstlight has read it again by itself.
+                    _ if self.state.resumed_at == Some(at) => return,
                     // Asking the colleague was the decision.
                     Some(silent) if self.favours.iter().any(|(_, host, _)| host == silent) => {
                         self.waits.take_ms(step);
@@ -407,7 +444,16 @@ impl DebriefBuilder<'_> {
             self.diagnosis = Some((model.id.clone(), at));
         }
 
-        self.add_decision(took_ms, at, model.title.clone(), answers);
+        // The headline of a change is what the trainee has read and confirmed.
+        let page = model
+            .decision
+            .as_ref()
+            .filter(|_| model.has_changes() && answers.is_empty());
+        let what = page.map_or_else(
+            || model.title.clone(),
+            |page| context.display(&page.headline),
+        );
+        self.add_decision(took_ms, at, what, answers);
     }
 
     fn add_decision(&mut self, took_ms: u64, at: Stamp, what: String, answers: Vec<String>) {
@@ -610,6 +656,41 @@ mod tests {
     }
 
     #[test]
+    fn a_second_session_continues_the_timeline() {
+        let part = || told(AGAINST, Scenario::LostQuorum, &[]);
+        let first = Debrief {
+            is_degraded: true,
+            outage: Outage::None,
+            ..part()
+        };
+        let text = |debrief: &Debrief| {
+            let lines = crate::drills::page::lines(
+                &drill(&[]),
+                &Scenario::LostQuorum.into(),
+                debrief,
+                None,
+                &[],
+            );
+            crate::drills::page::render(&drill(&[]), &lines)
+        };
+        assert!(text(&first).contains("NOT FINISHED"));
+        let mut both = first.followed_by(Debrief {
+            began_ms: part().began_ms + 600_000,
+            outage: Outage::None,
+            ..part()
+        });
+        assert_eq!(both.took_ms, 600_000 + part().took_ms);
+        assert_eq!(both.people, ["Ada"]);
+        assert!(both.decisions[part().decisions.len()].at_ms >= 600_000);
+        both.decisions.truncate(3);
+        for decision in &mut both.decisions {
+            decision.took_ms = 1_900;
+        }
+        let page = text(&both);
+        assert!(page.contains("RIGHT") && page.contains("took 3s"), "{page}");
+    }
+
+    #[test]
     fn the_page_fits_a_terminal() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
         let fault = Scenario::LostQuorum.into();
@@ -630,7 +711,7 @@ mod tests {
             "(lost-quorum)",
             "7 tasks; the best recovery loses 0",
             "You chose \u{201c}restore a backup instead\u{201d}",
-            "best way    Recover the log from the last good copy",
+            "lesson      Recover the log from the last good copy",
             "firstlight drill --seed 5354",
         ] {
             assert!(page.contains(expected), "{expected}: {page}");

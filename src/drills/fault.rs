@@ -31,8 +31,8 @@ pub struct DrillFault {
     pub best_recovery: String,
     /// What the best recovery loses.
     pub least_loss: LeastLoss,
-    /// A sentence about the work that remains after it, if any.
-    pub follow_up: &'static str,
+    /// True if the diagnosis leads into another runbook.
+    pub needs_other_runbook: bool,
     /// With a seed of its own, it is never drawn by chance.
     pub own_seed: Option<u64>,
     pub has_dead_host: bool,
@@ -160,18 +160,38 @@ impl DrillFault {
     }
 }
 
-/// Chooses a seed: any with a fault, or any with the wanted one.
-pub fn choose_seed(system: &DrillSystem, wanted: Option<&DrillFault>) -> anyhow::Result<u64> {
-    if let Some(seed) = wanted.and_then(|fault| fault.own_seed) {
+/// Chooses a seed that means this fault.
+pub fn choose_seed(system: &DrillSystem, wanted: &DrillFault) -> anyhow::Result<u64> {
+    if let Some(seed) = wanted.own_seed {
         return Ok(seed);
     }
     loop {
         let seed = fastrand::u64(SEEDS);
-        let fault = DrillFault::from_seed(system, seed)?;
-        if wanted.map_or(!fault.is_false_alarm(), |wanted| *wanted == fault) {
+        if DrillFault::from_seed(system, seed)? == *wanted {
             return Ok(seed);
         }
     }
+}
+
+/// Leaves the fault to chance, but avoids that of the last drill if there is another one.
+pub fn draw_seed(
+    system: &DrillSystem,
+    last: Option<&DrillFault>,
+    has_surprises: bool,
+) -> anyhow::Result<u64> {
+    let mut faults = system.rules().faults()?;
+    // Surprises wait for the steps of a restore.
+    faults.retain(|fault| {
+        !(fault.own_seed.is_some()
+            || fault.is_false_alarm()
+            || has_surprises && fault.needs_other_runbook)
+    });
+    fastrand::shuffle(&mut faults);
+    let fault = faults.iter().min_by_key(|fault| Some(*fault) == last);
+    choose_seed(
+        system,
+        fault.with_context(|| format!("{} has no damage", system.name()))?,
+    )
 }
 
 #[cfg(test)]
@@ -198,14 +218,11 @@ mod tests {
         for system in [DrillSystem::default(), DrillSystem::parse("etcd").unwrap()] {
             for fault in system.rules().faults().unwrap() {
                 assert_eq!(DrillFault::from_name(&system, &fault.name).unwrap(), fault);
-                let seed = choose_seed(&system, Some(&fault)).unwrap();
+                let seed = choose_seed(&system, &fault).unwrap();
                 assert_eq!(DrillFault::from_seed(&system, seed).unwrap(), fault);
-                let seed = choose_seed(&system, None).unwrap();
-                assert!(
-                    !DrillFault::from_seed(&system, seed)
-                        .unwrap()
-                        .is_false_alarm()
-                );
+                let seed = draw_seed(&system, Some(&fault), true).unwrap();
+                let next = DrillFault::from_seed(&system, seed).unwrap();
+                assert!(next != fault && !next.is_false_alarm() && !next.needs_other_runbook);
             }
             assert!(DrillFault::from_name(&system, "quake").is_err());
         }

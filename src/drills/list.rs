@@ -4,7 +4,10 @@ use anyhow::Context as _;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{fault::DrillSystem, record::DrillRecord};
+use super::{
+    fault::{DrillFault, DrillSystem},
+    record::DrillRecord,
+};
 use aurora::impact::csv_cell;
 use driver::{
     output::prefixed,
@@ -239,10 +242,21 @@ pub fn describe_earlier(
     Ok(lines.collect())
 }
 
+/// The fault of the newest drill with this system.
+pub fn last_fault(sessions: &SessionStore, system: &DrillSystem) -> Option<DrillFault> {
+    let listings = sessions.list().ok()?.into_iter();
+    let mut records =
+        listings.filter_map(|listing| DrillRecord::for_session(sessions, &listing.id).ok()?);
+    records
+        .find(|record| record.system == *system)?
+        .fault()
+        .ok()
+}
+
 /// Finds a drill by its session's id, a part of it, or `last` for the newest drill.
 pub fn resolve(sessions: &SessionStore, word: &str) -> anyhow::Result<String> {
     if word != "last" {
-        return Ok(sessions.resolve_to_read(word)?);
+        return Ok(sessions.origin(&sessions.resolve_to_read(word)?));
     }
     let mut ids = sessions.list()?.into_iter().map(|listing| listing.id);
     // A drill whose record is damaged is still the newest one.

@@ -51,7 +51,7 @@ use engine::{
     journal::{SessionStore, StoredStatus},
     system_clock,
 };
-use fault::{DrillFault, DrillSystem, choose_seed};
+use fault::{DrillFault, DrillSystem, choose_seed, draw_seed};
 use record::{DEBRIEF_FILE, DrillRecord, DrillResult, FORMAT, LateParticipant};
 use runbook::{Mode, model::HostName};
 use surprise::SurpriseKind;
@@ -109,7 +109,8 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     if let Some(id) = &args.take_over {
         return take_over(&sessions, id, has_person);
     }
-    let mut record = plan_drill(args).map_err(|error| bad_input(format!("{error:#}")))?;
+    let mut record =
+        plan_drill(&sessions, args).map_err(|error| bad_input(format!("{error:#}")))?;
     if args.prepare {
         record.surprises_from = args
             .surprises
@@ -146,7 +147,7 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
 }
 
 /// Chooses the seed and reads the surprises.
-fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
+fn plan_drill(sessions: &SessionStore, args: &DrillArgs) -> anyhow::Result<DrillRecord> {
     let system = &args.system;
     let wanted = args
         .scenario
@@ -155,16 +156,12 @@ fn plan_drill(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
         .transpose()?;
     let seed = match args.seed {
         Some(seed) => seed,
-        None => loop {
-            let seed = choose_seed(system, wanted.as_ref())?;
-            // Surprises wait for the steps of a restore.
-            if wanted.is_some()
-                || args.surprises.is_none()
-                || DrillFault::from_seed(system, seed)?.follow_up.is_empty()
-            {
-                break seed;
-            }
-        },
+        None if let Some(wanted) = &wanted => choose_seed(system, wanted)?,
+        None => draw_seed(
+            system,
+            list::last_fault(sessions, system).as_ref(),
+            args.surprises.is_some(),
+        )?,
     };
     let fault = DrillFault::from_seed(system, seed)?;
     anyhow::ensure!(
@@ -213,7 +210,7 @@ fn split_names(names: &str) -> Vec<String> {
 
 /// Asks who continues a drill, so that the debrief can tell the people apart.
 fn ask_who_continues(sessions: &SessionStore, id: &str, question: &str) -> anyhow::Result<()> {
-    let dir = sessions.dir(id)?;
+    let dir = sessions.dir(&sessions.origin(id))?;
     let names = ask_names(question)?;
     if let Some(mut record) = DrillRecord::read(dir.path())?
         && !names.is_empty()
@@ -306,7 +303,7 @@ fn drive_session(
     let id = session.id.clone();
     let exit = run_session(sessions, session, Frontend::ChainedWizard, &HOOKS)?;
     print_resume_hint(exit, &id);
-    match driver::run::open_next(sessions, &id)? {
+    match driver::run::open_next(sessions, &id, &HOOKS)? {
         Some(next) => drive_session(sessions, next, None),
         None => Ok(exit),
     }
@@ -381,6 +378,7 @@ pub fn complaint_of(session_dir: &Path) -> Option<&'static str> {
 /// The debrief for the wizard. [`finish`] reports a record that cannot be read.
 pub fn debrief_of(id: &str) -> Option<Vec<ui::DebriefLine>> {
     let sessions = locate::sessions().ok()?;
+    let id = &sessions.origin(id);
     Some(
         render_debrief(&sessions, id, &require_drill(&sessions, id).ok()?, false)
             .ok()??
@@ -390,7 +388,7 @@ pub fn debrief_of(id: &str) -> Option<Vec<ui::DebriefLine>> {
 
 /// Prints and saves the debrief, if this session is a drill that is over.
 pub fn finish(sessions: &SessionStore, id: &str) {
-    if let Err(error) = write_debrief(sessions, id) {
+    if let Err(error) = write_debrief(sessions, &sessions.origin(id)) {
         tell!("firstlight: the debrief is incomplete: {error:#}");
     }
 }
@@ -404,6 +402,9 @@ fn write_debrief(sessions: &SessionStore, id: &str) -> anyhow::Result<()> {
         let page = page::render(&record, &page);
         save_debrief(dir.path(), &record, &page)?;
         driver::write_report::rewrite(sessions, id, &HOOKS);
+        for next in sessions.successors(id) {
+            driver::write_report::rewrite(sessions, &next, &HOOKS);
+        }
         print(&format!("\n{page}"))?;
         tell!("debrief: {}", dir.path().join(DEBRIEF_FILE).display());
         for dir in &record.earlier_dirs {
@@ -426,12 +427,24 @@ fn render_debrief(
     record: &DrillRecord,
     reveal: bool,
 ) -> anyhow::Result<Option<(Vec<ui::DebriefLine>, DrillResult)>> {
-    let (records, _) = sessions.open_read_only(id)?;
-    if !reveal && debrief::ended_at(&records).is_none() {
+    let mut journals = vec![sessions.open_read_only(id)?.0];
+    for next in sessions.successors(id) {
+        journals.push(sessions.open_read_only(&next)?.0);
+    }
+    if !reveal
+        && journals
+            .iter()
+            .any(|records| debrief::ended_at(records).is_none())
+    {
         return Ok(None);
     }
     let fault = record.fault()?;
-    let debrief = debrief::compute_debrief(&records, record, &fault)
+    let parts: Option<Vec<_>> = journals
+        .iter()
+        .map(|records| debrief::compute_debrief(records, record, &fault))
+        .collect();
+    let debrief = parts
+        .and_then(|parts| parts.into_iter().reduce(debrief::Debrief::followed_by))
         .context("the records contradict each other")?;
     let activity = activity::read(sessions.dir(id)?.path());
     let result = debrief.result(&fault, activity.as_deref());
@@ -466,7 +479,8 @@ fn debrief_page(sessions: &SessionStore, id: &str, reveal: bool) -> anyhow::Resu
     match render_debrief(sessions, id, &record, reveal)? {
         Some((lines, _)) => Ok(page::render(&record, &lines)),
         None => Err(bad_input(format!(
-            "the drill {id} is not finished. `firstlight resume {id}` continues it; --reveal shows its fault"
+            "the drill {id} is not finished. `firstlight resume {}` continues it; --reveal shows its fault",
+            sessions.successors(id).last().map_or(id, String::as_str)
         ))),
     }
 }

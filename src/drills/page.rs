@@ -77,14 +77,14 @@ pub fn lines(
         page.field("lost", describe_loss(unit, debrief));
     }
     if !fault.best_recovery.is_empty() {
-        page.field("best way", describe_best_recovery(fault, debrief));
+        page.field("lesson", &fault.best_recovery);
     }
     if let left @ 1.. = record.surprises.len().saturating_sub(record.happened.len()) {
         page.field(
-            "left out",
+            "not played",
             format!(
-                "{}, for steps that this recovery did not reach",
-                count(left as u64, "surprise")
+                "{}: this recovery had no step for that",
+                count(left as u64, "planned surprise")
             ),
         );
     }
@@ -156,12 +156,14 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
             TextRole::Bad,
             "NOT RECOVERED: the cluster is up, but the mistake was not undone.".to_owned(),
         ),
+        (Outage::None, _) if debrief.is_degraded => (
+            TextRole::Warn,
+            "NOT FINISHED: the cluster needed no restore, but parts of it are still down."
+                .to_owned(),
+        ),
         (Outage::None, _) => (
             TextRole::Good,
-            format!(
-                "RIGHT: the cluster needed no restore, and stayed up.{}",
-                fault.follow_up
-            ),
+            "RIGHT: the cluster needed no restore, and stayed up.".to_owned(),
         ),
         (Outage::Ended(..), _) if fault.is_false_alarm() => (
             TextRole::Warn,
@@ -204,7 +206,7 @@ fn describe_loss(unit: &str, debrief: &Debrief) -> String {
         _ if debrief.outage == Outage::Ongoing => "not known before the recovery".to_owned(),
         DrillLoss::Counted(lost) => count(lost, unit),
         DrillLoss::Predicted(lost) => format!("{} (predicted)", count(lost, unit)),
-        DrillLoss::Unknown => "unknown".to_owned(),
+        DrillLoss::Unknown => format!("an unknown number of {unit}s"),
     };
     let best = debrief
         .best_loss
@@ -212,8 +214,9 @@ fn describe_loss(unit: &str, debrief: &Debrief) -> String {
     let guess = debrief
         .loss_by_guessing
         .filter(|guess| Some(*guess) < debrief.best_loss);
-    let guess =
-        guess.map(|guess| format!(", or {guess} if you adopt tasks, which guesses their release"));
+    let guess = guess.map(|guess| {
+        format!(", or {guess} if it adopts tasks, with a guess at their configuration")
+    });
     lost + &best.unwrap_or_default() + &guess.unwrap_or_default()
 }
 
@@ -288,6 +291,7 @@ fn describe_incident(event: &Incident) -> String {
         Some(SurpriseKind::SessionKilled) => {
             ("The next person continued it", "Nobody continued it")
         }
+        Some(SurpriseKind::NewestBackupDamaged) => ("A step noticed it", "That held up no step"),
         _ => ("A step noticed it", "No step noticed it"),
     };
     let notice = match (event.kind, event.noticed_ms) {
@@ -301,26 +305,13 @@ fn describe_incident(event: &Incident) -> String {
             after_ms,
             description: what,
         }) => format!(
-            " The reaction came after {}: \u{201c}{what}\u{201d}.",
+            " The reaction came {} after it happened: \u{201c}{what}\u{201d}.",
             duration(*after_ms)
         ),
         None if event.needs_reaction => " Nobody reacted to it.".to_owned(),
         None => String::new(),
     };
     text + &notice + &reaction
-}
-
-fn describe_best_recovery(fault: &DrillFault, debrief: &Debrief) -> String {
-    let is_damaged = debrief
-        .incidents
-        .iter()
-        .any(|incident| incident.kind == Some(SurpriseKind::NewestBackupDamaged));
-    fault.best_recovery.clone()
-        + if is_damaged {
-            " The damaged backup does not count."
-        } else {
-            ""
-        }
 }
 
 fn describe_not_judged(debrief: &Debrief) -> String {

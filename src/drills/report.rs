@@ -13,12 +13,14 @@ use ui::report::{DrillSection, SessionReport};
 /// Collects the report of a session. The report of a finished drill begins with its debrief.
 pub fn build_report(root: &Path, records: &[JournalRecord], state: &State) -> SessionReport {
     let mut report = ui::report::build_report(records, state);
-    report.drill =
-        drill_section(&SessionStore::new(root), &report.session).unwrap_or_else(|error| {
-            tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
-            None
-        });
-    if let Ok(Some(record)) = DrillRecord::for_session(&SessionStore::new(root), &report.session) {
+    let sessions = SessionStore::new(root);
+    report.summary.continued_in = sessions.successors(&report.session).pop();
+    let drill = sessions.origin(&report.session);
+    report.drill = drill_section(&sessions, &drill).unwrap_or_else(|error| {
+        tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
+        None
+    });
+    if let Ok(Some(record)) = DrillRecord::for_session(&sessions, &drill) {
         // Everyone at one keyboard has the same login.
         for decision in report
             .decisions

@@ -172,7 +172,11 @@ pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
 }
 
 /// Opens the runbook that follows a session, if it is over and has named one.
-pub fn open_next(sessions: &SessionStore, id: &str) -> Result<Option<OpenSession>> {
+pub fn open_next(
+    sessions: &SessionStore,
+    id: &str,
+    hooks: &'static Hooks,
+) -> Result<Option<OpenSession>> {
     let state = sessions
         .open_read_only(id)
         .ok()
@@ -190,9 +194,12 @@ pub fn open_next(sessions: &SessionStore, id: &str) -> Result<Option<OpenSession
         inventory: state.inventory().clone(),
         mode: state.session.opened.mode,
     };
-    setup
-        .open(sessions, UnfinishedPolicy::AllowUnchanged)
-        .map(Some)
+    let session = setup.open(sessions, UnfinishedPolicy::AllowUnchanged)?;
+    if let Err(error) = sessions.link(id, &session.id) {
+        tell!("firstlight: the report of {id} will not name the new session: {error}");
+    }
+    write_report::rewrite(sessions, id, hooks);
+    Ok(Some(session))
 }
 
 /// A session that is ready to run.

@@ -65,10 +65,7 @@ impl DrillRules for Etcd {
                 fault.own_seed = Some(5_281_937_460);
                 fault.complaint = "The billing team reports that its namespace is gone.";
             }
-            if fault.name == LOST_MEMBER {
-                fault.follow_up =
-                    " This debrief does not cover the next runbook, etcd-replace-member.";
-            }
+            fault.needs_other_runbook = fault.name == LOST_MEMBER;
         }
         Ok(faults)
     }

@@ -55,7 +55,7 @@ impl From<Scenario> for DrillFault {
             } else {
                 LeastLoss::Found
             },
-            follow_up: "",
+            needs_other_runbook: false,
             complaint: if scenario == Scenario::KilledJobs {
                 "Several teams report that their jobs are gone."
             } else {

@@ -48,6 +48,7 @@ mod disk;
 mod error;
 mod format;
 mod id;
+mod links;
 mod lock;
 mod lost_file;
 mod memory;

@@ -66,7 +66,7 @@ pub struct SessionReport {
     /// Hash of the last record. It covers the whole journal.
     pub head: String,
     #[serde(flatten)]
-    pub(super) summary: SessionSummary,
+    pub summary: SessionSummary,
     /// The end of a drill. The caller adds it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drill: Option<DrillSection>,

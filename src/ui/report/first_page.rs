@@ -49,6 +49,11 @@ pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
     if !meaning.is_empty() {
         page.notice(Tone::Plain, strong(format!("{mode}.")).plain(meaning));
     }
+    if let Some(next) = &report.summary.continued_in {
+        let text = strong("Another session has continued this work.")
+            .plain(" This report has the state before it. See ");
+        page.notice(Tone::Warn, text.code(format!("firstlight report {next}")));
+    }
     write_outcome(report, &mut page);
     if let Some(drill) = &report.drill {
         drill::write(drill, &report.session, &mut page.blocks);
@@ -188,11 +193,8 @@ fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineI
         lines.push(plain(format!("{}{colon}{}", fact.about, fact.seen)));
     }
     if let Some(at) = &decision.done_at {
-        let others = only_if(
-            decision.done != [decision.what.as_str()],
-            format!(": {}", decision.done.join("; ")),
-        );
-        lines.push(strong(format!("done at {}", report.clock(at))).plain(others));
+        let steps = format!(": {}", decision.done.join("; "));
+        lines.push(strong(format!("done at {}", report.clock(at))).plain(steps));
     } else if decision.typed.is_some() {
         lines.push(strong("not completed"));
     }

@@ -90,6 +90,9 @@ pub struct SessionSummary {
     /// The service that the session stopped, since when, and when the cluster served again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<(String, Moment, Option<Moment>)>,
+    /// The session that followed with another runbook. Only the report has this: it comes from the session's directory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub continued_in: Option<String>,
     /// Events that are still to come, because nobody waited for them.
     #[serde(skip)]
     pub coming: Vec<Countdown>,
@@ -164,6 +167,7 @@ impl SessionSummary {
             ended: ended.map(Moment::from),
             outcome,
             abandoned: None,
+            continued_in: None,
             service,
             no_way_back: past_return.map(|model| model.title.clone()),
             undecided: state
