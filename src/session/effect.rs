@@ -100,6 +100,12 @@ pub enum CheckPurpose {
         /// The number of checks in a row that found no service there.
         absent_count: u8,
     },
+    /// To find out whether a refusal from before the resume still applies.
+    Guard {
+        step: StepId,
+        host: HostName,
+        guard: usize,
+    },
     /// It is the watch of a step.
     Watch { step: StepId, host: HostName },
     /// To find out whether the result of an earlier step has changed.

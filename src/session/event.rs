@@ -227,6 +227,14 @@ pub enum Event {
         host: HostName,
         why: String,
     },
+    /// After a resume, the guards of a refused action ran again, without the action.
+    GuardsRechecked {
+        step: StepId,
+        host: HostName,
+        finding: Finding,
+        seen: String,
+        cause: Option<Cause>,
+    },
     /// The actions of a host start again with the first one.
     RowRestarted { step: StepId, host: HostName },
     /// A step is completed on a host. The evidence has the findings of all checks.

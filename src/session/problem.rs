@@ -2,7 +2,7 @@
 
 use super::{
     AttemptId, Cause, Finding, MissingValue, Remedy, RowStatus, Stamp, State, StepDisplayStatus,
-    StepRow, StepState, StepStatus, display_status, row_gates,
+    StepRow, StepState, StepStatus, display_status, row_gates, state::StoredProblem,
 };
 use runbook::model::{HostName, LOCAL, Step, StepId};
 use text::words::duration;
@@ -69,6 +69,14 @@ impl State {
                 && !attempt.was_checked
                 && (has_rule || attempt.kind.happened_check().is_some())
         })
+    }
+
+    /// True while results of earlier steps, or a refusal from before the resume, are checked again.
+    pub fn is_rechecking(&self) -> bool {
+        !self.rechecking.is_empty()
+            || self
+                .current_step()
+                .is_some_and(|step| step.rows.iter().any(StepRow::is_checking_guards))
     }
 
     fn with_remedies(
@@ -183,7 +191,7 @@ impl State {
             .rows
             .iter()
             .filter(|row| row.status.is_stopped())
-            .all(|row| row.stopped_before_resume);
+            .all(|row| row.stored_problem.is_some());
         let service_runs =
             service_runs.filter(|_| !is_stale || self.running_excluded_host().is_some());
         let silent = self.silent_host_problem(step);
@@ -191,7 +199,7 @@ impl State {
         if in_doubt.is_none()
             && silent.is_none()
             && step.rows.iter().any(|row| row.status.is_stopped())
-            && !self.rechecking.is_empty()
+            && self.is_rechecking()
         {
             return None;
         }
@@ -254,6 +262,13 @@ impl State {
             .unwrap_or_else(|| format!("A check for “{title}” has no result{}", on(host))),
             ProblemKind::Stopped(host, Some(Cause::Interrupted)) => {
                 format!("“{title}” was interrupted{}", on(host))
+            }
+            ProblemKind::Stopped(host, None)
+                if self
+                    .row(&model.id, host)
+                    .is_some_and(|row| row.stored_problem == Some(StoredProblem::GuardsPass)) =>
+            {
+                format!("The safety checks of “{title}” pass now{}", on(host))
             }
             ProblemKind::Stopped(host, cause) => cause_headline(cause.as_ref(), host)
                 .unwrap_or_else(|| format!("“{title}” has stopped{}", on(host))),
@@ -321,8 +336,13 @@ fn stopped_problem(row: &StepRow) -> Option<(ProblemKind, String)> {
             Some(Cause::Interrupted) => {
                 "Firstlight has checked: it has not happened there, so it can run now.".to_owned()
             }
-            _ if row.stopped_before_resume => {
-                format!("This was found before the resume, and may be solved: {why}")
+            _ if row.stored_problem == Some(StoredProblem::GuardsPass) => {
+                format!("Before the resume, it was {why}")
+            }
+            _ if row.stored_problem.is_some() => {
+                format!(
+                    "This was found before the resume. Only another try shows whether it is solved: {why}"
+                )
             }
             _ => why.clone(),
         },

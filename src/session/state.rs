@@ -234,8 +234,20 @@ pub struct StepRow {
     pub doubt_count: u8,
     /// How often an action has used up its time. Each time doubles the limit of the next try.
     pub time_outs: u8,
-    /// True if an earlier process has found what stops it.
-    pub stopped_before_resume: bool,
+    /// True if its last action was refused, and so did nothing.
+    pub was_refused: bool,
+    /// Set if an earlier process has found what stops it.
+    pub stored_problem: Option<StoredProblem>,
+}
+
+/// What is known about a problem from before a resume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StoredProblem {
+    /// The guards of its action run again.
+    Checking,
+    GuardsPass,
+    /// Only another try can tell whether it is solved.
+    Unchecked,
 }
 
 /// How often an action runs again without asking after an unknown result, counted since the last resume. The limit

@@ -196,7 +196,7 @@ pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
         StepDisplayStatus::InDoubt if state.is_checking_doubt() => true,
         // The page of the problem follows, once the other hosts and the checks of earlier steps have answered.
         StepDisplayStatus::Failed | StepDisplayStatus::InDoubt | StepDisplayStatus::Blocked => {
-            (state.is_busy() || !state.rechecking.is_empty())
+            (state.is_busy() || state.is_rechecking())
                 && ui.dismissed_problem.is_none()
                 && state.problem(situation.now).is_none()
         }

@@ -515,7 +515,7 @@ impl CurrentStep<'_> {
                 Some(self.when_in_doubt(&row.host, *attempt, why, tried))
             }
             // Earlier results are being checked. If one has changed, its step runs first.
-            RowStatus::Stopped { why, .. } if !state.is_busy() && state.rechecking.is_empty() => {
+            RowStatus::Stopped { why, .. } if !state.is_busy() && !state.is_rechecking() => {
                 Some(self.when_stopped(&row.host, why, tried))
             }
             RowStatus::Verifying { since } => self.when_verifying(row, *since, tried),
@@ -593,7 +593,7 @@ impl CurrentStep<'_> {
                 .actions
                 .iter()
                 .any(|action| !action.kind.is_read_only());
-        if can_rerun && state.rechecking.is_empty() && tried.consume_retry(state, &key, answers) {
+        if can_rerun && !state.is_rechecking() && tried.consume_retry(state, &key, answers) {
             return Some(self.retry(key));
         }
         Some(DriverMove::End(

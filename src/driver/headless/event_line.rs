@@ -45,6 +45,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::AttemptDoubted { .. }
         | Event::DoubtSettled { .. }
         | Event::Observed { .. }
+        | Event::GuardsRechecked { .. }
         | Event::RecheckStarted { .. }
         | Event::Overridden { .. }
         | Event::Waived { .. }

@@ -46,7 +46,7 @@ impl State {
             ));
         }
         (row.stopped_by, row.cause) = (None, None);
-        row.stopped_before_resume = false;
+        (row.was_refused, row.stored_problem) = (false, None);
         row.status = RowStatus::Running {
             attempt: *attempt,
             since: at,
@@ -104,6 +104,7 @@ impl State {
                 self.begin_recheck();
                 self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
+                row.was_refused = true;
                 row.stopped_by = unknown_guard.clone().map(UnknownCheck::Guard);
                 row.cause = cause
                     .clone()

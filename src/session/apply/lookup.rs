@@ -7,7 +7,7 @@ use crate::state::{GateState, RowStatus, State, StepRow, StepState};
 use runbook::model::{HostName, StepId};
 
 impl State {
-    pub(super) fn step_mut(&mut self, id: &StepId) -> Result<&mut StepState, ApplyError> {
+    pub(crate) fn step_mut(&mut self, id: &StepId) -> Result<&mut StepState, ApplyError> {
         let step = self.position(id).and_then(|at| self.steps.get_mut(at));
         step.map(Arc::make_mut).ok_or_else(|| unknown_step(id))
     }
@@ -61,7 +61,8 @@ impl StepRow {
             has_acted: false,
             doubt_count: 0,
             time_outs: 0,
-            stopped_before_resume: false,
+            was_refused: false,
+            stored_problem: None,
         }
     }
 

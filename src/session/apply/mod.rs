@@ -204,7 +204,7 @@ impl State {
             }
             Event::RowStopped { step, host, why } => {
                 let row = self.row_mut(step, host)?;
-                (row.stopped_by, row.stopped_before_resume) = (None, false);
+                (row.stopped_by, row.stored_problem) = (None, None);
                 row.cause
                     .take_if(|cause| *cause != crate::Cause::Interrupted);
                 row.status = RowStatus::Stopped {
@@ -212,6 +212,15 @@ impl State {
                     auto_retry: false,
                 };
             }
+            Event::GuardsRechecked {
+                step,
+                host,
+                finding,
+                seen,
+                cause,
+            } => self
+                .row_mut(step, host)?
+                .guards_rechecked(*finding, seen, cause.clone()),
             Event::RowRestarted { step, host } => {
                 self.count_retry(step, host);
                 let epoch = self.new_epoch();
@@ -343,11 +352,7 @@ impl State {
                 self.attempts.values_mut().for_each(|attempt| {
                     (attempt.host_was_asked, attempt.was_checked) = (false, false);
                 });
-                if let Some(id) = self.current_step().map(|step| step.id.clone()) {
-                    for row in &mut self.step_mut(&id)?.rows {
-                        row.stopped_before_resume = row.status.is_stopped();
-                    }
-                }
+                self.mark_stored_problems()?;
                 Arc::make_mut(&mut self.answers)
                     .retain(|_, answer| *answer != RecordedAnswer::Secret);
                 self.drift.clear();

@@ -12,6 +12,7 @@ mod recheck;
 mod requests;
 mod result;
 mod resume;
+mod stored_problems;
 mod watch;
 
 use thiserror::Error;

@@ -65,6 +65,9 @@ impl DecisionDraft<'_> {
                 host,
                 absent_count: missed,
             } => self.excluded_host_checked(host, *missed, report),
+            CheckPurpose::Guard { step, host, guard } => {
+                self.guard_rechecked(step, host, *guard, report)
+            }
             CheckPurpose::Watch { step, host } => self.watch_checked(step, host, report),
             CheckPurpose::Recheck { step, host, gate } => {
                 self.gate_rechecked(step, host, *gate, report)

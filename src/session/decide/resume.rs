@@ -44,7 +44,7 @@ impl DecisionDraft<'_> {
         self.poll_excluded_hosts();
         self.poll_silent_hosts(&[]);
         self.resume_watches();
-        Ok(())
+        self.check_stored_problems()
     }
 
     fn continue_attempt(&mut self, id: AttemptId) -> DecideResult {

@@ -44,7 +44,7 @@ impl ProblemPage {
     /// Opens, updates or closes the page, so that it shows the session's problem.
     pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
         let problem = current_problem(situation).filter(|_| situation.is_writing());
-        if situation.state.rechecking.is_empty() && !situation.state.is_busy() {
+        if !situation.state.is_rechecking() && !situation.state.is_busy() {
             let kind = problem.as_ref().map(|problem| &problem.kind);
             ui.dialog.take_if(|dialog| {
                 dialog
@@ -56,7 +56,7 @@ impl ProblemPage {
         let Some(problem) = problem else {
             // Checks of earlier steps hide a problem for a moment.
             ui.dismissed_problem
-                .take_if(|_| situation.state.rechecking.is_empty());
+                .take_if(|_| !situation.state.is_rechecking());
             ui.dialog
                 .take_if(|dialog| matches!(dialog.kind, DialogKind::ProblemPage(_)));
             return;
@@ -192,7 +192,7 @@ fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
 fn current_problem(Situation { state, now, .. }: Situation<'_>) -> Option<Problem> {
     let is_checked = |problem: &Problem| match problem.kind {
         ProblemKind::InDoubt(..) => !state.is_checking_doubt(),
-        ProblemKind::Outdated => state.rechecking.is_empty(),
+        ProblemKind::Outdated => !state.is_rechecking(),
         _ => true,
     };
     state

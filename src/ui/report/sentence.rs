@@ -199,6 +199,12 @@ fn describe_row_event(names: &dyn EventNames, event: &Event) -> Option<String> {
         Event::RowStopped { step, host, why } => {
             format!("{} cannot continue: {why}", names.row(step, host))
         }
+        Event::GuardsRechecked {
+            step, host, seen, ..
+        } => format!(
+            "{}: its safety checks after the resume: {seen}",
+            names.row(step, host)
+        ),
         Event::RowDone { step, host, .. } => names.row(step, host) + " is done",
         Event::RecheckStarted { step, host } => {
             names.row(step, host)

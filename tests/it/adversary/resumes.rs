@@ -142,7 +142,7 @@ fn a_scheduler_that_was_stopped_again_is_no_problem_any_more() {
 }
 
 #[test]
-fn a_refusal_from_before_the_resume_still_offers_the_stop() {
+fn a_refusal_from_before_the_resume_is_checked_again() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
         walk.reach(&text, "move-aside");
@@ -156,7 +156,11 @@ fn a_refusal_from_before_the_resume_still_offers_the_stop() {
             walk.sim.state.problem(walk.sim.now).is_some()
         });
         walk.resume();
-        let page = walk.wait_for(&mut ScriptedWizard::resumed(), "may be solved");
-        assert!(page.contains("2  Stop the scheduler on s1"), "{page}");
+        let page = walk.wait_for(&mut ScriptedWizard::resumed(), "pass now");
+        assert!(
+            page.contains("1  Try again") && !page.contains("Stop the scheduler on s1"),
+            "{page}"
+        );
+        assert!(walk.sim.state.is_current(&"move-aside".into()));
     });
 }

@@ -231,7 +231,7 @@ impl<'a> Simulation<'a> {
         let Some(step) = state.current_step() else {
             return false;
         };
-        let quiet = || state.rechecking.is_empty() && !state.is_busy();
+        let quiet = || !state.is_rechecking() && !state.is_busy();
         match step.status {
             StepStatus::Ready => true,
             StepStatus::Active => match display_status(state, step, self.sim.now) {

@@ -508,3 +508,68 @@ fn a_secret_can_be_corrected_after_it_was_used() {
     .unwrap();
     assert!(sim.state.seq > seq, "it is on the record");
 }
+
+#[test]
+fn a_resume_repeats_the_guards_of_a_refused_action_and_changes_nothing() {
+    let text = "format: 1\nid: t\ntitle: T\nphases:\n- id: p\n  title: P\n  steps:\n  - { id: a, title: A, danger: changes, confirm: key, guard: [{ files: { exists: { path: /a } } }, { files: { exists: { path: /b } } }], do: [{ command: { argv: [x] } }] }\n";
+    for (finding, headline, detail) in [
+        (Finding::Holds, "pass now", "Before the resume"),
+        (Finding::Fails, "has stopped", "new finding"),
+        (Finding::Unknown, "has stopped", "Only another try"),
+    ] {
+        let sim = resumed_after_refusal(text, finding);
+        let problem = sim.state.problem(sim.now).unwrap();
+        assert!(
+            problem.headline.contains(headline) && problem.detail.contains(detail),
+            "{problem:?}"
+        );
+        assert_eq!(sim.world.attempts, 1);
+    }
+}
+
+#[test]
+fn a_resume_repeats_a_failed_step_that_only_reads() {
+    let text = "format: 1\nid: t\ntitle: T\nphases:\n- id: p\n  title: P\n  steps:\n  - { id: a, title: A, danger: reads, confirm: key, do: [{ files: { exists: { path: /a } } }] }\n";
+    assert_eq!(
+        resumed_after_refusal(text, Finding::Holds).world.attempts,
+        2
+    );
+}
+
+/// Refuses every action. Every check passes, except that of the file `/b`.
+struct Refusing {
+    finding: Finding,
+    attempts: usize,
+}
+
+impl World for Refusing {
+    fn attempt(&mut self, _: &ActionRequest) -> Outcome {
+        self.attempts += 1;
+        Outcome::refused("old finding")
+    }
+
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        if runbook::plan::describe(&check.kind).contains("/b") {
+            return Report::new(self.finding, "new finding");
+        }
+        Report::passes("fine")
+    }
+}
+
+fn resumed_after_refusal(runbook: &str, finding: Finding) -> Sim<Refusing> {
+    let mut sim = Sim::new(
+        runbook,
+        Mode::Recovery,
+        Refusing {
+            finding,
+            attempts: 0,
+        },
+    );
+    sim.begin();
+    sim.run().unwrap();
+    while sim.run_one_effect() {}
+    sim.send(&resume_command()).unwrap();
+    assert_eq!(sim.state.problem(sim.now), None);
+    while sim.run_one_effect() {}
+    sim
+}
