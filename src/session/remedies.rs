@@ -426,9 +426,11 @@ impl State {
         }));
         remedies.extend(may_rerun.then_some(again));
         remedies.push(match cause {
-            Some(Cause::LoginRefused) => {
-                remedy(Do::Wait, "Correct the login", "each check reads it again")
-            }
+            Some(Cause::LoginRefused) => remedy(
+                Do::Wait,
+                "Correct the login",
+                self.inventory().api.how_to_correct_login(),
+            ),
             _ => remedy(Do::Wait, "Wait longer", "continues when the check passes"),
         });
         remedies.push(remedy(

@@ -186,6 +186,17 @@ pub enum PasswordSource {
     File(String),
 }
 
+impl ApiConfig {
+    /// A running process does not see a changed variable.
+    pub fn how_to_correct_login(&self) -> String {
+        match &self.password {
+            Some(PasswordSource::Env(name)) => format!("leave (q), set {name}, and resume"),
+            Some(PasswordSource::File(path)) => format!("each check reads {path} again"),
+            None => "each check reads it again".to_owned(),
+        }
+    }
+}
+
 /// A group of hosts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
@@ -379,5 +390,19 @@ impl Runbook {
                 .any(|needs| needs.optional.iter().any(|name| name == var))
                 .then(|| "".into())
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_in_the_environment_needs_a_new_process() {
+        let api = ApiConfig {
+            password: Some(PasswordSource::Env("PASS".into())),
+            ..ApiConfig::default()
+        };
+        assert!(api.how_to_correct_login().contains("set PASS, and resume"));
     }
 }
