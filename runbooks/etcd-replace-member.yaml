@@ -146,7 +146,7 @@ phases:
         on: { host: "{{ inputs.lost }}" }
         decision:
           headline: Replace {{ inputs.lost }}
-          means: Firstlight stops it, removes it from the cluster, and adds it again. It copies all data from the others.
+          means: Firstlight stops it if it runs, removes it from the cluster, and adds it again. It copies all data from the others.
         danger: changes
         confirm: { type: "replace {{ inputs.lost }}" }
         idempotent: true

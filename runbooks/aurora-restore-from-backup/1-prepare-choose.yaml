@@ -84,8 +84,8 @@
                   - seems_lost
                   - all: [trains_on_healthy_log, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
         - choice: adopt
-          shown: and adopt tasks
-          means: "{{ outputs.plans.adopt.costs }}; guesses their release"
+          shown: that, and adopt
+          means: "{{ outputs.plans.adopt.costs }}; keeps newer tasks, guesses their config"
           details: "{{ outputs.plans.adopt.details }}"
           when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
         - choice: log

@@ -353,7 +353,7 @@
   decision:
     headline: The log can still be recovered. Give it up?
     warns: true
-    means: A backup alone loses every later change. The old logs are renamed and kept. To recover the log, go back (b).
+    means: A backup alone loses every later change. The old logs are renamed and kept. To recover the log, go back.
   danger: reads
   checklist:
     - id: survivor-considered

@@ -88,7 +88,9 @@ fn describe(members: &[(&str, Finding)]) -> RunningMembers {
             .collect::<Vec<_>>()
     });
     let mut parts = vec![format!("{} of {} members serve", up.len(), members.len())];
-    parts.extend((!down.is_empty() && !up.is_empty()).then(|| format!("{} DOWN", down.join(", "))));
+    parts.extend(
+        (!down.is_empty() && !up.is_empty()).then(|| format!("not serving: {}", down.join(", "))),
+    );
     parts.extend((!unknown.is_empty()).then(|| format!("{} unknown", unknown.join(", "))));
     RunningMembers {
         description: parts.join("; "),
@@ -106,7 +108,7 @@ mod tests {
         let status = super::describe(&[("m1", Holds), ("m2", Fails), ("m3", Unknown)]);
         assert_eq!(
             status.description,
-            "1 of 3 members serve; m2 DOWN; m3 unknown"
+            "1 of 3 members serve; not serving: m2; m3 unknown"
         );
     }
 }

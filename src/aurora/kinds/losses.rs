@@ -29,6 +29,7 @@ pub(super) fn predicted(outputs: &Value) -> Loss {
         messages_file: non_empty(text(&outputs["messages_file"], "path")),
         jobs: predicted_kills(outputs),
         to_create: texts(outputs, "gone").map(str::to_owned).collect(),
+        besides: lost_besides_tasks(outputs),
         changes: non_empty(text(outputs, "setbacks_text"))
             .map(plain)
             .into_iter()
@@ -38,6 +39,17 @@ pub(super) fn predicted(outputs: &Value) -> Loss {
         files: saved_files(outputs),
         ..Loss::default()
     }
+}
+
+/// The jobs that are gone, and the changes that are set back.
+fn lost_besides_tasks(predicted: &Value) -> String {
+    let jobs = match texts(predicted, "gone").collect::<Vec<_>>().as_slice() {
+        [] => String::new(),
+        [job] => format!("The job {job} is gone. "),
+        [one, other] => format!("The jobs {one} and {other} are gone. "),
+        [job, ..] => format!("{job} and other jobs are gone. "),
+    };
+    (jobs + text(predicted, "setbacks_text")).trim().to_owned()
 }
 
 /// `None` if the start is known to cost nothing.
@@ -62,7 +74,7 @@ pub(super) fn counted(outputs: &Value, predicted: Option<&Value>) -> Loss {
             &killed_jobs(outputs, predicted),
         ),
         jobs: killed_jobs(outputs, predicted),
-        details: actual_lines(outputs),
+        details: actual_lines(outputs, predicted),
         files: saved_files(outputs),
         ..Loss::default()
     }
@@ -132,7 +144,7 @@ fn describe_pending_kills(predicted: &Value) -> String {
 fn describe_losses(happened: &Value) -> String {
     let unknown = non_empty(text(happened, "unknown").trim_end_matches('.'));
     describe_gone(happened)
-        + &phrase("; ", describe_restarts(happened), "")
+        + &phrase(". Of these, ", describe_restarts(happened), "")
         + &phrase(". ", unknown, "")
 }
 
@@ -270,17 +282,19 @@ fn is_task_of_job(task: &str, job: &str) -> bool {
         })
 }
 
+/// The running tasks that a prediction counts neither as killed nor as kept.
+fn other_tasks(predicted: &Value) -> Option<u64> {
+    let later = count_or_zero(&predicted["counts"], "pending-runs");
+    count(predicted, "running")?
+        .checked_sub(count(predicted, "kills")? + count(predicted, "kept")? + later)
+}
+
 fn prediction_lines(outputs: &Value) -> Vec<LossLine> {
     let later = outputs
         .get("counts")
         .map_or(0, |counts| count_or_zero(counts, "pending-runs"));
     let counts = ["running", "kills", "kept", "starts", "unknown"].map(|name| count(outputs, name));
-    let [running, kills, kept, ..] = counts;
-    let others = or_unknown(running.and_then(|all| {
-        all.checked_sub(kills?)?
-            .checked_sub(kept?)?
-            .checked_sub(later)
-    }));
+    let others = or_unknown(other_tasks(outputs));
     let [running, kills, kept, starts, unknown] = counts.map(or_unknown);
     let mut lines = vec![plain(text(outputs, "headline"))];
     lines.extend(non_empty(text(outputs, "unknown_text")).map(plain));
@@ -329,7 +343,7 @@ fn reverted_lines(outputs: &Value, in_backup: bool) -> Vec<LossLine> {
     lines
 }
 
-fn actual_lines(outputs: &Value) -> Vec<LossLine> {
+fn actual_lines(outputs: &Value, predicted: Option<&Value>) -> Vec<LossLine> {
     if !was_compared(outputs) {
         return vec![plain(describe_losses(outputs))];
     }
@@ -339,6 +353,14 @@ fn actual_lines(outputs: &Value) -> Vec<LossLine> {
         "{}; {kept} kept; {alive} predicted to be killed, but still alive; {new} new, without a prediction",
         describe_gone(outputs)
     ))];
+    if let ended @ 1.. = count_or_zero(outputs, "ended") {
+        lines.push(plain(format!("{ended} ended without a kill")));
+    }
+    if let Some(others @ 1..) = predicted.and_then(other_tasks) {
+        lines.push(plain(format!(
+            "neither “killed” nor “kept” in the prediction: {others}; its table of tasks says why"
+        )));
+    }
     lines.extend(
         texts(outputs, "lost")
             .take(TASKS_MAX)
@@ -433,6 +455,20 @@ mod tests {
         ] {
             assert_eq!(describe_losses(&happened), words);
         }
+    }
+
+    #[test]
+    fn lost_jobs_and_other_tasks_are_not_left_out() {
+        let before = json!({ "running": 44, "kills": 3, "kept": 40, "gone": ["a/b/c"], "setbacks_text": "Also lost: a quota." });
+        assert_eq!(
+            predicted(&before).besides,
+            "The job a/b/c is gone. Also lost: a quota."
+        );
+        let details = counted(&json!({ "killed": 3, "kept": 40 }), Some(&before)).details;
+        assert!(
+            format!("{details:?}").contains("in the prediction: 1;"),
+            "{details:?}"
+        );
     }
 
     #[test]

@@ -121,8 +121,8 @@ impl Probe for NewestBackup {
             _ => ("perhaps more than", "perhaps past"),
         };
         let warning = format!(
-            "The newest usable backup is {how_old}, {verdict} your limit of {limit}. Look for a newer one before you \
-             restore: tasks started since then may be killed."
+            "The newest usable backup is {how_old}, {verdict} your limit of {limit}. Tasks started since then may be killed. \
+             If you keep copies elsewhere, look for a newer one."
         );
         let report = Report::passes(format!(
             "{how_old}, on {host}: {relation} the limit of {limit}"

@@ -289,7 +289,11 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
     };
     let note = [
         phrase("You get back ", &back, ". "),
-        phrase("The API server needs these encryption keys: ", &keys, ". "),
+        phrase(
+            "Keep these keys in the API server's encryption configuration: ",
+            &keys,
+            ". ",
+        ),
         judged
             .warnings
             .iter()

@@ -30,6 +30,8 @@ pub struct Loss {
     pub messages_file: Option<String>,
     /// Jobs that somebody has to create again.
     pub to_create: Vec<String>,
+    /// What is lost apart from tasks, in sentences.
+    pub besides: String,
     /// Other changes that act without a person.
     pub changes: Vec<LossLine>,
     /// All findings, for the appendix.

@@ -83,6 +83,8 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("done", describe_completed(state)),
         line("runs", describe_services(state, summary, now)),
         line("lost", describe_losses(state, &status, now)),
+        line("besides", losses.besides.clone()),
+        line("tasks", impact::describe_by_job(&losses.to_tell)),
         line("to tell", describe_owners(losses)),
         line("to act", losses.to_act.join("; ")),
         line("messages", losses.messages_file.clone().unwrap_or_default()),
@@ -245,7 +247,7 @@ fn describe_completed(state: &State) -> String {
     if titles.is_empty() && !state.has_changed_anything() {
         return format!("no changes{}", only_if(!state.is_over(), " yet"));
     }
-    join_newest(titles, "earlier change")
+    join_newest(titles, "earlier step")
 }
 
 /// Describes the services that were running at the last check, and those that this session has stopped or started.
@@ -360,23 +362,12 @@ fn describe_losses(
     }
 }
 
-/// The owners to tell, and their jobs.
-fn describe_owners(
-    Losses {
-        to_tell, spared, ..
-    }: &Losses,
-) -> String {
-    if !spared.jobs.is_empty() {
-        return impact::describe_by_owner(spared) + ": these tasks will not be killed after all";
+/// The owners to tell.
+fn describe_owners(losses: &Losses) -> String {
+    if losses.spared.jobs.is_empty() {
+        return losses.describe_whom_to_tell();
     }
-    only_if(
-        !to_tell.jobs.is_empty(),
-        format!(
-            "{}: {}",
-            impact::describe_by_owner(to_tell),
-            impact::describe_by_job(to_tell)
-        ),
-    )
+    impact::describe_by_owner(&losses.spared) + ": these tasks will not be killed after all"
 }
 
 /// The lines about the running or blocked step, and the next decision.

@@ -111,6 +111,7 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
     for (label, text) in [
         ("Found:", summary.cause.clone().unwrap_or_default()),
         ("Lost:", report.losses.describe_found()),
+        ("Apart from tasks:", report.losses.besides.clone()),
     ] {
         if !text.is_empty() {
             page.text(strong(label).plain(format!(" {}.", text.trim_end_matches('.'))));

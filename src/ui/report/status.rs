@@ -498,6 +498,9 @@ pub struct Losses {
     /// Jobs that were not in the restored backup: someone has to create them again.
     #[serde(skip)]
     pub to_create: String,
+    /// What the committed backup has lost apart from tasks.
+    #[serde(skip)]
+    pub besides: String,
     /// What Firstlight added to the restored backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub amended: Option<Amendment>,
@@ -544,6 +547,9 @@ impl Losses {
                 .iter()
                 .flat_map(|loss| &loss.to_create)
                 .joined(", "),
+            besides: committed
+                .map(|loss| loss.besides.clone())
+                .unwrap_or_default(),
             by_step: by_step.collect(),
             amended: Amendment::find(state),
             at_start,
@@ -560,6 +566,15 @@ impl Losses {
             StepLoss::Unknown => format!("unknown: “{step}” was not completed"),
         });
         losses.joined("; ")
+    }
+
+    /// The owners of killed tasks. Those who have to act must be told, too.
+    pub fn describe_whom_to_tell(&self) -> String {
+        let owners = impact::describe_by_owner(&self.to_tell);
+        if owners.is_empty() || self.to_act.is_empty() {
+            return owners;
+        }
+        format!("everyone who has to act. Owners of killed tasks: {owners}")
     }
 
     /// The jobs whose running tasks were adopted.

@@ -141,7 +141,11 @@ fn write_pick_list(
         .filter(|(_, role)| is_warning(*role))
         .take(WARNINGS_MAX)
     {
-        doc.labelled("   ", *role, line);
+        doc.labelled(
+            &format!("with {}  ", selected.unwrap_or(0) + 1),
+            *role,
+            line,
+        );
     }
 }
 
@@ -168,13 +172,15 @@ pub fn write_selected_details(
     let mut details = Doc::with_selection(doc.theme, doc.width, None);
     if let InputKind::Pick { show, .. } = &input.kind {
         let entries = pick_list::entries(state, input);
+        let mut label = format!("with {}  ", index + 1);
         for (line, role) in pick_list::details(
             entries.get(index)?,
             show,
             &lay_out(doc, &entries, show).shortened,
         ) {
             if !is_warning(role) {
-                details.labelled("   ", role, &line);
+                details.labelled(&label, role, &line);
+                label = " ".repeat(label.len());
             }
         }
     } else {

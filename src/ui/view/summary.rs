@@ -317,6 +317,9 @@ fn write_losses(
             doc.fact(LOST, "no check found a loss");
         }
     }
+    if let Some(besides) = non_empty(&losses.besides) {
+        doc.labelled("         ", TextRole::Warn, besides);
+    }
     // Older journals do not say who has to act.
     let [to_create, to_deploy] = [losses.to_create.clone(), losses.to_deploy()]
         .map(|jobs| only_if(losses.to_act.is_empty(), jobs));
@@ -334,7 +337,7 @@ fn write_losses(
         ),
         (
             "to tell  ",
-            &describe_by_owner(&losses.to_tell),
+            &losses.describe_whom_to_tell(),
             only_if(!summary.coming.is_empty(), ": these tasks WILL BE KILLED"),
         ),
         (

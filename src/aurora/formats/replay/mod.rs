@@ -311,8 +311,13 @@ impl ReplayReport {
             "applied",
             match self.applied.first().zip(self.applied.last()) {
                 Some((first, last)) => format!(
-                    "{}, at {}",
+                    "{}, {} {}",
                     count(self.applied.len() as u64, "transaction"),
+                    if self.missing.is_empty() {
+                        "at"
+                    } else {
+                        "from what is left of"
+                    },
                     span((*first, *last))
                 ),
                 None => "no transaction".to_owned(),

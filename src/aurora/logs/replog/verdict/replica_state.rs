@@ -257,6 +257,7 @@ fn describe_range(summary: &ReplicaSummary) -> String {
         (Some(begin), Some(end)) if view.written_actions() > 0 => {
             format!("positions {begin} to {end}")
         }
+        _ if summary.salvage.learned > 0 => "nothing that Mesos can read".to_owned(),
         _ => "nothing".to_owned(),
     }
 }
