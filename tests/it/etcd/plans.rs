@@ -128,3 +128,37 @@ async fn an_excluded_host_with_newer_data_blocks_the_start_until_it_was_offered(
         assert_eq!(run_check(&world, guard, &known).await.finding, finding);
     }
 }
+
+#[test]
+#[ignore = "long"]
+fn the_debrief_of_a_lost_member_covers_its_replacement() {
+    if !installed() {
+        return;
+    }
+    let rig = crate::e2e::rig::Rig::bare();
+    let args = ["drill", "etcd", "--scenario", "lost-member", "--names", "A"];
+    let mut terminal =
+        crate::screen::Terminal::run(crate::screen::program(&args, rig.state()), (40, 120));
+    terminal.wait("Enter accepts 3 consequences");
+    terminal.press("\r");
+    terminal.follow_until(|text| text.contains("Enter accepts 1 consequence"));
+    terminal.press("\r");
+    terminal.follow_until(|text| text.contains("The session is over"));
+    terminal.press("q");
+    assert_eq!(terminal.code(), 0);
+    let page = rig.run(&["drills", "last"]).expect(0).out;
+    assert!(
+        page.contains("RIGHT") && page.contains("Replace m2"),
+        "{page}"
+    );
+    let list: serde_json::Value =
+        serde_json::from_str(&rig.run(&["drills", "--format", "json"]).out).unwrap();
+    let first = list[0]["session"].as_str().unwrap();
+    for command in ["brief", "report"] {
+        assert!(
+            rig.run(&[command, first])
+                .out
+                .contains("has continued this work")
+        );
+    }
+}
