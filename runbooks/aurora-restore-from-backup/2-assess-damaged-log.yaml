@@ -33,6 +33,7 @@
   do:
     - verdict:
         replicas: stopped
+        earlier: verdict
         logs: logs
         running: before
         flapping: "{{ inputs.flapping }}"

@@ -93,22 +93,6 @@ const SAVED_LOG_NAME: &str = "rebuilt-log.bin";
 /// Value for "keep the positions of the old log".
 const IN_PLACE: &str = "none";
 
-impl RebuiltLog {
-    /// The excluded hosts that may have entries.
-    fn unread_hosts(&self, context: &Context<'_>) -> Vec<String> {
-        let useless = self.verdict.as_deref().and_then(|verdict| {
-            context
-                .first_result(verdict)
-                .filter(|found| found["decision"] == "survivor")?
-                .get("useless")?
-                .as_array()
-        });
-        let mut hosts = context.excluded_hosts();
-        hosts.retain(|host| !useless.is_some_and(|useless| useless.contains(&json!(host))));
-        hosts
-    }
-}
-
 #[async_trait]
 impl Probe for RebuiltLog {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
@@ -161,7 +145,7 @@ impl Probe for RebuiltLog {
             &mut outputs,
             &built.report,
             &loses,
-            &self.unread_hosts(context),
+            &super::verdict::unread_hosts(context, self.verdict.as_deref()),
             saved,
             &details,
         );

@@ -57,6 +57,8 @@ fields! {
         /// The register of an earlier `verdict` that found a log to recover. Its missing entries are known to be lost, and
         /// do not count against the copies.
         pub brought_back: Option<String> = default,
+        /// The register of an earlier `verdict`. An excluded host whose log it found empty has no newer entries.
+        pub earlier: Option<String> = default,
         /// The quorum size.
         pub quorum: Text,
         /// The engineer's own answer: does the leader keep changing?
@@ -81,7 +83,7 @@ outputs! {
         host: String,
         /// The host with the last good copy. The session recommends waiting for it.
         only_copy: Option<String>,
-useless: Vec<String>,
+        useless: Vec<String>,
         path: String,
         headline: String,
         diagnosis: Value,
@@ -127,7 +129,13 @@ impl Spec for Verdict {
     fn needed_registers(&self) -> Vec<&str> {
         register_names(
             &self.replicas,
-            &[&self.logs, &self.watched, &self.running, &self.brought_back],
+            &[
+                &self.logs,
+                &self.watched,
+                &self.running,
+                &self.brought_back,
+                &self.earlier,
+            ],
         )
     }
 
@@ -235,6 +243,8 @@ impl Probe for Verdict {
             "{decision}: {reason}{}",
             context.excluded_hosts_note()
         ));
+        let unread = unread_hosts(context, self.earlier.as_deref());
+        let elsewhere = logs_elsewhere(&judged, &evidence, &unread);
         let outputs = Outputs {
             decision,
             contrary: none_one_or_several(judged.conflicting_hosts().len()),
@@ -248,10 +258,9 @@ impl Probe for Verdict {
                 .unwrap_or_default()
                 .to_owned(),
             headline: judged.headline(),
-            diagnosis: json!(describe_situation(&judged, &evidence)),
-            way_back: judged.describe_recovery()
-                + &phrase(". ", logs_elsewhere(&judged, &evidence), ""),
-            elsewhere: phrase("", logs_elsewhere(&judged, &evidence), "."),
+            diagnosis: json!(describe_situation(&judged, elsewhere.is_some())),
+            way_back: judged.describe_recovery() + &phrase(". ", &elsewhere, ""),
+            elsewhere: phrase("", &elsewhere, "."),
             way: if is_survivor {
                 "recover the log"
             } else {
@@ -324,15 +333,30 @@ async fn judge(
 }
 
 /// A log is not lost while a host that nobody has read may have it.
-fn describe_situation(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
-    if judged.decision == LogDecision::Reinitialize && logs_elsewhere(judged, evidence).is_some() {
+fn describe_situation(judged: &verdict::LogVerdict, may_be_elsewhere: bool) -> String {
+    if judged.decision == LogDecision::Reinitialize && may_be_elsewhere {
         return "The replicated log may be lost".to_owned();
     }
     judged.diagnosis()
 }
 
+/// The excluded hosts that may have entries: all but those that an earlier verdict found empty.
+pub(super) fn unread_hosts(context: &Context<'_>, earlier: Option<&str>) -> Vec<String> {
+    let earlier = earlier.and_then(|register| context.first_result(register));
+    let useless = earlier
+        .filter(|found| found["decision"] == "survivor")
+        .and_then(|found| found["useless"].as_array());
+    let mut hosts = context.excluded_hosts();
+    hosts.retain(|host| !useless.is_some_and(|useless| useless.contains(&json!(host))));
+    hosts
+}
+
 /// Says which other hosts may still have the state.
-fn logs_elsewhere(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> Option<String> {
+fn logs_elsewhere(
+    judged: &verdict::LogVerdict,
+    evidence: &VerdictInput,
+    unread: &[String],
+) -> Option<String> {
     let (is_restore, unnamed) = (
         judged.decision == LogDecision::Reinitialize,
         evidence.unlisted_replicas(),
@@ -343,8 +367,10 @@ fn logs_elsewhere(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> Opti
             format!("{unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
         }
         [_, ..] if is_restore => format!("{excluded} (excluded) MAY STILL HAVE THE LOG"),
-        [_, ..] if judged.decision.as_str() == "survivor" => {
-            format!("{excluded} (excluded) MAY HAVE NEWER ENTRIES")
+        _ if !unread.is_empty()
+            && matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. }) =>
+        {
+            format!("{} (excluded) MAY HAVE NEWER ENTRIES", unread.join(" and "))
         }
         _ => return None,
     })

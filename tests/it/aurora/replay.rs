@@ -305,6 +305,9 @@ async fn an_excluded_host_may_have_newer_entries_unless_it_was_found_empty() {
         let kind = json!({ "rebuilt_log": { "replicas": "replicas", "around": "s1", "begin": "none", "master": silent_master(), "verdict": "verdict" } });
         let rebuilt = run_saving(&world, kind, &known).await;
         assert_eq!(rebuilt["newer"], newer, "{rebuilt}");
+        let kind = json!({ "verdict": { "replicas": "replicas", "earlier": "verdict", "quorum": "2", "flapping": "no", "messages": "no", "damaged": "yes" } });
+        let again = run_saving(&world, kind, &known).await;
+        assert_eq!(again["elsewhere"] == "", newer == "no", "{again}");
     }
 }
 
