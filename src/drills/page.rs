@@ -77,7 +77,16 @@ pub fn lines(
         page.field("lost", describe_loss(unit, debrief));
     }
     if !fault.best_recovery.is_empty() {
-        page.field("lesson", &fault.best_recovery);
+        let is_damaged = debrief
+            .incidents
+            .iter()
+            .any(|incident| incident.kind == Some(SurpriseKind::NewestBackupDamaged));
+        let caveat = if is_damaged {
+            " If a step rejects a damaged backup, take the next best one."
+        } else {
+            ""
+        };
+        page.field("lesson", fault.best_recovery.clone() + caveat);
     }
     if let left @ 1.. = record.surprises.len().saturating_sub(record.happened.len()) {
         page.field(

@@ -274,7 +274,7 @@ fn a_damaged_backup_is_never_recommended() {
     drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.restore("b2");
     assert_eq!(drill.debrief().deviations, []);
-    assert!(drill.page().contains("The damaged backup does not count"));
+    assert!(drill.page().contains("If a step rejects"));
 
     // Nobody could know about the damage yet.
     let mut drill = Drill::new();
@@ -320,7 +320,7 @@ fn decision_time_counts_only_while_a_question_is_open() {
     assert_eq!(
         times(&debrief),
         [
-            ("Start the session", 0),
+            ("Start “Recover a small cluster”", 0),
             ("Choose what to do", 4),
             ("Stop every member", 5),
             ("Choose the backup", 7),
@@ -497,7 +497,7 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     drill.run();
     let page = drill.page();
     let line = page.replace("\n           ", " ");
-    let expected = "The reaction came after 24s: \u{201c}Stop every member\u{201d}.";
+    let expected = "The reaction came 24s after it happened: \u{201c}Stop every member\u{201d}.";
     assert!(line.contains(expected), "{page}");
     assert_eq!(
         times(&drill.debrief()).last().unwrap(),

@@ -377,8 +377,13 @@ fn toggle_details(situation: Situation<'_>, ui: &mut UiState) {
     {
         return ui.show_message("these are the step's details; PgDn shows more");
     }
+    let is_choosing = pending_decision::pending_decision(situation, ui).is_some();
+    let selected = ui
+        .selected
+        .take()
+        .filter(|item| item.host().is_none() && (is_choosing || !shows_details));
     show_page(ui, None);
-    ui.shows_details = shows_details;
+    (ui.shows_details, ui.selected) = (shows_details, selected);
 }
 
 fn show_adjacent_step(state: &State, ui: &mut UiState, offset: isize) {

@@ -398,3 +398,14 @@ fn a_slow_check_shows_how_far_it_is() {
     fixture.wait(5_000);
     fixture.assert_shows("s1: reading backup 17 of 48");
 }
+
+#[test]
+fn a_look_at_the_details_keeps_the_selected_answer() {
+    for digit in ['1', '2'] {
+        let mut fixture = choice();
+        for key in [digit, 'm', 'm'] {
+            fixture.char(key);
+        }
+        fixture.assert_shows(&format!("▸ {digit}"));
+    }
+}

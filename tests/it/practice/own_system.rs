@@ -167,7 +167,7 @@ fn a_drill_applies_custom_surprises() {
         "The settings of b were damaged",
         "“crashed” was added",
         "The next person continued it",
-        "best way    Take the settings of a",
+        "lesson      Take the settings of a",
     ] {
         assert!(page.contains(says), "{says}: {page}");
     }

@@ -511,7 +511,7 @@ fn a_secret_can_be_corrected_after_it_was_used() {
 
 #[test]
 fn a_resume_repeats_the_guards_of_a_refused_action_and_changes_nothing() {
-    let text = "format: 1\nid: t\ntitle: T\nphases:\n- id: p\n  title: P\n  steps:\n  - { id: a, title: A, danger: changes, confirm: key, guard: [{ files: { exists: { path: /a } } }, { files: { exists: { path: /b } } }], do: [{ command: { argv: [x] } }] }\n";
+    let text = "format: 1\nid: t\ntitle: T\nphases:\n- id: p\n  title: P\n  steps:\n  - { id: a, title: A, danger: changes, confirm: key, undo: { none: it stays }, guard: [{ files: { exists: { path: /a } } }, { files: { exists: { path: /b } } }], do: [{ command: { argv: [x] } }] }\n";
     for (finding, headline, detail) in [
         (Finding::Holds, "pass now", "Before the resume"),
         (Finding::Fails, "has stopped", "new finding"),
