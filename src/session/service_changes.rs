@@ -83,6 +83,25 @@ impl State {
             .collect()
     }
 
+    /// The hosts on which only a file said that the service must not start, each once.
+    pub fn unblockable_hosts(&self) -> Option<String> {
+        let hosts: std::collections::BTreeSet<_> = self
+            .unenforced_blocks
+            .iter()
+            .map(HostName::as_str)
+            .collect();
+        (!hosts.is_empty()).then(|| Vec::from_iter(hosts).join(", "))
+    }
+
+    /// Warns of them until this session starts a service.
+    pub fn unblocked_start_warning(&self) -> Option<String> {
+        let is_stopped = !self.is_over() && !self.service_changes.last()?.is_start;
+        let hosts = self.unblockable_hosts().filter(|_| is_stopped)?;
+        Some(format!(
+            "Starts cannot be blocked on {hosts}: tell others not to start it"
+        ))
+    }
+
     /// The outage that this session has caused: the service, the time of the first stop, and when the cluster served
     /// again, once the session is over. If the service was already down everywhere, it counts from the start of this session.
     pub fn outage(&self) -> Option<(&str, Stamp, Option<Stamp>)> {

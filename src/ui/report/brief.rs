@@ -67,7 +67,11 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     if let Some(down) = state.describe_downtime() {
         out += &line(
             "now",
-            down + ", until this session continues; what is already running keeps running",
+            down + ", until this session continues"
+                + only_if(
+                    driven || !opened.inventory.practice,
+                    "; what is already running keeps running",
+                ),
         );
     }
     // After the point of no return only the headline of the diagnosis still matters.
@@ -102,7 +106,12 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         );
     }
     out += &line("at risk", describe_risks(state, &status, now));
-    out.extend(summary.describe_blocks().map(|text| line("no start", text)));
+    out.extend(
+        summary
+            .describe_blocks()
+            .chain(state.unblocked_start_warning())
+            .map(|text| line("no start", text)),
+    );
     for follow_up in state.follow_ups() {
         let host = &follow_up.host;
         let when = state.when_to_repair(host);
@@ -241,7 +250,7 @@ fn describe_completed(state: &State) -> String {
             && !is_undone
             && step.rows.iter().any(|row| has_changed(state, model, row))
         {
-            titles.push(model.title.clone());
+            titles.push(super::decisions::done_title(state, model));
         }
     }
     if titles.is_empty() && !state.has_changed_anything() {

@@ -63,7 +63,7 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
             && let Some(model) = state.runbook_step(step)
             && model.danger > Danger::Reads
         {
-            add_done(&mut decisions, &model.title, *at);
+            add_done(&mut decisions, &done_title(&state, model), *at);
         }
         // The caller has already applied the same events successfully.
         if state.apply(*at, event).is_err() {
@@ -71,6 +71,20 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
         }
     }
     decisions
+}
+
+/// The title of a completed step. It must not claim a block that the service manager lacks.
+pub(super) fn done_title(state: &State, model: &runbook::model::Step) -> String {
+    let blocks = model
+        .action_kinds()
+        .any(|kind| matches!(kind.role(), Some(runbook::kind::Role::Blocks { .. })));
+    match state.unblockable_hosts().filter(|_| blocks) {
+        Some(hosts) => format!(
+            "{} (NOT possible on {hosts}: only a file warned)",
+            model.title
+        ),
+        None => model.title.clone(),
+    }
 }
 
 /// Adds a completed step to the last decision. If a step's own phrase was typed before a resume, it belongs to that.
@@ -82,7 +96,7 @@ fn add_done(decisions: &mut [DecisionEntry], title: &String, at: Stamp) {
         Some(decision)
             if decision.typed.is_some()
                 && decision.done_at.is_none()
-                && decision.what == *title =>
+                && title.starts_with(&decision.what) =>
         {
             Some(decision)
         }

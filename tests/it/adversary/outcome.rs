@@ -28,6 +28,12 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
         remains,
         losses,
     } = &status;
+    ensure(
+        state
+            .unblockable_hosts()
+            .is_none_or(|hosts| hosts == HOSTS[2]),
+        "hosts that cannot block a start",
+    )?;
     for host in HOSTS.map(HostName::from) {
         let is_out = walk
             .sim

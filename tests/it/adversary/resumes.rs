@@ -164,3 +164,16 @@ fn a_refusal_from_before_the_resume_is_checked_again() {
         assert!(walk.sim.state.is_current(&"move-aside".into()));
     });
 }
+
+#[test]
+fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "move-aside");
+        walk.wait_for(
+            &mut ScriptedWizard::default(),
+            "Starts cannot be blocked on s3",
+        );
+        let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(brief.contains("NOT possible on s3"), "{brief}");
+    });
+}
