@@ -198,7 +198,7 @@
   on: schedulers
   when: writes_recovered_log
   decision:
-    headline: Write the recovered log to every host
+    headline: Write the recovered log to the hosts
     means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.spares }}"
     costs: "{{ outputs.rebuilt.costs }}."
     evidence: [{ step: replicas-stopped, as: log }]

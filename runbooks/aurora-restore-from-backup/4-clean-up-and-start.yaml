@@ -291,7 +291,7 @@
   holds_until: still-run
   undo: { unneeded: "a cluster needs its schedulers" }
   on_return: >-
-    Restart its scheduler last, also if it runs already, so that it has its normal flags:
+    Restart its scheduler last, also if it runs already:
 
     {{ service.scheduler.stop }} ;
 

@@ -44,7 +44,7 @@
       within: 180s
 
 - id: sweep-ahead
-  title: Find out when Aurora kills unknown tasks
+  title: Find out when the next reconciliation comes
   why: >-
     The schedulers started with another log, and this session does not wait for their first implicit
     reconciliation. It kills every task that is not in this log.

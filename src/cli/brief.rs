@@ -20,5 +20,8 @@ pub fn run(id: Option<String>) -> anyhow::Result<()> {
         &state,
         system_clock(),
         listing.held_by.is_some(),
-    ))
+    ))?;
+    crate::drills::people_of(&sessions, &listing.id).map_or(Ok(()), |people| {
+        print(&format!("drill      with {people}\n"))
+    })
 }

@@ -16,7 +16,7 @@ use super::{
 use engine::journal::JournalRecord;
 use runbook::model::{Confirm, Input, InputKind, Step, StepId};
 use session::{Availability, Event, RecordedAnswer, RenderContext, State};
-use text::units::Stamp;
+use text::{units::Stamp, words::clock_difference_ms};
 use ui::report::{StatusReport, title};
 
 /// No person decides faster than this. Shorter times belong to Firstlight itself.
@@ -322,6 +322,9 @@ impl DebriefBuilder<'_> {
                     ));
                 }
             }
+            Event::Left { .. } if !self.state.is_over() => {
+                self.add_reaction(current, at, "Leave the session".to_owned());
+            }
             Event::Abandoned { .. } => self.add_answer(at, "Abort".to_owned()),
             Event::SideActionStarted { host, kind, .. } => {
                 let favour = self.state.favours().find(|favour| favour.kind == *kind);
@@ -574,9 +577,14 @@ fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Ou
         }
         (Some(true), _) if !was_stopped => Outage::None,
         (Some(was_up), _) if is_up => match (state.outage(), state.served_again_at()) {
-            (Some((_, from, _)), Some(to)) if was_up => Outage::Ended(to.since(from), false),
+            (Some((_, from, _)), Some(to)) if was_up => {
+                Outage::Ended(clock_difference_ms(from.utc_ms, to.utc_ms), false)
+            }
             // Nothing was left to stop if every process was already gone.
-            (_, Some(to)) => Outage::Ended(to.since(state.session.opened_at), true),
+            (_, Some(to)) => Outage::Ended(
+                clock_difference_ms(state.session.opened_at.utc_ms, to.utc_ms),
+                true,
+            ),
             _ => Outage::Unknown,
         },
         (Some(false), _) if !was_stopped => Outage::Ongoing,

@@ -375,6 +375,14 @@ pub fn complaint_of(session_dir: &Path) -> Option<&'static str> {
     .filter(|text| !text.is_empty())
 }
 
+/// The names that the people in a drill have given. They all use one login.
+pub fn people_of(sessions: &SessionStore, id: &str) -> Option<String> {
+    let people = DrillRecord::for_session(sessions, &sessions.origin(id))
+        .ok()??
+        .people();
+    (!people.is_empty()).then(|| people.join(", "))
+}
+
 /// The debrief for the wizard. [`finish`] reports a record that cannot be read.
 pub fn debrief_of(id: &str) -> Option<Vec<ui::DebriefLine>> {
     let sessions = locate::sessions().ok()?;

@@ -88,14 +88,14 @@ pub fn lines(
         };
         page.field("lesson", fault.best_recovery.clone() + caveat);
     }
-    if let left @ 1.. = record.surprises.len().saturating_sub(record.happened.len()) {
-        page.field(
-            "not played",
-            format!(
-                "{}: this recovery had no step for that",
-                count(left as u64, "planned surprise")
-            ),
-        );
+    for (number, surprise) in record.surprises.iter().enumerate() {
+        if record.happened.iter().all(|done| done.number != number) {
+            let name = serde_json::json!(surprise.what);
+            page.field(
+                "not played",
+                format!("the surprise {name}: its moment never came in this recovery"),
+            );
+        }
     }
     add_timeline(&mut page, debrief);
     page.section(

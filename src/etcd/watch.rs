@@ -43,7 +43,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
             };
             let watch = async {
                 if matches!(state.downtime(), Some((_, true))) {
-                    show("not watched since the stop");
+                    show("in recovery");
                     return std::future::pending().await;
                 }
                 show("checking the members");

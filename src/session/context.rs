@@ -162,6 +162,27 @@ impl<'a> RenderContext<'a> {
         }
     }
 
+    /// Describes an answer whose stored value would mislead: nobody was asked, or the page had other words for it.
+    fn describe_answer(&self, input: &Input) -> Option<String> {
+        let title = &input.title;
+        let mut steps = self.state.runbook().all_steps();
+        let step = steps.find(|step| step.inputs.iter().any(|own| own.id == input.id));
+        if step.is_some_and(|step| !self.state.was_started(&step.id))
+            && !self.state.answers.contains_key(&input.id)
+        {
+            return Some(format!("“{title}” was not asked"));
+        }
+        let (InputKind::Choice(choices), RecordedAnswer::Text(value)) =
+            (&input.kind, self.answer(input)?)
+        else {
+            return None;
+        };
+        let choice = choices
+            .iter()
+            .find(|choice| choice.value == value && choice.shown.is_some())?;
+        Some(format!("“{title}” is {}", self.choice_label(choice)))
+    }
+
     /// Describes a text and its current value, followed by `suffix`; or else says that the value is unknown.
     fn describe_value(&self, text: &Text, suffix: &str) -> String {
         let name = template::between_braces(text.as_str().trim());
@@ -170,10 +191,18 @@ impl<'a> RenderContext<'a> {
         let subject = match path.as_slice() {
             ["inputs", id] => {
                 let input = runbook.input(&InputId::from(*id));
+                if let Some(text) = input.and_then(|(_, input)| self.describe_answer(input)) {
+                    return text;
+                }
                 input.map(|(_, input)| format!("“{}” is", input.title))
             }
             ["outputs", register, rest @ ..] => {
-                let step = runbook.all_steps().find(|step| step.has_register(register));
+                let step = self.state.step_with_register(register);
+                if let Some(step) = step
+                    .filter(|step| !self.state.was_started(&step.id) && self.render(text).is_err())
+                {
+                    return format!("“{}” did not run", step.title);
+                }
                 step.map(|step| {
                     format!(
                         "“{}” found {}:",

@@ -11,6 +11,24 @@ use runbook::{
 };
 
 impl State {
+    pub(super) fn was_started(&self, step: &StepId) -> bool {
+        self.step(step)
+            .is_some_and(|step| step.started_at.is_some())
+    }
+
+    /// The step that a register comes from. If several write it, that is the last one that ran.
+    pub fn step_with_register(&self, register: &str) -> Option<&runbook::model::Step> {
+        let steps = || {
+            self.runbook()
+                .all_steps()
+                .filter(|step| step.has_register(register))
+        };
+        steps()
+            .filter(|step| self.was_started(&step.id))
+            .last()
+            .or_else(|| steps().next())
+    }
+
     /// Results that have changed or are unknown, if a later step relies on them.
     pub fn relevant_drift(&self) -> impl Iterator<Item = &DriftedGate> {
         self.drift.iter().filter(|drift| {

@@ -463,6 +463,8 @@ pub struct DriftedGate {
     pub finding: Finding,
     /// The finding in words.
     pub message: String,
+    /// The last step that ran again since this finding.
+    pub before_rerun: Option<StepId>,
 }
 
 impl State {

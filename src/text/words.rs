@@ -17,6 +17,13 @@ pub fn duration(ms: u64) -> String {
     }
 }
 
+/// The milliseconds between two moments, as a reader works them out from clock times with whole seconds.
+pub fn clock_difference_ms(from_ms: i64, to_ms: i64) -> u64 {
+    u64::try_from(to_ms / 1_000 - from_ms / 1_000)
+        .unwrap_or(0)
+        .saturating_mul(1_000)
+}
+
 /// Like [`duration`], for a `Duration`.
 pub fn std_duration(time: Duration) -> String {
     duration(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))

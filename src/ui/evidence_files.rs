@@ -52,8 +52,9 @@ fn add_files(state: &State, step: &StepId, files: &mut Vec<SavedFile>) {
             continue;
         };
         // Show the step's title: the register is a name for the author of the runbook.
-        let title =
-            model::step_with_register(state, register).map_or(&register.0, |step| &step.title);
+        let title = state
+            .step_with_register(register.as_str())
+            .map_or(&register.0, |step| &step.title);
         for (host, value) in outputs.iter() {
             let name = if outputs.len() > 1 {
                 &format!("{title}, {host}")

@@ -6,9 +6,7 @@ use std::{borrow::Borrow, collections::BTreeMap};
 use super::compose::{JoinDisplay, grouped, only_if};
 use runbook::{
     kind::Kind,
-    model::{
-        Confirm, Danger, HostName, Input, InputId, ItemId, LOCAL, Register, Step, StepId, Target,
-    },
+    model::{Confirm, Danger, HostName, Input, InputId, ItemId, LOCAL, Step, StepId, Target},
     plan, template,
     text::TextSlot,
 };
@@ -46,14 +44,6 @@ pub fn title<'a>(state: &'a State, id: &StepId) -> &'a str {
 
 pub fn input<'a>(state: &'a State, id: &InputId) -> Option<&'a Input> {
     Some(state.runbook().input(id)?.1)
-}
-
-/// The first step that stores outputs under this name.
-pub fn step_with_register<'a>(state: &'a State, register: &Register) -> Option<&'a Step> {
-    state
-        .runbook()
-        .all_steps()
-        .find(|step| step.registers().any(|own| own == register))
 }
 
 /// The rows of a step; none if the runbook does not have it.

@@ -177,7 +177,7 @@ fn period_report(history: &LeaderHistory, window: Duration) -> Report {
         "changing" => format!("the leader keeps changing: {elections} changes"),
         "handed_over" => "the leader changed once".to_owned(),
         "nobody" => "no scheduler stood for election".to_owned(),
-        "steady" => "one stable leader".to_owned(),
+        "steady" => "no change of the leader".to_owned(),
         _ => "it is unknown who led all the time".to_owned(),
     };
     let gap = text_if(

@@ -326,7 +326,11 @@ fn reverted_lines(outputs: &Value, in_backup: bool) -> Vec<LossLine> {
         for item in items.take(CHANGES_MAX) {
             let change = format!(
                 " {}: {}",
-                text(item, "change").replace('-', " "),
+                match text(item, "change") {
+                    // Firstlight itself may have paused it in that file.
+                    "stays" => "is on hold".to_owned(),
+                    change => change.replace('-', " "),
+                },
                 text(item, "words")
             );
             lines.push(LossLine::Named(

@@ -148,8 +148,7 @@ impl Spec for Verdict {
 }
 
 /// Added to the advice to back up the survivor.
-const MANUAL_BACKUP_NOTE: &str =
-    "you need that backup only if you work by hand: Firstlight renames the old logs and keeps them";
+const MANUAL_BACKUP_NOTE: &str = "Firstlight does that for you: it renames the old logs and keeps them. Make a copy yourself only if you work by hand";
 
 fn hosts_with_lost_logs(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> Vec<String> {
     // Without a quorum, an empty replica cannot get entries later.

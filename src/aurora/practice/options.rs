@@ -82,10 +82,10 @@ scenarios! {
         best_recovery: "Restore the newest backup with the log's later changes. It loses only tasks that no readable entry knows.",
         loses_nothing: false,
     }
-    /// One replica still has everything, the others have nothing. No scheduler is elected.
-    "lost-quorum" LostQuorum "only one replica still has its log; nobody becomes leader" {
-        fault: "Two of three schedulers had lost their replicated log. One still had everything, but nobody could become \
-            leader.",
+    /// One replica still has everything, the others have nothing. No leader can serve.
+    "lost-quorum" LostQuorum "only one replica still has its log; no leader can serve" {
+        fault: "Two of three schedulers had lost their replicated log. One still had everything, but without a quorum \
+            no leader could serve.",
         best_recovery: "Recover the log from the last good copy. It loses nothing, and needs no backup.",
         loses_nothing: true,
     }

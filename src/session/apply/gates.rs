@@ -127,6 +127,7 @@ impl State {
             description,
             finding,
             message: seen.to_owned(),
+            before_rerun: None,
         };
         self.drift.push(drift);
         Ok(())

@@ -247,6 +247,9 @@ impl State {
                     .is_some_and(|step| step.reopen_reason.is_some())
                 {
                     self.restart_gates(at);
+                    for drift in &mut self.drift {
+                        drift.before_rerun = Some(step.clone());
+                    }
                 }
             }
             Event::StepSkipped { step, reason } => {

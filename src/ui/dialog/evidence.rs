@@ -51,7 +51,7 @@ pub fn show_findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
     let source = decision
         .table
         .as_ref()
-        .and_then(|table| model::step_with_register(state, &table.from));
+        .and_then(|table| state.step_with_register(table.from.as_str()));
     let listed = decision.evidence.iter().map(|(_, id)| id);
     for id in source.map(|step| &step.id).into_iter().chain(listed) {
         for row in model::rows(state, id) {

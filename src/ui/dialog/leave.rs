@@ -69,5 +69,8 @@ fn consequences(state: &State) -> String {
         )),
     }
     lines.extend(messages::left_stopped(state).filter(|_| down.is_none()));
+    if state.inventory().practice && state.has_changed_anything() {
+        lines.push("A practice cluster that this command started stops, too. After its restart, some steps may have to run again.".to_owned());
+    }
     lines.join("\n")
 }

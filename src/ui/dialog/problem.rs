@@ -170,6 +170,7 @@ fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
         .remedies
         .iter()
         .map(|remedy| remedy.label.chars().count())
+        .filter(|width| *width <= doc.text_width() / 2)
         .max()
         .unwrap_or(0);
     for (index, remedy) in problem.remedies.iter().enumerate() {
@@ -179,12 +180,21 @@ fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
         } else {
             ""
         };
+        let text = format!("{}{recommended}", remedy.cost);
+        let (label, text) = if remedy.label.chars().count() > widest {
+            (
+                format!("{}  ", index + 1),
+                format!("{}  {text}", remedy.label),
+            )
+        } else {
+            (label, text)
+        };
         doc.item(
             PageItem::ListEntry(index),
             TextRole::Strong,
             &label,
             TextRole::Plain,
-            &format!("{}{recommended}", remedy.cost),
+            &text,
         );
     }
 }

@@ -37,7 +37,9 @@ pub(super) fn write(drill: &DrillSection, session: &str, blocks: &mut Vec<Report
     if drill.drills.len() < 2 {
         return;
     }
-    blocks.push(ReportBlock::Heading("Outage of each drill"));
+    blocks.push(ReportBlock::Heading(
+        "Outage of each drill with this system",
+    ));
     // Nothing is counted in drills on a system of the user.
     let is_counted = drill.drills.iter().any(|entry| entry.lost.is_some());
     let longest = drill

@@ -13,13 +13,10 @@ use super::{
     sentence::finding_word,
     status::{Leftovers, STILL_CHANGED},
 };
-use crate::{
-    compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique},
-    model::ms_between,
-};
+use crate::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique};
 use runbook::Mode;
 use session::{Availability, Finding};
-use text::words::{capitalized, duration, utc_time};
+use text::words::{capitalized, clock_difference_ms, duration, utc_time};
 
 /// Most entries of one loss that are listed; the JSON report has all of them.
 const LOST_MAX: usize = 200;
@@ -119,7 +116,7 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
     }
     if let Some((service, from, to)) = &summary.outage {
         let until = to.as_ref().unwrap_or(&report.last);
-        let lasted = duration(ms_between(from.utc_ms, until.utc_ms));
+        let lasted = duration(clock_difference_ms(from.utc_ms, until.utc_ms));
         let (from, until) = (report.clock(from), report.clock(until));
         page.text(strong("Stopped by this session:").plain(match to {
             Some(_) => format!(" {service}, from {from}. It served again at {until}, after {lasted}."),
@@ -142,7 +139,7 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         utc_time(report.began.utc_ms),
         only_if(!summary.over, "so far "),
         report.clock(last),
-        duration(ms_between(report.began.utc_ms, last.utc_ms)),
+        duration(clock_difference_ms(report.began.utc_ms, last.utc_ms)),
         // It lacks the time on problem pages. A debrief has its own, more exact times.
         only_if(
             report.drill.is_none(),
@@ -195,7 +192,7 @@ fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineI
     }
     if let Some(at) = &decision.done_at {
         let steps = format!(": {}", decision.done.join("; "));
-        lines.push(strong(format!("done at {}", report.clock(at))).plain(steps));
+        lines.push(strong(format!("done by {}", report.clock(at))).plain(steps));
     } else if decision.typed.is_some() {
         lines.push(strong("not completed"));
     }

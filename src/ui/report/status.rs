@@ -192,7 +192,10 @@ impl SessionSummary {
                 .outage()
                 .map(|(name, from, to)| (name.to_owned(), from.into(), to.map(Moment::from))),
             coming,
-            took_ms: ended.unwrap_or(now).since(state.session.opened_at),
+            took_ms: text::words::clock_difference_ms(
+                state.session.opened_at.utc_ms,
+                ended.unwrap_or(now).utc_ms,
+            ),
             ending,
             watch,
             permanent,

@@ -101,7 +101,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     if let Some((_, from, Some(to))) = &summary.outage {
         took = format!(
             "{took}; {} from the stop until it served again",
-            duration(ms_between(from.utc_ms, to.utc_ms))
+            duration(text::words::clock_difference_ms(from.utc_ms, to.utc_ms))
         );
     }
     doc.fact("took     ", &took);

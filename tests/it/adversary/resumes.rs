@@ -177,3 +177,29 @@ fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
         assert!(brief.contains("NOT possible on s3"), "{brief}");
     });
 }
+
+#[test]
+fn the_reasons_for_unneeded_steps_name_only_what_happened() {
+    story([Some(Damaged); 3], |walk| {
+        walk.follow_file(&answers(Scenario::CorruptLog), &|walk| {
+            walk.sim.state.is_over()
+        });
+        let reasons = format!(
+            "{:?}",
+            walk.sim
+                .state
+                .steps
+                .iter()
+                .map(|step| &step.status)
+                .collect::<Vec<_>>()
+        );
+        assert!(
+            reasons.contains("with the schedulers?” was not asked")
+                && reasons.contains("” did not run")
+        );
+        assert!(
+            !reasons.contains("is leave them stopped")
+                && !reasons.contains("is restore, not simulate")
+        );
+    });
+}

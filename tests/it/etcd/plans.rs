@@ -154,6 +154,7 @@ fn the_debrief_of_a_lost_member_covers_its_replacement() {
     let list: serde_json::Value =
         serde_json::from_str(&rig.run(&["drills", "--format", "json"]).out).unwrap();
     let first = list[0]["session"].as_str().unwrap();
+    assert!(rig.run(&["brief"]).out.contains("drill      with A"));
     for command in ["brief", "report"] {
         assert!(
             rig.run(&[command, first])

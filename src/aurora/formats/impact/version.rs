@@ -63,7 +63,7 @@ pub(super) fn check(backup: &BackupSide, live: &LiveSide) -> VersionCheck {
         (Some(writer), None) => (
             VersionCompatibility::Unknown,
             format!(
-                "written by {writer}, and not compared with the schedulers' version. Restore it with the same version"
+                "written by {writer}, and not compared with the schedulers' version. It should be the same"
             ),
         ),
         (None, None) => (

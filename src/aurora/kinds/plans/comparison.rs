@@ -65,6 +65,10 @@ impl Offer {
         format!("{} {}: {}", self.name(), self.what, self.costs)
     }
 
+    pub fn add_detail(&mut self, line: &str) {
+        self.details = format!("{}\n{line}", self.details).trim().to_owned();
+    }
+
     pub fn loses_nothing(&self) -> bool {
         self.kills == Some(0) && self.setbacks == 0 && !self.has_holes
     }

@@ -11,7 +11,7 @@ use text::{
 
 /// The journal keeps these lines; a saved file has all of them.
 const LINES_MAX: usize = 200;
-const ADOPT_WARNING: &str = "Adopted tasks get the last known configuration. If the job was updated since, a task that \
+pub(super) const ADOPT_WARNING: &str = "Adopted tasks get the last known configuration. If the job was updated since, a task that \
                              restarts runs the old release until you deploy the job again.";
 
 pub(super) struct PlanFile {

@@ -241,6 +241,14 @@ impl Sources {
             &self.live,
         );
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
+        if let paused @ 1.. = report.paused_updates.len() as u64 {
+            costs
+                .offer
+                .add_detail(&format!("pauses {}", count(paused, "rolling update")));
+        }
+        if way == Way::Adopt {
+            costs.offer.add_detail(super::file::ADOPT_WARNING);
+        }
         Ok(PlanFile {
             bytes,
             report,
