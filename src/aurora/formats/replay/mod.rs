@@ -142,6 +142,15 @@ impl ReplayReport {
         open.for_each(|(after_ms, before_ms)| *before_ms = at_ms.filter(|at| at >= after_ms));
     }
 
+    /// The time after which changes may be missing.
+    pub fn holes_from_ms(&self) -> Option<i64> {
+        let first_hole = self
+            .missing_between_ms
+            .first()
+            .map(|(after_ms, _)| *after_ms);
+        self.since_ms.filter(|_| self.may_have_gap).or(first_hole)
+    }
+
     pub fn has_holes(&self) -> bool {
         self.may_have_gap || !self.missing.is_empty()
     }

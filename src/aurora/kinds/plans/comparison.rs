@@ -40,6 +40,8 @@ pub struct Offer {
     pub setbacks: usize,
     /// True if entries of the log are missing in it.
     pub has_holes: bool,
+    /// The time after which changes may be missing.
+    pub holes_from_ms: Option<i64>,
     /// The time of its state.
     pub at_ms: Option<i64>,
     /// The jobs whose updates go on.
@@ -237,6 +239,17 @@ impl Comparison {
             Some(now) if now.costs_more_than(before) => {
                 format!("The plan has become worse: {}", now.describe())
             }
+            Some(now)
+                if now
+                    .holes_from_ms
+                    .zip(before.holes_from_ms)
+                    .is_some_and(|(now, then)| now < then) =>
+            {
+                format!(
+                    "It now also lacks earlier changes, perhaps because a backup is damaged. You can still {}",
+                    now.describe()
+                )
+            }
             Some(_) if chosen.was_best && self.best().is_none() => {
                 "It may no longer be the best plan".to_owned()
             }
@@ -297,4 +310,35 @@ pub fn best_backup(backups: &[(Soundness, Option<i64>)]) -> Option<usize> {
         })
         .collect();
     recommend(&plans).map(|plan| plan.id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replay_whose_gap_has_grown_is_asked_about_again() {
+        let replay = |from_ms| Offer {
+            way: Way::Replay,
+            has_holes: true,
+            holes_from_ms: Some(from_ms),
+            ..Offer::default()
+        };
+        let chosen = Chosen {
+            plan: replay(2),
+            was_best: false,
+            backup: None,
+            position: None,
+        };
+        let asks = [1, 2, 3].map(|from_ms| {
+            Comparison {
+                offers: vec![replay(from_ms)],
+                ..Comparison::default()
+            }
+            .revisit(&chosen)
+            .1
+            .is_some()
+        });
+        assert_eq!(asks, [true, false, false]);
+    }
 }

@@ -241,6 +241,7 @@ impl Sources {
             &self.live,
         );
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
+        costs.offer.holes_from_ms = report.holes_from_ms();
         if let paused @ 1.. = report.paused_updates.len() as u64 {
             costs
                 .offer
