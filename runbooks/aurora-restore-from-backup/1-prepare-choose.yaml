@@ -84,8 +84,8 @@
                   - seems_lost
                   - all: [trains_on_healthy_log, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
         - choice: adopt
-          shown: that, and adopt
-          means: "{{ outputs.plans.adopt.costs }}; keeps newer tasks, guesses their config"
+          shown: restore and adopt
+          means: "{{ outputs.plans.adopt.costs }}; risk: guesses the config of new tasks"
           details: "{{ outputs.plans.adopt.details }}"
           when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
         - choice: log

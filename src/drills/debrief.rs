@@ -40,6 +40,8 @@ pub struct Debrief {
     pub has_complaint_left: bool,
     /// Lost tasks or revisions.
     pub lost: DrillLoss,
+    /// The part of them that no plan showed.
+    pub unpredicted_loss: u64,
     /// The loss of the best recovery, as far as the session's own checks show it.
     pub best_loss: Option<u64>,
     /// The same for a recovery that guesses.
@@ -218,6 +220,7 @@ pub fn compute_debrief(
             .is_some_and(|health| health.availability == Availability::Degraded),
         has_complaint_left: reader.has_complaint
             && (outage == Outage::None || !system.rules().answers_complaint(state)),
+        unpredicted_loss: system.rules().unpredicted_loss(state).unwrap_or(0),
         loss_by_guessing: system.rules().loss_by_guessing(state),
         to_repair: status
             .remains
@@ -696,6 +699,27 @@ mod tests {
         }
         let page = text(&both);
         assert!(page.contains("RIGHT") && page.contains("took 3s"), "{page}");
+    }
+
+    #[test]
+    fn an_unpredicted_loss_is_not_blamed_on_the_choice() {
+        let debrief = Debrief {
+            best_loss: Some(9),
+            loss_by_guessing: Some(6),
+            unpredicted_loss: 1,
+            ..told(AGAINST, Scenario::LostQuorum, &[])
+        };
+        let lines = crate::drills::page::lines(
+            &drill(&[]),
+            &Scenario::LostQuorum.into(),
+            &debrief,
+            None,
+            &[],
+        );
+        assert!(
+            lines[1].text.contains("1 task more than predicted"),
+            "{lines:?}"
+        );
     }
 
     #[test]

@@ -141,7 +141,10 @@ pub fn render(record: &DrillRecord, lines: &[DebriefLine]) -> String {
 }
 
 fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (TextRole, String) {
-    let lost = debrief.lost.number();
+    let lost = debrief
+        .lost
+        .number()
+        .map(|lost| lost.saturating_sub(debrief.unpredicted_loss));
     let (best, guessing) = match debrief.loss_by_guessing {
         Some(least) if lost < debrief.best_loss => (Some(least), ""),
         Some(_) => (debrief.best_loss, " without guessing"),
@@ -177,6 +180,13 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
         (Outage::Ended(..), _) if fault.is_false_alarm() => (
             TextRole::Warn,
             "NOT NEEDED: you stopped a healthy cluster.".to_owned(),
+        ),
+        (_, Some((0, unit))) if debrief.unpredicted_loss > 0 => (
+            TextRole::Warn,
+            format!(
+                "RECOVERED. No plan promised a smaller loss{guessing}, but it cost {} more than predicted.",
+                count(debrief.unpredicted_loss, unit)
+            ),
         ),
         (_, Some((0, _))) => (
             TextRole::Good,
@@ -217,16 +227,13 @@ fn describe_loss(unit: &str, debrief: &Debrief) -> String {
         DrillLoss::Predicted(lost) => format!("{} (predicted)", count(lost, unit)),
         DrillLoss::Unknown => format!("an unknown number of {unit}s"),
     };
-    let best = debrief
-        .best_loss
-        .map(|best| format!("; the best recovery loses {best}"));
-    let guess = debrief
-        .loss_by_guessing
-        .filter(|guess| Some(*guess) < debrief.best_loss);
-    let guess = guess.map(|guess| {
-        format!(", or {guess} if it adopts tasks, with a guess at their configuration")
-    });
-    lost + &best.unwrap_or_default() + &guess.unwrap_or_default()
+    match (debrief.best_loss, debrief.loss_by_guessing) {
+        (Some(best), Some(guess)) if guess < best => format!(
+            "{lost}. Predicted: {best} for the best plan without guessing, and {guess} for adopting tasks, which guesses their configuration"
+        ),
+        (Some(best), _) => format!("{lost}; the best recovery loses {best}"),
+        (None, _) => lost,
+    }
 }
 
 /// Lists the decisions and the surprises in their order.

@@ -202,9 +202,12 @@ fn first_reaction(
             Event::Answered {
                 answer: Some(RecordedAnswer::Picked { value, entry }),
                 ..
-            } if is_noticed && happened.file.is_some() && !happened.has_damaged(value) => Some(
-                format!("Go on with {}", super::debrief::entry_name(entry, value)),
-            ),
+            } if is_noticed && happened.file.is_some() && !happened.has_damaged(value) => {
+                Some(format!(
+                    "The session went on with {}",
+                    super::debrief::entry_name(entry, value)
+                ))
+            }
             _ => host.and_then(|host| describe_host_event(event, host)),
         };
         if let Some(what) = what {

@@ -56,6 +56,11 @@ pub trait DrillRules: Sync {
         DrillLoss::Unknown
     }
 
+    /// The part of that loss that Firstlight did not predict. It is not the trainee's fault.
+    fn unpredicted_loss(&self, _: &State) -> Option<u64> {
+        None
+    }
+
     /// False if the restored state still has the mistake that users have reported.
     fn answers_complaint(&self, _: &State) -> bool {
         true

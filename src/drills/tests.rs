@@ -478,7 +478,7 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     let debrief = drill.debrief();
     let reaction = Reaction {
         after_ms: 12_000,
-        description: "Go on with b2".to_owned(),
+        description: "The session went on with b2".to_owned(),
     };
     let happening = debrief.incidents.first().unwrap();
     assert_eq!(happening.reaction, Some(reaction));

@@ -179,7 +179,7 @@ impl State {
                 ProblemKind::InDoubt(row.host.clone(), *attempt),
                 match self.attempts.get(attempt) {
                     Some(open) if open.is_host_silent => {
-                        format!("{} stopped answering while it ran.", row.host)
+                        format!("{} stopped answering during the step.", row.host)
                     }
                     _ => why.clone(),
                 },

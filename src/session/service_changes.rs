@@ -84,21 +84,32 @@ impl State {
     }
 
     /// The hosts on which only a file said that the service must not start, each once.
-    pub fn unblockable_hosts(&self) -> Option<String> {
+    pub fn unblockable_hosts(
+        &self,
+        is_meant: impl Fn(&HostName, &StepId) -> bool,
+    ) -> Option<String> {
         let hosts: std::collections::BTreeSet<_> = self
             .unenforced_blocks
             .iter()
-            .map(HostName::as_str)
+            .filter(|(host, step)| is_meant(host, step))
+            .map(|(host, _)| host.as_str())
             .collect();
         (!hosts.is_empty()).then(|| Vec::from_iter(hosts).join(", "))
     }
 
     /// Warns of them until this session starts a service.
     pub fn unblocked_start_warning(&self) -> Option<String> {
-        let is_stopped = !self.is_over() && !self.service_changes.last()?.is_start;
-        let hosts = self.unblockable_hosts().filter(|_| is_stopped)?;
+        let last = self.service_changes.last()?;
+        let is_stopped = !last.is_start
+            && !self
+                .runbook_step(&self.current_step()?.id)?
+                .starts_service();
+        let hosts = self
+            .unblockable_hosts(|host, _| self.exclusion(host).is_none())
+            .filter(|_| is_stopped)?;
         Some(format!(
-            "Starts cannot be blocked on {hosts}: tell others not to start it"
+            "Starts cannot be blocked on {hosts}: tell others to start no {}",
+            last.service
         ))
     }
 

@@ -76,8 +76,8 @@ pub struct State {
     pub side_actions: Vec<SideAction>,
     /// True once the action that a step offers has succeeded.
     pub has_taken_offer: bool,
-    /// Hosts whose service manager could not block a start.
-    pub unenforced_blocks: Vec<HostName>,
+    /// Hosts whose service manager could not block a start, each with the step that tried it.
+    pub unenforced_blocks: Vec<(HostName, StepId)>,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// The steps with an agreed answer over which the session has gone back.

@@ -125,6 +125,13 @@ impl DrillRules for Aurora {
         )
     }
 
+    fn unpredicted_loss(&self, state: &State) -> Option<u64> {
+        u64_member(
+            register_outputs(state, "happened").next()?,
+            "gone_unpredicted",
+        )
+    }
+
     fn surprise_names(&self) -> Option<SurpriseNames> {
         Some(SurpriseNames {
             hosts: ["s1", "s2", "s3"],

@@ -61,9 +61,15 @@ pub(super) fn at_start(outputs: &Value) -> Option<Loss> {
 }
 
 pub(super) fn counted(outputs: &Value, predicted: Option<&Value>) -> Loss {
+    let may_be_moved = count_or_zero(outputs, "gone_unpredicted") > 0
+        && predicted.is_some_and(|predicted| !text(predicted, "goes_on").is_empty());
     Loss {
         amount: describe_gone(outputs),
-        headline: describe_losses(outputs),
+        headline: describe_losses(outputs)
+            + &text_if(
+                may_be_moved,
+                ". A resumed drain or update may explain the unexpected loss",
+            ),
         unknown: non_empty(text(outputs, "unknown")),
         restarts: describe_restarts(outputs),
         is_as_predicted: was_compared(outputs).then(|| text(outputs, "as_predicted") == "yes"),

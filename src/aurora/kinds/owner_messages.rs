@@ -33,7 +33,7 @@ impl Duty {
             Self::CheckUpdate => format!("its update may go on, and kill more tasks. Check it with `aurora update info {cluster}/{job}`"),
             Self::RepeatChange => "its latest changes are lost. Make them again, unless they were a mistake".to_owned(),
             Self::SetQuota => "the latest change of this role's quota is lost. Have it set again".to_owned(),
-            Self::Deploy => "its tasks keep running, but Aurora may have an older configuration. Deploy it again".to_owned(),
+            Self::Deploy => "its running tasks are adopted, perhaps with an older configuration. A drain can still restart them. Deploy it again".to_owned(),
         }
     }
 

@@ -187,7 +187,8 @@ impl State {
             && (report.outputs.get(crate::ENFORCED_OUTPUT) == Some(&Value::Bool(false))
                 || crate::old_journals::is_unenforced_block(&report.seen))
         {
-            self.unenforced_blocks.push(attempt.host.clone());
+            self.unenforced_blocks
+                .push((attempt.host.clone(), attempt.step.clone()));
         }
         let service_change = ServiceChange::from_action(
             &attempt.kind,

@@ -89,6 +89,16 @@ impl DialogContent for OwnerMessages {
             doc.width,
             Some(PageItem::ListEntry(self.selected)),
         );
+        let losses = crate::report::status::Losses::new(scene.state());
+        if losses
+            .happened()
+            .is_some_and(|happened| happened.loss.is_as_predicted == Some(false))
+        {
+            doc.text(
+                TextRole::Warn,
+                "These messages come from the prediction. The result differs: see the report.",
+            );
+        }
         if let Some(file) = describe_file(scene.state()) {
             doc.text(TextRole::Dim, &file);
             doc.gap();

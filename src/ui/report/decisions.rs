@@ -75,12 +75,9 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
 
 /// The title of a completed step. It must not claim a block that the service manager lacks.
 pub(super) fn done_title(state: &State, model: &runbook::model::Step) -> String {
-    let blocks = model
-        .action_kinds()
-        .any(|kind| matches!(kind.role(), Some(runbook::kind::Role::Blocks { .. })));
-    match state.unblockable_hosts().filter(|_| blocks) {
+    match state.unblockable_hosts(|_, step| *step == model.id) {
         Some(hosts) => format!(
-            "{} (NOT possible on {hosts}: only a file warned)",
+            "{} (starts could NOT be blocked on {hosts}: only a file warned)",
             model.title
         ),
         None => model.title.clone(),

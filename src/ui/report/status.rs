@@ -180,7 +180,12 @@ impl SessionSummary {
             means: coming.first().and_then(|clock| clock.consequences.clone()),
             may_start: held_down
                 .iter()
-                .filter(|host| state.unenforced_blocks.contains(host))
+                .filter(|host| {
+                    state
+                        .unenforced_blocks
+                        .iter()
+                        .any(|(open, _)| open == *host)
+                })
                 .cloned()
                 .collect(),
             held_down,

@@ -251,9 +251,18 @@ fn write_body(
             &step_page::time_limit_text(state, step, model),
         );
     }
+    let this = runbook::model::ConfirmedWith::Step(model.id.clone());
+    let has_agreed_step = state
+        .runbook()
+        .all_steps()
+        .any(|later| later.may_be_agreed() && later.when.is_none() && later.with.contains(&this));
     let covered = pending_decision::covered_step_titles(state, &model.id);
     if !covered.is_empty() && model.decision.is_some() && model.danger > Danger::Reads {
-        doc.labelled("then  ", TextRole::Dim, &covered.join(" \u{b7} "));
+        doc.labelled(
+            "then  ",
+            TextRole::Dim,
+            &(covered.join(" \u{b7} ") + only_if(has_agreed_step, " \u{b7} more of the plan")),
+        );
     }
 }
 

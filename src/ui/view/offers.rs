@@ -142,7 +142,7 @@ fn write_pick_list(
         .take(WARNINGS_MAX)
     {
         doc.labelled(
-            &format!("with {}  ", selected.unwrap_or(0) + 1),
+            &format!("answer {}:  ", selected.unwrap_or(0) + 1),
             *role,
             line,
         );
@@ -172,7 +172,7 @@ pub fn write_selected_details(
     let mut details = Doc::with_selection(doc.theme, doc.width, None);
     if let InputKind::Pick { show, .. } = &input.kind {
         let entries = pick_list::entries(state, input);
-        let mut label = format!("with {}  ", index + 1);
+        let mut label = format!("answer {}:  ", index + 1);
         for (line, role) in pick_list::details(
             entries.get(index)?,
             show,
@@ -186,7 +186,7 @@ pub fn write_selected_details(
     } else {
         let text =
             context.render_if_known(context.offered_choices(input).get(index)?.details.as_ref())?;
-        details.optional_fact(&format!("with {}  ", index + 1), text.trim());
+        details.optional_fact(&format!("answer {}:  ", index + 1), text.trim());
         // A few lines of a list would mislead.
         (doc.len() + details.len() < height).then(|| doc.gap())?;
     }

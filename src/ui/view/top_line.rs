@@ -60,7 +60,11 @@ fn clock_texts(scene: Scene<'_>, space: usize) -> Vec<ClockText> {
     let end = model::end_time(state).unwrap_or(scene.situation.now);
     let mut upcoming = active_countdowns(state);
     upcoming.sort_by_key(|clock| clock.at_ms);
-    let incident = clock(end.since(state.session.opened_at));
+    let incident = clock(if state.is_over() {
+        text::words::clock_difference_ms(state.session.opened_at.utc_ms, end.utc_ms)
+    } else {
+        end.since(state.session.opened_at)
+    });
     let step = scene.shown_step().and_then(|(step, _)| {
         let from = model::waiting_since(state, step)?;
         Some((

@@ -30,7 +30,7 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
     } = &status;
     ensure(
         state
-            .unblockable_hosts()
+            .unblockable_hosts(|_, _| true)
             .is_none_or(|hosts| hosts == HOSTS[2]),
         "hosts that cannot block a start",
     )?;

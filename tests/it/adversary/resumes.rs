@@ -174,7 +174,10 @@ fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
             "Starts cannot be blocked on s3",
         );
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
-        assert!(brief.contains("NOT possible on s3"), "{brief}");
+        assert!(brief.contains("NOT be blocked on s3"), "{brief}");
+        walk.reach(&answers(Scenario::CorruptLog), "choose-backup");
+        let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(brief.contains("Unblock the schedulers;"), "{brief}");
     });
 }
 

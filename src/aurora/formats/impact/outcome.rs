@@ -265,10 +265,7 @@ impl RestoreOutcome {
                 self.killed_assigned,
                 "killed because their status came too late (ASSIGNED in the backup)",
             ),
-            (
-                self.gone_unpredicted.count,
-                "GONE that should have been kept",
-            ),
+            (self.gone_unpredicted.count, "lost UNEXPECTEDLY"),
         ];
         let parts = parts.iter().filter(|(count, _)| *count > 0);
         let parts: Vec<String> = parts

@@ -126,7 +126,7 @@ fn describe_details(
     impact: &aurora::impact::RestoreImpact,
     setbacks: &BTreeSet<Setback>,
 ) -> String {
-    const LINES_MAX: usize = 8;
+    const LINES_MAX: usize = 12;
     let jobs = crate::impact::jobs_with_kills(impact);
     let kills = jobs.iter().map(|(job, kills)| {
         format!(
