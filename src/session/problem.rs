@@ -111,7 +111,14 @@ impl State {
             .reopen_reason
             .as_ref()
             .filter(|_| super::block_reasons(self, &step.id, now).is_empty())?;
-        let found = (ProblemKind::Outdated, text::words::capitalized(why));
+        let detail = match &step.reopened_before {
+            Some(rerun) => format!(
+                "“{}” has run again, and passed. The finding from before that: {why}",
+                self.step_title(rerun)
+            ),
+            None => text::words::capitalized(why),
+        };
+        let found = (ProblemKind::Outdated, detail);
         Some(self.with_remedies(step, model, found, now))
     }
 

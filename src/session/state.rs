@@ -170,6 +170,8 @@ pub struct StepState {
     pub closed_at: Option<Stamp>,
     /// Why it has to run again, if it was already completed.
     pub reopen_reason: Option<String>,
+    /// The last earlier step that ran again after that reason was found.
+    pub reopened_before: Option<StepId>,
     /// True once someone has confirmed that Firstlight runs it.
     pub confirmed: bool,
     /// True if its phrase was typed before the last resume: then it must be typed again before a failed action runs
@@ -711,6 +713,7 @@ impl StepState {
             is_unattended: false,
             is_cut_off: false,
             reopen_reason: None,
+            reopened_before: None,
             confirmed: false,
             phrase_predates_resume: false,
             prompt_seq: 0,

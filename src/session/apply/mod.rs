@@ -247,9 +247,7 @@ impl State {
                     .is_some_and(|step| step.reopen_reason.is_some())
                 {
                     self.restart_gates(at);
-                    for drift in &mut self.drift {
-                        drift.before_rerun = Some(step.clone());
-                    }
+                    self.date_older_findings(step);
                 }
             }
             Event::StepSkipped { step, reason } => {

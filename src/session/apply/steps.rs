@@ -83,7 +83,7 @@ impl State {
                 }
                 step.closed_at = None;
                 (step.confirmed, step.phrase_predates_resume) = (false, false);
-                step.reopen_reason = Some(why.to_owned());
+                (step.reopen_reason, step.reopened_before) = (Some(why.to_owned()), None);
                 step.prompt_seq = seq;
             } else if position > reopened && matches!(step.status, StepStatus::Ready) {
                 Arc::make_mut(step).status = StepStatus::Locked;
@@ -95,6 +95,18 @@ impl State {
         self.mark_service_changes_for_repeat(id, hosts);
         self.reset_settling_rows(id, hosts);
         Ok(())
+    }
+
+    /// Findings from before a step ran again must not read as its new result.
+    pub(super) fn date_older_findings(&mut self, rerun: &StepId) {
+        for drift in &mut self.drift {
+            drift.before_rerun = Some(rerun.clone());
+        }
+        for step in &mut self.steps {
+            if step.reopen_reason.is_some() && !step.is_closed() {
+                Arc::make_mut(step).reopened_before = Some(rerun.clone());
+            }
+        }
     }
 
     /// Resets the finished rows of active steps that settle a reopened step, so that they run again after it. A point

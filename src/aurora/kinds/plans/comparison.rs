@@ -246,7 +246,7 @@ impl Comparison {
                     .is_some_and(|(now, then)| now < then) =>
             {
                 format!(
-                    "It now also lacks earlier changes, perhaps because a backup is damaged. You can still {}",
+                    "It may now also lack earlier changes, perhaps because a backup is damaged. You can still {}",
                     now.describe()
                 )
             }

@@ -151,7 +151,7 @@ impl PlanFile {
         let deploy_again: Vec<_> = offer.adopts.iter().map(clean::line).collect();
         let members = json!({
             "name": format!("{}-{mark}-{}", base["name"].as_str().unwrap_or_default(), if self.is_plain() { "paused" } else { "replayed" }),
-            "replayed": offer.what.clone() + &text_if(offer.has_holes, " (not every change could be read)"),
+            "replayed": offer.what.clone() + &text_if(offer.has_holes, " (other changes are unknown)"),
             "saves": self.costs.saves(plain),
             "amended": { "changes": self.page(), "deploy_again": deploy_again },
             "impact": impact, "kills": offer.kills, "problems": self.problems,
