@@ -524,6 +524,7 @@ phases:
         confirm: key
         with: choose
         idempotent: true
+        settles: [hold]
         undo: { unneeded: "the next step starts them" }
         do:
           - service: { release: { service: etcd, beside: "{{ host.data_dir }}" } }

@@ -63,7 +63,7 @@
       say: the log's lock is free
 
 - id: hold
-  title: Block the start of every scheduler
+  title: Block starts where that is possible
   why: >-
     A scheduler must not start while its log is being replaced, because its vote would be worthless. Blocking the
     start also stops a supervisor, a reboot or a colleague. Not every service manager can block it.

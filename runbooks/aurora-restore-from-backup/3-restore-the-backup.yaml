@@ -324,7 +324,7 @@
   danger: reads
   checklist:
     - id: owners-told
-      text: The owners of the jobs know that at least the changes since then are lost.
+      text: The owners of the jobs know that any change since then is lost, and that earlier ones may be.
   confirm: { type: "restore an old backup of {{ cluster.name }}" }
 
 - id: copy-backup

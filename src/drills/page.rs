@@ -88,14 +88,18 @@ pub fn lines(
         };
         page.field("lesson", fault.best_recovery.clone() + caveat);
     }
-    for (number, surprise) in record.surprises.iter().enumerate() {
-        if record.happened.iter().all(|done| done.number != number) {
-            let name = serde_json::json!(surprise.what);
-            page.field(
-                "not played",
-                format!("the surprise {name}: its moment never came in this recovery"),
-            );
-        }
+    // A file can plan the same surprise once for each way to recover.
+    let unplayed: std::collections::BTreeSet<_> = record
+        .surprises
+        .iter()
+        .filter(|planned| record.happened.iter().all(|done| done.what != planned.what))
+        .map(|planned| serde_json::json!(planned.what).to_string())
+        .collect();
+    for name in unplayed {
+        page.field(
+            "not played",
+            format!("the surprise {name}: its moment never came in this recovery"),
+        );
     }
     add_timeline(&mut page, debrief);
     page.section(

@@ -541,3 +541,13 @@ fn some_surprises_are_refused_in_unattended_drills() {
         None
     );
 }
+
+#[test]
+fn a_surprise_with_two_moments_is_played_if_one_came() {
+    let mut drill = Drill::new();
+    drill.record.surprises =
+        super::surprise::find("next-person", &super::fault::DrillSystem::default(), 1).unwrap();
+    assert_eq!(drill.page().matches("not played").count(), 1);
+    drill.trigger(SurpriseKind::SessionKilled, None, None);
+    assert!(!drill.page().contains("not played"));
+}

@@ -184,7 +184,7 @@ impl State {
             }
             0 => "ends the session; shows first what that does".to_owned(),
             changes => format!(
-                "undoes {}; shows them first",
+                "tries to undo {}; asks first",
                 count(changes as u64, "change")
             ),
         };

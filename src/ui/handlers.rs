@@ -326,10 +326,7 @@ pub fn ask_colleague(state: &State, ui: &mut UiState) {
     let Some(favour) = state.favours().next() else {
         return ui.show_message(&messages::not_available("colleague"));
     };
-    ui.show_message(&format!(
-        "you have asked a colleague {}; that takes some seconds",
-        favour.say
-    ));
+    ui.show_message(&format!("you have asked a colleague {}", favour.say));
     ui.send(Command::AskColleague { host: favour.host });
 }
 

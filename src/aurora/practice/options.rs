@@ -105,7 +105,7 @@ scenarios! {
     "stale-backup" StaleBackup "the log is damaged, and the newest backup is nine hours old" {
         fault: "The replicated log was damaged on every scheduler, and the newest backup was nine hours old.",
         best_recovery: "Restore the newest backup with the log's later changes, and tell the owners first. An alert on \
-            old backups would have prevented the rest of the loss.",
+            old backups limits what such a restore can lose.",
         loses_nothing: false,
     }
     /// One host does not answer, and the others have lost their log.

@@ -277,17 +277,23 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
         let mut by_host = BTreeMap::new();
         for change in state.service_changes.iter() {
             if change.service == last.service && state.exclusion(&change.host).is_none() {
-                by_host.insert(&change.host, change.is_start);
+                let how = match (change.is_start, change.changed_nothing) {
+                    (true, false) => "was started by this session",
+                    (true, true) => "was found running",
+                    (false, false) => "was STOPPED by this session",
+                    (false, true) => "was found STOPPED",
+                };
+                by_host.insert(&change.host, how);
             }
         }
-        for (on, how) in [(false, "was STOPPED"), (true, "was started")] {
-            let hosts = by_host
-                .iter()
-                .filter_map(|(host, is_on)| (*is_on == on).then_some(host))
-                .joined(", ");
-            if !hosts.is_empty() {
-                parts.push(format!("{} {how} by this session on {hosts}", last.service));
-            }
+        for (how, hosts) in
+            crate::compose::grouped(by_host.into_iter().map(|(host, how)| (how, host)))
+        {
+            parts.push(format!(
+                "{} {how} on {}",
+                last.service,
+                hosts.iter().joined(", ")
+            ));
         }
     }
     if let Some((at, seen)) = last_count(state) {
@@ -528,9 +534,11 @@ fn describe_risks(
     }
     match state.open_change_count() {
         0 => {}
-        1 => risks.push("1 change stays on the cluster until this session undoes it".to_owned()),
+        1 => risks.push(
+            "1 change stays on the cluster until this session finishes or undoes it".to_owned(),
+        ),
         count => risks.push(format!(
-            "{count} changes stay on the cluster until this session undoes them"
+            "{count} changes stay on the cluster until this session finishes or undoes them"
         )),
     }
     risks.join("; ")

@@ -121,25 +121,29 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         page.text(strong("Stopped by this session:").plain(match to {
             Some(_) => format!(" {service}, from {from}. It served again at {until}, after {lasted}."),
             None if summary.over => format!(" {service}, since {from}. No check had seen it serve again when the session ended, {lasted} later."),
-            None if report.remains.left_stopped.is_none() => format!(" {service}, from {from}. It has been started again."),
-            None => format!(" {service}, since {from} ({lasted} so far)."),
+            None if summary.is_kept_down => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),
+            None => format!(" {service}, from {from}. The final checks have not ended yet."),
         }));
     }
     let waited: u64 = report.steps.iter().filter_map(|step| step.waited_ms).sum();
-    let drivers = report
-        .presences
-        .iter()
-        .map(|presence| format!("{} on {}", presence.operator, presence.machine));
+    let drivers = report.presences.iter().map(|presence| {
+        format!(
+            "{}{} on {}",
+            only_if(report.practice, "the login "),
+            presence.operator,
+            presence.machine
+        )
+    });
     let people = report.drill.iter().flat_map(|drill| drill.people.clone());
     let has_people = people.clone().next().is_some();
     let drivers = people.chain(drivers.filter(|_| !has_people));
     let last = summary.ended.as_ref().unwrap_or(&report.last);
     page.text(plain(format!(
-        "{} {}to {}: {}{}. Driven by {}.",
+        "{} to {}: {}{}{}. Driven by {}.",
         utc_time(report.began.utc_ms),
-        only_if(!summary.over, "so far "),
         report.clock(last),
         duration(clock_difference_ms(report.began.utc_ms, last.utc_ms)),
+        only_if(!summary.over, " so far"),
         // It lacks the time on problem pages. A debrief has its own, more exact times.
         only_if(
             report.drill.is_none(),
@@ -307,7 +311,7 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
         let what = if summary.over {
             what.plain(" To undo it, in this order:")
         } else {
-            let by_hand = " continues the session, which undoes it. Only if nobody can resume it, undo it by hand, in this order:";
+            let by_hand = " continues the session, which finishes or undoes it. Only if nobody can resume it, undo it by hand, in this order:";
             what.plain(" ").code(resume).plain(by_hand)
         };
         page.notice(Tone::Bad, what);

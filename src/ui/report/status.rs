@@ -93,6 +93,9 @@ pub struct SessionSummary {
     /// The session that followed with another runbook. Only the report has this: it comes from the session's directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub continued_in: Option<String>,
+    /// True while this session keeps the cluster down.
+    #[serde(skip)]
+    pub is_kept_down: bool,
     /// Events that are still to come, because nobody waited for them.
     #[serde(skip)]
     pub coming: Vec<Countdown>,
@@ -168,6 +171,7 @@ impl SessionSummary {
             outcome,
             abandoned: None,
             continued_in: None,
+            is_kept_down: state.describe_downtime().is_some(),
             service,
             no_way_back: past_return.map(|model| model.title.clone()),
             undecided: state
@@ -582,7 +586,7 @@ impl Losses {
         if owners.is_empty() || self.to_act.is_empty() {
             return owners;
         }
-        format!("everyone who has to act. Owners of killed tasks: {owners}")
+        format!("everyone who has to act, and the owners of killed tasks: {owners}")
     }
 
     /// The jobs whose running tasks were adopted.

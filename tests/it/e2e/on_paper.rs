@@ -89,7 +89,7 @@ fn the_printed_plan_recovers_a_lost_log() {
         looked_up: Vec::new(),
     };
     reader.follow("Stop every scheduler");
-    reader.follow("Block the start of every scheduler");
+    reader.follow("Block starts where that is possible");
     let (flags, _) = reader.follow("Isolate the schedulers from Mesos");
     let flag = |name| {
         flags

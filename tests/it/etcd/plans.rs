@@ -163,3 +163,28 @@ fn the_debrief_of_a_lost_member_covers_its_replacement() {
         );
     }
 }
+
+#[test]
+#[ignore = "long"]
+fn before_the_start_the_report_says_down_and_lists_no_lifted_block() {
+    if !installed() {
+        return;
+    }
+    let rig = crate::e2e::rig::Rig::bare();
+    let args = ["drill", "etcd", "--scenario", "lost-quorum", "--names", "A"];
+    let mut terminal =
+        crate::screen::Terminal::run(crate::screen::program(&args, rig.state()), (40, 120));
+    terminal.wait("Enter accepts 3 consequences");
+    terminal.press("\r");
+    terminal.follow_until(|text| text.contains("type to confirm: start"));
+    let [report, brief] = ["report", "brief"].map(|command| rig.run(&[command, "last"]).out);
+    terminal.follow_until(|text| text.contains("The session is over"));
+    terminal.press("q");
+    assert_eq!(terminal.code(), 0);
+    assert!(brief.contains("found STOPPED on m2, m3"), "{brief}");
+    let (page, _) = report.split_once("Step by step").unwrap();
+    assert!(
+        page.contains("still DOWN") && !page.contains("data.held"),
+        "{page}"
+    );
+}

@@ -281,6 +281,13 @@ pub fn describe_replica(summary: &ReplicaSummary) -> String {
         .map_or_else(|| "unknown status".to_owned(), |status| status.to_string());
     let holds = match summary.content.replay {
         ReplayOutcome::EmptyByLoss if !view.certain => "parts of a snapshot",
+        ReplayOutcome::Blank
+            if view.written_actions() == 0
+                && summary.salvage.learned > 0
+                && summary.first_damage().is_some() =>
+        {
+            "no entry that Mesos can read"
+        }
         ReplayOutcome::Blank if view.written_actions() == 0 => "blank",
         replay => describe_replay(replay),
     };
