@@ -110,7 +110,7 @@ fn the_printed_plan_recovers_a_lost_log() {
     for title in [
         "Rename the log of every replica",
         "Prove that every",
-        "Block the start",
+        "Block starts again",
         "Initialize every replica",
         "Unblock",
         "Start every scheduler",
