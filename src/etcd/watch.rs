@@ -42,7 +42,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                 });
             };
             let watch = async {
-                if matches!(state.downtime(), Some((_, true))) {
+                if state.describe_downtime().is_some() {
                     show("in recovery");
                     return std::future::pending().await;
                 }
@@ -57,7 +57,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
             // A start or a stop makes the last answers outdated.
             tokio::select! {
                 () = watch => {}
-                is_open = async { snapshots.wait_for(|now| now.state.service_changes.len() != state.service_changes.len()).await.is_ok() } => if !is_open { return },
+                is_open = async { snapshots.wait_for(|now| now.state.service_changes.len() != state.service_changes.len() || now.state.is_over() != state.is_over()).await.is_ok() } => if !is_open { return },
             }
         }
     }))

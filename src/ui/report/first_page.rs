@@ -315,6 +315,15 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
             what.plain(" ").code(resume).plain(by_hand)
         };
         page.notice(Tone::Bad, what);
+        if remains
+            .changed
+            .iter()
+            .any(|entry| entry.open && entry.moves_back)
+        {
+            page.text(strong(
+                "Before you move a directory, stop the service that uses it on every host.",
+            ));
+        }
         page.push(ReportBlock::Ordered(to_undo));
     }
     for excluded in &remains.left_out {

@@ -19,7 +19,7 @@ use crate::{
     model::{self, is_done},
 };
 use runbook::{
-    kind::{ReportRole, loss::Loss},
+    kind::{ReportRole, Role, loss::Loss},
     model::{Danger, DecisionScreen, HostName, Step},
     plan::describe_on,
 };
@@ -447,6 +447,9 @@ pub struct ChangeEntry {
     /// True if it is still in place and should not stay.
     pub open: bool,
     pub status: String,
+    /// True if its undo puts renamed data back.
+    #[serde(skip)]
+    pub moves_back: bool,
 }
 
 impl ChangeEntry {
@@ -481,6 +484,7 @@ impl ChangeEntry {
             by_hand: entry.by_hand(state),
             open,
             status,
+            moves_back: matches!(entry.kind.role(), Some(Role::Restores { .. })),
         }
     }
 }

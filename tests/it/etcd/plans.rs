@@ -184,7 +184,9 @@ fn before_the_start_the_report_says_down_and_lists_no_lifted_block() {
     assert!(brief.contains("found STOPPED on m2, m3"), "{brief}");
     let (page, _) = report.split_once("Step by step").unwrap();
     assert!(
-        page.contains("still DOWN") && !page.contains("data.held"),
+        page.contains("still DOWN")
+            && page.contains("stop the service that uses it")
+            && !page.contains("data.held"),
         "{page}"
     );
 }
