@@ -346,8 +346,11 @@ impl DebriefBuilder<'_> {
                     .filter(|row| row.status.is_stopped()) =>
             {
                 let what = match row.silent_host() {
-                    // Firstlight has read it again by itself.
-                    _ if self.state.resumed_at == Some(at) => return,
+                    // It follows from the record before, such as a resume or a repeated step. Nobody chose it.
+                    None if self.state.last_event_at == at => {
+                        self.waits.take_ms(step);
+                        return;
+                    }
                     // Asking the colleague was the decision.
                     Some(silent) if self.favours.iter().any(|(_, host, _)| host == silent) => {
                         self.waits.take_ms(step);

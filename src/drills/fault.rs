@@ -33,6 +33,8 @@ pub struct DrillFault {
     pub least_loss: LeastLoss,
     /// True if the diagnosis leads into another runbook.
     pub needs_other_runbook: bool,
+    /// True if nothing else is left to restore.
+    pub needs_newest_backup: bool,
     /// With a seed of its own, it is never drawn by chance.
     pub own_seed: Option<u64>,
     pub has_dead_host: bool,

@@ -157,10 +157,10 @@ fn plan_drill(sessions: &SessionStore, args: &DrillArgs) -> anyhow::Result<Drill
     let seed = match args.seed {
         Some(seed) => seed,
         None if let Some(wanted) = &wanted => choose_seed(system, wanted)?,
-        None => draw_seed(
+        None => draw_winnable_seed(
             system,
             list::last_fault(sessions, system).as_ref(),
-            args.surprises.is_some(),
+            args.surprises.as_deref(),
         )?,
     };
     let fault = DrillFault::from_seed(system, seed)?;
@@ -179,6 +179,28 @@ fn plan_drill(sessions: &SessionStore, args: &DrillArgs) -> anyhow::Result<Drill
         },
         ..DrillRecord::default()
     })
+}
+
+/// Draws a seed whose surprises leave something to restore.
+fn draw_winnable_seed(
+    system: &DrillSystem,
+    last: Option<&DrillFault>,
+    surprises: Option<&str>,
+) -> anyhow::Result<u64> {
+    let Some(from) = surprises else {
+        return draw_seed(system, last, false);
+    };
+    let seed = draw_seed(system, last, true)?;
+    let fault = DrillFault::from_seed(system, seed)?;
+    let planned = surprise::find(from, system, seed)?;
+    if fault.needs_newest_backup
+        && planned
+            .iter()
+            .any(|surprise| surprise.what == SurpriseKind::NewestBackupDamaged)
+    {
+        return draw_seed(system, Some(&fault), true);
+    }
+    Ok(seed)
 }
 
 /// Explains the drill, and asks who takes part.

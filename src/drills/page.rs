@@ -81,7 +81,9 @@ pub fn lines(
             .incidents
             .iter()
             .any(|incident| incident.kind == Some(SurpriseKind::NewestBackupDamaged));
-        let caveat = if is_damaged {
+        let caveat = if is_damaged && fault.needs_newest_backup {
+            " The surprise damaged the only one. After that, only a copy from elsewhere helps."
+        } else if is_damaged {
             " If a step rejects a damaged backup, take the next best one."
         } else {
             ""
@@ -311,12 +313,12 @@ fn describe_incident(event: &Incident) -> String {
         Some(SurpriseKind::SessionKilled) => {
             ("The next person continued it", "Nobody continued it")
         }
-        Some(SurpriseKind::NewestBackupDamaged) => ("A step noticed it", "That held up no step"),
         _ => ("A step noticed it", "No step noticed it"),
     };
     let notice = match (event.kind, event.noticed_ms) {
         // It is unknown which records belong to it.
-        (Some(SurpriseKind::Damage) | None, _) => String::new(),
+        (Some(SurpriseKind::Damage) | None, _)
+        | (Some(SurpriseKind::NewestBackupDamaged), None) => String::new(),
         (_, Some(ms)) => format!(" {noticed} after {}.", duration(ms)),
         (_, None) => format!(" {missed}."),
     };

@@ -274,7 +274,7 @@ fn a_damaged_backup_is_never_recommended() {
     drill.trigger(SurpriseKind::NewestBackupDamaged, None, Some("b3"));
     drill.restore("b2");
     assert_eq!(drill.debrief().deviations, []);
-    assert!(drill.page().contains("If a step rejects"));
+    assert!(drill.page().contains("The surprise damaged"));
 
     // Nobody could know about the damage yet.
     let mut drill = Drill::new();
@@ -291,7 +291,6 @@ fn a_damaged_backup_is_never_recommended() {
         drill.debrief().deviations.first().unwrap().recommended,
         "b2"
     );
-    assert!(drill.page().contains("damaged backup"));
 }
 
 #[test]
@@ -550,4 +549,15 @@ fn a_surprise_with_two_moments_is_played_if_one_came() {
     assert_eq!(drill.page().matches("not played").count(), 1);
     drill.trigger(SurpriseKind::SessionKilled, None, None);
     assert!(!drill.page().contains("not played"));
+}
+
+#[test]
+fn chance_never_damages_the_only_snapshot() {
+    let system = super::fault::DrillSystem::parse("etcd").unwrap();
+    let other = super::fault::DrillFault::from_name(&system, "lost-quorum").unwrap();
+    let seed = super::draw_winnable_seed(&system, Some(&other), Some("damaged-backup")).unwrap();
+    assert_eq!(
+        super::fault::DrillFault::from_seed(&system, seed).unwrap(),
+        other
+    );
 }

@@ -65,6 +65,7 @@ impl DrillRules for Etcd {
                 fault.own_seed = Some(5_281_937_460);
                 fault.complaint = "The billing team reports that its namespace is gone.";
             }
+            fault.needs_newest_backup = fault.name == ALL_LOST;
             fault.needs_other_runbook = fault.name == LOST_MEMBER;
         }
         Ok(faults)

@@ -56,6 +56,7 @@ impl From<Scenario> for DrillFault {
                 LeastLoss::Found
             },
             needs_other_runbook: false,
+            needs_newest_backup: false,
             complaint: if scenario == Scenario::KilledJobs {
                 "Several teams report that their jobs are gone."
             } else {

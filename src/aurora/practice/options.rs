@@ -79,7 +79,7 @@ scenarios! {
     /// Every replica is damaged, and no log can be recovered.
     "corrupt-log" CorruptLog "every scheduler's log is damaged; only a backup helps" {
         fault: "The replicated log was damaged on every scheduler, and could not be recovered.",
-        best_recovery: "Restore the newest backup with the log's later changes. It loses only tasks that no readable entry knows.",
+        best_recovery: "Restore the newest backup with the log's later changes. It loses the tasks and changes that no readable entry knows.",
         loses_nothing: false,
     }
     /// One replica still has everything, the others have nothing. No leader can serve.
@@ -92,7 +92,7 @@ scenarios! {
     /// All replicas vote, but a damaged entry crashes every leader.
     "flapping" Flapping "a damaged entry crashes every new leader" {
         fault: "All replicas voted, but one damaged entry of the log crashed every new leader.",
-        best_recovery: "Restore the newest backup with the log's later changes. It loses only tasks that no readable entry knows.",
+        best_recovery: "Restore the newest backup with the log's later changes. It loses the tasks and changes that no readable entry knows.",
         loses_nothing: false,
     }
     /// Every log directory is gone.
