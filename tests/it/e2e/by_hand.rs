@@ -80,16 +80,20 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     );
 
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
-    terminal.wait("resumed: ");
-    // The wizard first lists what has changed, as soon as it finds the changes.
-    for _ in 0..40 {
-        terminal.press("\u{1b}");
-        terminal.press("A");
-        if terminal.text().contains("Type “abort”") {
-            break;
+    terminal.wait("resumed");
+    // Pages change while earlier results are checked, and a dialog drops keys until it is drawn.
+    for _ in 0..100 {
+        let keys = match terminal.text() {
+            text if text.contains("> abandon") => break,
+            text if text.contains("Type “abort”") => ["\u{15}", "abandon"],
+            _ => ["\u{1b}", "A"],
+        };
+        for keys in keys {
+            terminal.press(keys);
         }
     }
-    terminal.press("abandon\t");
+    terminal.wait("> abandon");
+    terminal.press("\t");
     terminal.confirm("it was committed by hand");
     terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("q");
