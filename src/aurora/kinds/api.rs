@@ -658,7 +658,7 @@ impl ChangeSender<'_> {
             ))),
             CommitOutcome::NotCommitted { text } => failed(format!("not committed: {text}")),
             CommitOutcome::Unknown { why } => in_doubt(format!(
-                "{why}; it was probably committed, and is not sent again"
+                "{why}; it may be committed, and is not sent again before that is known"
             )),
         }
     }

@@ -171,10 +171,16 @@ fn start_or_resume(rig: &Rig, answers: &str) -> Running {
 fn assert_recovered_once(rig: &Rig, before: &Before) {
     before.assert_recovered(rig);
     rig.verify();
-    assert_eq!(
-        log_lines(rig, "] commitRecovery("),
-        1,
-        "commits that reached a scheduler"
+    // After a kill between two starts, one replica runs alone and raises its promise. If it then misses the election, it
+    // rejects the leader's next write, and the commit has to be repeated.
+    let rejected = log_lines(
+        rig,
+        "commitRecovery() org.apache.aurora.scheduler.storage.Storage$StorageException: Exclusive write promise lost",
+    );
+    let commits = log_lines(rig, "] commitRecovery(");
+    assert!(
+        (1..=1 + rejected).contains(&commits),
+        "{commits} commits, {rejected} rejected"
     );
     for scheduler in &rig.cluster().plan().schedulers {
         let log = rig.cluster().layout().home(&scheduler.name).log_dir();
