@@ -66,7 +66,7 @@ pub struct FrameworkCheck {
     /// Description.
     pub words: String,
     /// When the master removes it if no scheduler returns, in milliseconds since the epoch. Known only if it is
-    /// known when the last scheduler was stopped.
+    /// known when the last scheduler was stopped. It is earlier if none was registered then.
     pub removed_at_ms: Option<i64>,
     /// Description of the removal; `null` while a scheduler is registered.
     #[serde(default)]
@@ -122,11 +122,11 @@ pub(super) fn check(backup: &BackupSide, live: &LiveSide) -> FrameworkCheck {
             registered_ms: other.registered_ms,
         })
         .collect();
-    let deadline = listed_framework.and_then(|framework| framework.removal(live.stopped_ms));
     let removed_at_ms = live
         .stopped_ms
-        .and(deadline)
-        .and_then(|deadline| deadline.earliest_ms);
+        .and_then(|ms| listed_framework?.removal(Some(ms))?.earliest_ms);
+    // A broken cluster has lost its last scheduler before the stop.
+    let deadline = listed_framework.and_then(|framework| framework.removal(None));
     let awaits_scheduler = matches!(fate, FrameworkFate::Disconnected | FrameworkFate::Recovered);
     let removal = awaits_scheduler.then(|| describe_removal(deadline, live.at_ms));
     FrameworkCheck {

@@ -561,10 +561,9 @@ fn the_time_of_framework_removal_is_reported_as_far_as_known() {
         "{words}"
     );
     let stopped_ms = came_ms + weeks_ms;
-    assert_eq!(
-        said(stopped_ms + 1000, Some(stopped_ms)).0,
-        Some(stopped_ms + weeks_ms)
-    );
+    let (at, words) = said(stopped_ms + 1000, Some(stopped_ms));
+    assert_eq!(at, Some(stopped_ms + weeks_ms));
+    assert!(words.ends_with("so it may be soon"), "{words}");
 }
 
 #[test]
