@@ -24,6 +24,8 @@ pub(super) fn predicted(outputs: &Value) -> Loss {
                 .trim()
                 .trim_end_matches('.'),
         ),
+        how_to_stop: non_empty(&text(outputs, "drain_commands").replace('\n', " `"))
+            .map(|text| text + "`"),
         totals: totals(outputs, &predicted_kills(outputs)),
         to_act: texts(outputs, "to_act").map(str::to_owned).collect(),
         messages_file: non_empty(text(&outputs["messages_file"], "path")),
@@ -33,12 +35,25 @@ pub(super) fn predicted(outputs: &Value) -> Loss {
         changes: non_empty(text(outputs, "setbacks_text"))
             .map(plain)
             .into_iter()
+            .chain(extra_start_lines(outputs))
             .chain(reverted_lines(outputs, false))
             .collect(),
         details: prediction_lines(outputs),
         files: saved_files(outputs),
         ..Loss::default()
     }
+}
+
+/// The jobs that start more tasks than they lose.
+fn extra_start_lines(predicted: &Value) -> impl Iterator<Item = LossLine> {
+    list(predicted, "jobs").iter().filter_map(|job| {
+        let tasks = count(job, "starts")?.saturating_sub(count(job, "kills")?);
+        let what = format!(
+            " gets {} from the backup, which did not run before the restore",
+            words::count(tasks, "task")
+        );
+        (tasks > 0).then(|| LossLine::Named("jobs: ".to_owned(), text(job, "job").to_owned(), what))
+    })
 }
 
 /// The jobs that are gone, and the changes that are set back.
@@ -368,7 +383,7 @@ fn actual_lines(outputs: &Value, predicted: Option<&Value>) -> Vec<LossLine> {
     }
     if let Some(others @ 1..) = predicted.and_then(other_tasks) {
         lines.push(plain(format!(
-            "neither “killed” nor “kept” in the prediction: {others}; its table of tasks says why"
+            "tasks that were starting, ending or out of reach, and so had no fixed fate in the prediction: {others}; its table lists them"
         )));
     }
     lines.extend(
@@ -478,6 +493,22 @@ mod tests {
         assert!(
             format!("{details:?}").contains("in the prediction: 1;"),
             "{details:?}"
+        );
+    }
+
+    #[test]
+    fn revived_tasks_and_the_end_of_a_drain_are_named() {
+        let loss = predicted(&json!({
+            "jobs": [{ "job": "a/b/back", "kills": 0, "starts": 2 }, { "job": "a/b/same", "kills": 3, "starts": 3 }],
+            "drain_commands": crate::aftermath::drain_commands("west", &["h1".to_owned()]),
+        }));
+        assert!(
+            matches!(&*loss.changes, [LossLine::Named(_, job, what)] if job == "a/b/back" && what.contains("2 tasks"))
+        );
+        assert!(
+            loss.how_to_stop
+                .unwrap()
+                .ends_with(": `aurora_admin host_activate --hosts=h1 west`")
         );
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::impact::{jobs_with_kills, lost_jobs};
 use actions::prelude::*;
 use aurora::{
-    impact::{RestoreImpact, RevertedChange},
+    impact::{RestoreImpact, RevertedChange, TaskFate},
     replay::Setback,
 };
 use text::words::count;
@@ -17,6 +17,7 @@ const LISTED_MAX: usize = 50;
 enum Duty {
     Check { kills: u64 },
     Create { kills: u64 },
+    CheckRevived { tasks: u64 },
     ResumeUpdate,
     CheckUpdate,
     Deploy,
@@ -29,6 +30,7 @@ impl Duty {
         match self {
             Self::Check { kills } => format!("{} killed. Check its instances and its version", count(kills, "task")),
             Self::Create { kills } => format!("{} killed. The job is lost: create it again", count(kills, "task")),
+            Self::CheckRevived { tasks } => format!("Aurora restarts {} that had ended since the backup. Kill what should not run", count(tasks, "task")),
             Self::ResumeUpdate => format!("its update is paused until you run `aurora update resume {cluster}/{job}`"),
             Self::CheckUpdate => format!("its update may go on, and kill more tasks. Check it with `aurora update info {cluster}/{job}`"),
             Self::RepeatChange => "its latest changes are lost. Make them again, unless they were a mistake".to_owned(),
@@ -40,7 +42,7 @@ impl Duty {
     /// `None` if Aurora needs no help.
     fn verb(self) -> Option<&'static str> {
         Some(match self {
-            Self::Check { .. } => return None,
+            Self::Check { .. } | Self::CheckRevived { .. } => return None,
             Self::Create { .. } => "create",
             Self::ResumeUpdate => "resume the update of",
             Self::CheckUpdate => "check the update of",
@@ -83,6 +85,14 @@ impl<'a> OwnerMessages<'a> {
             gone.iter()
                 .map(|job| (job.as_str(), Duty::Create { kills: 0 })),
         );
+        duties.extend(impact.affected_jobs().filter_map(|job| {
+            // The others take the place of killed tasks.
+            let tasks = job
+                .counts
+                .get(TaskFate::Restarted)
+                .saturating_sub(job.counts.get(TaskFate::Killed));
+            (tasks > 0).then_some((job.job.as_str(), Duty::CheckRevived { tasks }))
+        }));
         duties.extend(impact.reverted.updates.items.iter().filter_map(|update| {
             let duty = match update.change {
                 RevertedChange::Stays => Duty::ResumeUpdate,
@@ -186,9 +196,28 @@ impl<'a> OwnerMessages<'a> {
 
 #[cfg(test)]
 mod tests {
-    use aurora::impact::{BackupSide, LiveSide, assess};
+    use aurora::impact::{BackupSide, JobGroup, LiveSide, assess};
 
     use super::{OwnerMessages, Setback};
+
+    #[test]
+    fn the_owner_of_revived_tasks_is_told() {
+        let mut impact = assess(
+            &BackupSide::default(),
+            &LiveSide::without_answers(String::new()),
+        );
+        let mut job = JobGroup {
+            job: "media/test/thumbs".to_owned(),
+            ..JobGroup::default()
+        };
+        job.counts = serde_json::from_str(r#"{"restarted": 3, "killed": 1}"#).unwrap();
+        impact.by_job.push(job);
+        let text = OwnerMessages::new("west", &impact, &[], &[]).file();
+        assert!(
+            text.contains("media/test/thumbs: Aurora restarts 2 tasks"),
+            "{text}"
+        );
+    }
 
     #[test]
     fn the_file_has_every_owner_and_the_lists_count_the_rest() {

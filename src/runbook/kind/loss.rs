@@ -19,6 +19,8 @@ pub struct Loss {
     pub goes_on: Option<String>,
     /// The same once the engineer has taken the offer of a waiting step.
     pub goes_on_after_offer: Option<String>,
+    /// How to end what goes on.
+    pub how_to_stop: Option<String>,
     /// Whether a count equals its prediction; `None` if they were not compared.
     pub is_as_predicted: Option<bool>,
     /// The most affected jobs.

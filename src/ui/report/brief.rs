@@ -132,7 +132,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
 /// A line of the status; nothing without a text. Instructions are never cut.
 fn line(label: &str, text: String) -> String {
     let mut text = clean::line(text);
-    if !matches!(label, "to do" | "next" | "to tell" | "to act")
+    if !matches!(label, "to do" | "next" | "to tell" | "to act" | "watch")
         && let Some((end, _)) = text.char_indices().nth(LINE_MAX)
     {
         text.truncate(end);

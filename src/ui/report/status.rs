@@ -15,7 +15,7 @@ use super::{
     sentence::title,
 };
 use crate::{
-    compose::{JoinDisplay, non_empty, unique},
+    compose::{JoinDisplay, non_empty, prefixed, unique},
     model::{self, is_done},
 };
 use runbook::{
@@ -155,6 +155,10 @@ impl SessionSummary {
             Some(predicted) => predicted.loss.goes_on.clone(),
             None => watch,
         };
+        let how_to_stop = losses
+            .predicted()
+            .and_then(|predicted| predicted.loss.how_to_stop.as_ref());
+        let watch = watch.map(|watch| watch + &prefixed(". ", how_to_stop));
         let held_down: Vec<_> = state.hosts_left_blocked().into_iter().cloned().collect();
         let is_down = service.as_ref().is_some_and(|service| !service.is_up());
         let past_return = state.passed_point_of_no_return();

@@ -90,7 +90,7 @@ impl RestoreImpact {
             return String::new();
         }
         format!(
-            " Aurora will resume {}, which may kill more tasks.",
+            " The restore resumes {}, which may kill more tasks.",
             resumed.join(" and ")
         )
     }
