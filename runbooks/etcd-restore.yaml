@@ -20,7 +20,7 @@ consequences:
   - id: whole
     text: The members form a new cluster. A member of the old cluster cannot join it by accident.
 
-abandon: Firstlight puts the old data of {{ cluster.name }} back, and starts the members that were running before.
+abandon: Firstlight puts the old data of {{ cluster.name }} back. It starts only those members that were running before.
 
 needs:
   groups:
@@ -56,7 +56,7 @@ outline:
   - title: Assess the damage
     items:
       - { title: Read what is left, from: survivors }
-      - { title: Compare again, from: found }
+      - { title: Check the chosen file, from: found }
   - title: Restore
     items:
       - { title: Copy it to each member, from: copy }
@@ -241,7 +241,7 @@ phases:
         when: can-choose
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: The numbers count objects or keys. Nothing is changed yet.
+          means: Any counts are of objects or keys. Nothing is changed yet.
         danger: reads
         confirm: key
         inputs:
@@ -393,7 +393,7 @@ phases:
         by_hand: use the newest file that has what you need
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: The numbers count objects or keys. The old data is renamed and kept.
+          means: Any counts are of objects or keys. The old data is renamed and kept.
           costs: "{{ outputs.found.differs }}"
         danger: reads
         confirm: key
@@ -721,7 +721,7 @@ phases:
         decision:
           headline: Restart the clients that watch {{ cluster.name }}
           means: >-
-            The revision may be lower than before; then they miss changes. For Kubernetes, restart kube-apiserver, then
+            Clients that saw a higher revision miss changes until they restart. For Kubernetes, restart kube-apiserver, then
             kube-controller-manager, kube-scheduler and every kubelet.
         danger: reads
         checklist:

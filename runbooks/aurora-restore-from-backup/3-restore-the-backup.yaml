@@ -398,7 +398,7 @@
       register: looked
 
 - id: modify
-  title: Remove tasks from the staged backup, if any
+  title: Remove any unwanted staged tasks
   why: >-
     You can remove a task that must not come back. If it runs, Aurora kills it at the first implicit
     reconciliation. Cron jobs, quotas and updates cannot be removed.
@@ -471,7 +471,7 @@
     {{ outputs.doomed.headline }} Owners: {{ outputs.doomed.owners_text }}. List to send: {{ outputs.doomed.list }}.
     There is no undo; you could only restore another backup.
   expect: >-
-    The leader stops within seconds. Its answer may get lost on the way; Firstlight never sends the commit twice.
+    The leader stops within seconds. Its answer may get lost on the way; Firstlight repeats only a commit that has not happened.
     The leader's log then has one snapshot with the time of the backup.
   by_hand: |-
     # “Check that the leader is ready” shows how to write ~/isolated.

@@ -164,14 +164,14 @@ impl State {
             .downtime()
             .filter(|(_, is_still_down)| *is_still_down && !self.is_over())?;
         // An earlier session, or somebody else, had stopped it.
-        let before = if since == self.session.opened_at {
-            "before "
+        let (before, after) = if since == self.session.opened_at {
+            ("before ", "")
         } else {
             // It may not have served before the stop, either.
-            "at least "
+            ("", " or earlier")
         };
         Some(format!(
-            "{} is DOWN since {before}{}",
+            "{} is DOWN since {before}{}{after}",
             self.inventory().cluster,
             utc_time(since.utc_ms)
         ))

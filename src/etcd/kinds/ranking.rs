@@ -403,8 +403,13 @@ impl Baseline<'_> {
                 self.describe_loss(differences, reference, is_complete)
             }
             _ => format!(
-                "every change after revision {}; it is unknown what they were",
-                database.revision
+                "every change after revision {}{}; it is unknown what they were",
+                database.revision,
+                source
+                    .written_ms
+                    .filter(|_| source.is_snapshot())
+                    .map(|ms| format!(" (file of {})", text::words::utc_time(ms)))
+                    .unwrap_or_default()
             ),
         };
         let soundness = match origin {

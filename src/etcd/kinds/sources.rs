@@ -123,8 +123,15 @@ impl Probe for EtcdSources {
                 survey.add_saved(context, register).await?;
                 if survey.sources.is_empty() {
                     let problems = phrase(" (", survey.problems.first(), ")");
+                    let place = context.hosts_of(&self.among).into_iter().find_map(|host| {
+                        Some(format!(
+                            "{} on {host}",
+                            MemberHost::named(context, &host).ok()?.var("snapshots")
+                        ))
+                    });
+                    let place = phrase(", such as ", place, "");
                     return Ok(Report::fails(format!(
-                        "nothing is left to restore{problems}. Copy a snapshot to the snapshot directory of a member, and try again"
+                        "nothing is left to restore{problems}. Copy a snapshot to the snapshot directory of a member{place}, and try again"
                     )));
                 }
                 Vec::new()
@@ -290,7 +297,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
     let note = [
         phrase("You get back ", &back, ". "),
         phrase(
-            "Keep these keys in the API server's encryption configuration: ",
+            "It has encrypted objects, so the API server must keep these keys: ",
             &keys,
             ". ",
         ),

@@ -238,12 +238,19 @@ fn write_losses(report: &SessionReport, page: &mut ReportPage) {
     if report.lost.is_empty() && reported_step.is_none() {
         let is_spared = !report.losses.radius.is_empty() && report.summary.no_way_back.is_none();
         page.text(plain(format!(
-            "{}No step reported a loss{}.",
+            "{}No step reported a loss{}.{}",
             only_if(
                 is_spared,
                 "No backup was committed, so no task is killed for one. "
             ),
-            only_if(!report.summary.over, " so far")
+            only_if(!report.summary.over, " so far"),
+            only_if(
+                report
+                    .summary
+                    .final_service()
+                    .is_some_and(|service| service.checks.availability == Availability::Down),
+                " The cluster is not recovered, so the loss by the failure itself is unknown."
+            )
         )));
     }
 }

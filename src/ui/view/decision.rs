@@ -261,7 +261,8 @@ fn write_body(
         doc.labelled(
             "then  ",
             TextRole::Dim,
-            &(covered.join(" \u{b7} ") + only_if(has_agreed_step, " \u{b7} more of the plan")),
+            &(covered.join(" \u{b7} ")
+                + only_if(has_agreed_step, " \u{b7} the next steps of the checklist")),
         );
     }
 }

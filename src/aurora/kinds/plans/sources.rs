@@ -242,6 +242,12 @@ impl Sources {
         );
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
         costs.offer.holes_from_ms = report.holes_from_ms();
+        if let Some(from_ms) = report.holes_from_ms() {
+            costs.offer.add_detail(&format!(
+                "the log has a gap: other changes after {} may be lost, too",
+                text::words::utc_time(from_ms)
+            ));
+        }
         if let paused @ 1.. = report.paused_updates.len() as u64 {
             costs
                 .offer

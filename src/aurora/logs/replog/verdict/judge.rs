@@ -801,7 +801,7 @@ impl<'e> VerdictBuilder<'e> {
             .collect();
         if !with_entries.is_empty() {
             let text = format!(
-                "keep the logs on {}: their files still have entries, which may be newer than the backup",
+                "do not delete the logs on {}: their files still have entries, which may be newer than the backup",
                 host_list(&with_entries)
             );
             self.add_reason(text, pointers(&with_entries, "salvage", &[]));
