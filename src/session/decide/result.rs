@@ -83,11 +83,12 @@ impl DecisionDraft<'_> {
         let has_did_not_check = rule.as_ref().is_some_and(|rule| rule.did_not.is_some());
         match report.finding {
             Finding::Holds => {
-                let outputs = attempt
-                    .kind
-                    .observed_outputs(&report.outputs)
-                    .filter(|_| rule.is_none())
-                    .unwrap_or_default();
+                let outputs = match attempt.kind.role() {
+                    // They say whether the block is enforced.
+                    Some(runbook::kind::Role::Blocks { .. }) => Some(report.outputs.clone()),
+                    _ => attempt.kind.observed_outputs(&report.outputs),
+                };
+                let outputs = outputs.filter(|_| rule.is_none()).unwrap_or_default();
                 self.emit(Event::DoubtSettled {
                     attempt: id,
                     happened: true,

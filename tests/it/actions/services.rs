@@ -457,10 +457,9 @@ async fn supervisord_stops_and_starts_a_service() {
             .await
             .contains("cannot block a start")
     );
-    assert_eq!(
-        bench.check(bench.held("scheduler")).await.finding,
-        Finding::Holds
-    );
+    let held = bench.check(bench.held("scheduler")).await;
+    assert_eq!(held.finding, Finding::Holds);
+    assert_eq!(held.outputs["enforced"], false);
     let guarded = bench
         .attempt_with(told("start", "scheduler"), vec![bench.free("scheduler")])
         .await;

@@ -549,7 +549,8 @@ fn run_check_on_host(
         Typed::Service(Service::Held { .. }) => is(
             machine.start_blocked_by.is_some(),
             "whether it is held down",
-        ),
+        )
+        .with_outputs(json!({ "enforced": super::outcome::can_block(at) })),
         Typed::Service(Service::Free { .. }) => {
             is(machine.start_blocked_by.is_none(), "whether it is free")
         }

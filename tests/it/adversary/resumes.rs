@@ -206,3 +206,30 @@ fn the_reasons_for_unneeded_steps_name_only_what_happened() {
         );
     });
 }
+
+#[test]
+fn a_block_whose_result_was_lost_is_not_taken_for_enforced() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "hold");
+        walk.follow_file(&text, &|walk| {
+            walk.sim
+                .state
+                .attempts
+                .values()
+                .any(|open| open.host.as_str() == "s3")
+        });
+        walk.sim.world.machines[2].start_blocked_by =
+            Some(walk.sim.state.session.opened.session.clone());
+        walk.sim.pending.clear();
+        walk.resume();
+        for _ in 0..100 {
+            walk.sim.run_one_effect();
+        }
+        assert!(walk.sim.events.iter().any(|(_, event)| matches!(
+            event,
+            session::Event::DoubtSettled { happened: true, .. }
+        )));
+        assert_eq!(walk.sim.state.unblockable_hosts(|_, _| true).unwrap(), "s3");
+    });
+}

@@ -624,6 +624,7 @@ pub async fn check_blocked(
                 "{lock_path} of session {} says not to start {name}; nothing enforces that",
                 block.session
             ))
+            .with_outputs(json!({ session::ENFORCED_OUTPUT: false }))
         }
         (Some(block), _) => Report::passes(format!(
             "the start of {name} is blocked: {}",
