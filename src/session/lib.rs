@@ -58,6 +58,7 @@ mod side_action;
 mod silent_hosts;
 mod state;
 mod step_status;
+mod step_times;
 mod time_factor;
 mod undo;
 mod waiver;

@@ -196,7 +196,7 @@ impl State {
         let mut outdated = Vec::new();
         for (step, from, to) in self.steps_on_wrong_host() {
             let why = format!(
-                "it ran on {from}, but {to} has replaced that host: the work on {from} does not count"
+                "this step ran on {from}, but {to} has that role now: the work on {from} does not count"
             );
             // If one of them asks a question, all steps that depend on the answer run again.
             let model = self.runbook_step(&step);

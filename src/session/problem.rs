@@ -113,7 +113,7 @@ impl State {
             .filter(|_| super::block_reasons(self, &step.id, now).is_empty())?;
         let detail = match &step.reopened_before {
             Some(rerun) => format!(
-                "“{}” has run again, and passed. The finding from before that: {why}",
+                "The reason, found before “{}” was repeated: {why}",
                 self.step_title(rerun)
             ),
             None => text::words::capitalized(why),
@@ -186,7 +186,11 @@ impl State {
                 ProblemKind::InDoubt(row.host.clone(), *attempt),
                 match self.attempts.get(attempt) {
                     Some(open) if open.is_host_silent => {
-                        format!("{} stopped answering during the step.", row.host)
+                        format!(
+                            "{} stopped answering during the step. Checked at {}.",
+                            row.host,
+                            text::words::utc_time(open.updated_at.utc_ms)
+                        )
                     }
                     _ => why.clone(),
                 },

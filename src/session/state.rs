@@ -78,6 +78,7 @@ pub struct State {
     pub has_taken_offer: bool,
     /// Hosts whose service manager could not block a start, each with the step that tried it.
     pub unenforced_blocks: Vec<(HostName, StepId)>,
+    pub step_times: crate::step_times::StepTimes,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// The steps with an agreed answer over which the session has gone back.
@@ -372,6 +373,8 @@ pub struct Attempt {
     pub doubt: Option<String>,
     /// True if its host did not answer the last check of that doubt.
     pub is_host_silent: bool,
+    /// The time of the last record about it.
+    pub updated_at: Stamp,
     /// True once its host was asked for a saved result.
     pub host_was_asked: bool,
     /// True once a check of its doubt has ended, since the last resume.

@@ -159,24 +159,15 @@ fn item<'a>(
         _ if is_incomplete => StepDisplayStatus::Skipped,
         _ => StepDisplayStatus::Done,
     };
-    let began = needed
-        .clone()
-        .filter_map(|step| step.ready_at)
-        .min_by_key(|at| at.utc_ms);
-    let ended = match open {
-        Some(_) => current.map(|_| now),
-        None => needed
-            .clone()
-            .filter_map(|step| step.closed_at)
-            .max_by_key(|at| at.utc_ms),
-    };
+    let took_ms =
+        (open.is_none() || current.is_some()).then(|| state.step_times.sum_ms(steps.clone(), now));
     Some(Item {
         title,
         status,
         steps,
         step: &current.or(needed.clone().next())?.id,
         is_current: current.is_some(),
-        took_ms: began.zip(ended).map(|(began, ended)| ended.since(began)),
+        took_ms,
         has_no_undo: parts
             .iter()
             .any(|(_, (_, model))| model.danger == Danger::PointOfNoReturn),

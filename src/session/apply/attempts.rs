@@ -69,6 +69,7 @@ impl State {
                 started_at: at,
                 doubt: None,
                 is_host_silent: false,
+                updated_at: at,
                 host_was_asked: false,
                 was_checked: false,
             },
@@ -90,7 +91,7 @@ impl State {
     ) -> ApplyResult {
         self.count_time_out(id, outcome, at)?;
         if let Outcome::InDoubt { why } = outcome {
-            return self.attempt_doubted(id, why, false, false);
+            return self.attempt_doubted(id, why, false, false, at);
         }
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         let is_old = self.has_old_writer;
@@ -265,12 +266,13 @@ impl State {
         why: &str,
         host_was_asked: bool,
         is_host_silent: bool,
+        at: Stamp,
     ) -> ApplyResult {
         let attempt = self.attempts.get_mut(&id).ok_or(ApplyError::Attempt(id))?;
         let is_new = attempt.doubt.is_none();
         attempt.doubt = Some(why.to_owned());
         attempt.host_was_asked = host_was_asked;
-        attempt.is_host_silent = is_host_silent;
+        (attempt.is_host_silent, attempt.updated_at) = (is_host_silent, at);
         attempt.was_checked = !is_new;
         let attempt = attempt.clone();
         let was_checked = !(is_new || host_was_asked || is_host_silent);

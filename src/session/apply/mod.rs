@@ -100,6 +100,12 @@ impl State {
             self.seq += 1;
         }
         self.last_event_at = at;
+        let is_running = matches!(
+            self.lifecycle,
+            SessionLifecycle::Running | SessionLifecycle::Ending { .. }
+        );
+        self.step_times
+            .follow(self.current_position().filter(|_| is_running), at);
         Ok(())
     }
 
@@ -151,7 +157,7 @@ impl State {
                 why,
                 asked,
                 silent,
-            } => self.attempt_doubted(*attempt, why, *asked, *silent)?,
+            } => self.attempt_doubted(*attempt, why, *asked, *silent, at)?,
             Event::DoubtSettled {
                 attempt,
                 happened,

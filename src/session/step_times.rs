@@ -1,0 +1,49 @@
+//! How long each step was the current one. Repeated steps add up, and no time counts twice.
+
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
+
+use crate::Stamp;
+
+#[derive(Debug, Clone, Default)]
+pub struct StepTimes {
+    /// The position of the current step, and since when it is.
+    turn: Option<(usize, Stamp)>,
+    earlier_ms: Arc<BTreeMap<usize, u64>>,
+}
+
+impl StepTimes {
+    pub(crate) fn follow(&mut self, current: Option<usize>, at: Stamp) {
+        if let Some((step, since)) = self.turn.take_if(|(step, _)| Some(*step) != current) {
+            *Arc::make_mut(&mut self.earlier_ms).entry(step).or_default() += at.since(since);
+        }
+        self.turn = self.turn.or(current.map(|step| (step, at)));
+    }
+
+    /// The sum for the steps at these positions.
+    pub fn sum_ms(&self, steps: Range<usize>, now: Stamp) -> u64 {
+        let open = self.turn.filter(|(step, _)| steps.contains(step));
+        let earlier: u64 = self.earlier_ms.range(steps).map(|(_, ms)| ms).sum();
+        earlier + open.map_or(0, |(_, since)| now.since(since))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_step_does_not_get_the_time_of_later_ones() {
+        let at = |ms: u32| Stamp {
+            utc_ms: ms.into(),
+            mono_ms: ms.into(),
+        };
+        let mut times = StepTimes::default();
+        for (step, ms) in [(0, 0), (1, 2), (1, 20), (0, 32), (1, 35)] {
+            times.follow(Some(step), at(ms));
+        }
+        assert_eq!(
+            [0..1, 1..2].map(|steps| times.sum_ms(steps, at(40))),
+            [5, 35]
+        );
+    }
+}
