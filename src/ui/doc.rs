@@ -274,7 +274,7 @@ impl Doc {
         }
         let selected = item.is_some() && item == self.selected;
         let label = theme.clean_line(mark);
-        let hang = self.margin + label.width().min(usize::from(self.width / 2));
+        let hang = self.margin + label.width().min(usize::from(self.width) * 2 / 3);
         for piece in wrap(&theme.clean(text), self.remaining_width(hang).max(1)) {
             let mut line = Line::default();
             if self.len() > first {
