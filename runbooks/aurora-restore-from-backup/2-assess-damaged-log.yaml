@@ -29,6 +29,7 @@
   by_hand: |-
     # Answer the three questions again. No replica may be listed here:
     zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
+  meanwhile: ZooKeeper needs a moment to forget a stopped replica. After that, Firstlight checks whether one was started again.
   danger: reads
   do:
     - verdict:

@@ -320,7 +320,7 @@
   when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
   decision:
     headline: The newest data to restore is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
-    means: "{{ outputs.impact.kills_text }}. To choose another backup, go back."
+    means: "If your plan adds changes from the log, this is the age of the last one. {{ outputs.impact.kills_text }}. To choose another backup, go back."
   danger: reads
   checklist:
     - id: owners-told

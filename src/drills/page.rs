@@ -327,7 +327,7 @@ fn describe_incident(event: &Incident) -> String {
             after_ms,
             description: what,
         }) => format!(
-            " The reaction came {} after it happened: \u{201c}{what}\u{201d}.",
+            " Then, {} after it happened: \u{201c}{what}\u{201d}.",
             duration(*after_ms)
         ),
         None if event.needs_reaction => " Nobody reacted to it.".to_owned(),
@@ -339,7 +339,9 @@ fn describe_incident(event: &Incident) -> String {
 fn describe_not_judged(debrief: &Debrief) -> String {
     let talk = "how you worked together, and whom you told.";
     match debrief.speed.filter(|speed| *speed > 1.0) {
-        Some(speed) => format!("{talk} A real cluster waits {speed} times longer."),
+        Some(speed) => format!(
+            "{talk} On a real cluster, the schedulers' own delays are {speed} times longer."
+        ),
         None => talk.to_owned(),
     }
 }

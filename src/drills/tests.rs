@@ -496,7 +496,7 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     drill.run();
     let page = drill.page();
     let line = page.replace("\n           ", " ");
-    let expected = "The reaction came 24s after it happened: \u{201c}Stop every member\u{201d}.";
+    let expected = "Then, 24s after it happened: \u{201c}Stop every member\u{201d}.";
     assert!(line.contains(expected), "{page}");
     assert_eq!(
         times(&drill.debrief()).last().unwrap(),

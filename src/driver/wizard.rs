@@ -104,7 +104,7 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
         has_window_title: !appearance::is_console(),
         practice_note: speed.filter(|_| inventory.practice).map(|speed| {
             let speed = speed.strip_suffix(".0").unwrap_or(&speed);
-            format!("Waits are {speed} times shorter than on a real cluster.")
+            format!("The schedulers' own delays are {speed} times shorter here.")
         }),
         outage_note: (state.session.opened.mode == Mode::Training && !inventory.practice)
             .then(|| (running.hooks.outage_note)(&state))

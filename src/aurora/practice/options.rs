@@ -78,7 +78,7 @@ macro_rules! scenarios {
 scenarios! {
     /// Every replica is damaged, and no log can be recovered.
     "corrupt-log" CorruptLog "every scheduler's log is damaged; only a backup helps" {
-        fault: "The replicated log was damaged on every scheduler, and could not be recovered.",
+        fault: "The replicated log was damaged on every scheduler. Only parts of it could be read.",
         best_recovery: "Restore the newest backup with the log's later changes. It loses the tasks and changes that no readable entry knows.",
         loses_nothing: false,
     }
@@ -98,7 +98,7 @@ scenarios! {
     /// Every log directory is gone.
     "wiped-log" WipedLog "the log directories of all schedulers are gone" {
         fault: "The log directories of all schedulers had been deleted, so they started with empty ones.",
-        best_recovery: "Restore the newest backup. It loses the tasks that were started after it.",
+        best_recovery: "Restore the newest backup. It loses the tasks that were started after it, except those that you adopt.",
         loses_nothing: false,
     }
     /// Like `corrupt-log`, and the newest backup is nine hours old.

@@ -361,7 +361,7 @@ impl DialogContent for Choose {
                 DialogHeight::Text
             },
             submit_label: if self.choices == Choices::Changes {
-                "say that you undid it"
+                "mark an open change as undone"
             } else {
                 "choose"
             },

@@ -85,7 +85,10 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("found", diagnosed.to_owned()),
         line("decided", describe_decisions(state)),
         line("done", describe_completed(state)),
-        line("runs", describe_services(state, summary, now)),
+        line(
+            if has_no_driver { "last seen" } else { "runs" },
+            describe_services(state, summary, now),
+        ),
         line("lost", describe_losses(state, &status, now)),
         line("besides", losses.besides.clone()),
         line("tasks", impact::describe_by_job(&losses.to_tell)),
@@ -222,7 +225,7 @@ fn describe_decisions(state: &State) -> String {
 }
 
 /// True if a step changed something on this host.
-fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
+pub(super) fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
     let context = RenderContext::new(state, &row.host);
     let mut actions = model
         .actions
@@ -503,7 +506,7 @@ fn describe_risks(
             let headline = headline.trim_end_matches('.');
             risks.push(match state.pending_point_of_no_return() {
                 Some((model, _)) => format!("if \u{201c}{}\u{201d} has happened, {headline}; undo nothing before this is known", model.title),
-                None => format!("with the commit {headline}"),
+                None => format!("with the commit: {headline}"),
             });
         }
     }

@@ -314,7 +314,17 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
         })
         .collect();
     if !to_undo.is_empty() {
-        let what = strong("Something is still changed on the cluster.");
+        let what = strong(
+            if remains
+                .changed
+                .iter()
+                .any(|entry| entry.open && !entry.is_partial)
+            {
+                "Something is still changed on the cluster."
+            } else {
+                "An unfinished step may have left something on the cluster."
+            },
+        );
         let what = if summary.over {
             what.plain(" To undo it, in this order:")
         } else {

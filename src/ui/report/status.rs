@@ -454,6 +454,9 @@ pub struct ChangeEntry {
     /// True if its undo puts renamed data back.
     #[serde(skip)]
     pub moves_back: bool,
+    /// True if its action was not completed, so that nothing may be left of it.
+    #[serde(skip)]
+    pub is_partial: bool,
 }
 
 impl ChangeEntry {
@@ -488,6 +491,7 @@ impl ChangeEntry {
             by_hand: entry.by_hand(state),
             open,
             status,
+            is_partial: entry.is_partial,
             moves_back: matches!(entry.kind.role(), Some(Role::Restores { .. })),
         }
     }

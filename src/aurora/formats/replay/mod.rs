@@ -337,7 +337,10 @@ impl ReplayReport {
             .iter()
             .zip(&self.missing_between_ms)
             .map(|(positions, (after_ms, before_ms))| {
-                let (positions, after) = (span(*positions), utc_time(*after_ms));
+                let (positions, after) = (
+                    span(*positions) + ", absent or unreadable",
+                    utc_time(*after_ms),
+                );
                 match before_ms.map(utc_time) {
                     Some(before) if before == after => format!("position {positions} (at {after})"),
                     Some(before) => format!("position {positions} (between {after} and {before})"),
