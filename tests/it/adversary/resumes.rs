@@ -221,10 +221,9 @@ fn a_block_whose_result_was_lost_is_not_taken_for_enforced() {
         });
         walk.sim.world.machines[2].start_blocked_by =
             Some(walk.sim.state.session.opened.session.clone());
-        walk.sim.pending.clear();
         walk.resume();
         for _ in 0..100 {
-            walk.sim.run_one_effect();
+            walk.run_next();
         }
         assert!(walk.sim.events.iter().any(|(_, event)| matches!(
             event,
