@@ -233,7 +233,7 @@ phases:
 
       - id: plan
         title: Choose what to restore
-        why: Every member gets the same file. After the stop, Firstlight compares again, and asks only if the result differs.
+        why: Every member gets the same file. After the stop, Firstlight asks again if your file loses more or is no longer the best.
         expect: >-
           The data of a member has every write that the cluster confirmed, except perhaps those of the last tenth of a second. A snapshot
           lacks every change that was made after it.

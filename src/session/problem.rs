@@ -113,7 +113,7 @@ impl State {
             .filter(|_| super::block_reasons(self, &step.id, now).is_empty())?;
         let detail = match &step.reopened_before {
             Some(rerun) => format!(
-                "The reason, found before “{}” was repeated: {why}",
+                "“{}” was repeated, and has passed. This step was outdated, too, and comes next.",
                 self.step_title(rerun)
             ),
             None => text::words::capitalized(why),
@@ -187,7 +187,7 @@ impl State {
                 match self.attempts.get(attempt) {
                     Some(open) if open.is_host_silent => {
                         format!(
-                            "{} stopped answering during the step. Checked at {}.",
+                            "{} stopped answering during the step.\nChecked at {}.",
                             row.host,
                             text::words::utc_time(open.updated_at.utc_ms)
                         )

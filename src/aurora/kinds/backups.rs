@@ -133,7 +133,10 @@ async fn list(context: &Context<'_>, backups: &Backups) -> CheckResult {
         usable_reports
             .first()
             .map(|report| words::age(report.age_ms)),
-        " old",
+        // Pages show this line for minutes.
+        &jiff::Timestamp::now()
+            .strftime(" old at %H:%M:%S")
+            .to_string(),
     );
     let usable_note = text_if(
         usable_reports.len() < reports.len(),

@@ -711,7 +711,7 @@ async fn kills_and_restarts(
 pub(super) fn describe_listed_kills(result: &Result<(u64, u64, bool), String>) -> String {
     match result {
         Ok((kills, restarts, is_exact)) => format!(
-            "kills {}{kills}, restarts {restarts}",
+            "kills {}{kills}, starts {restarts}",
             text_if(!is_exact, "at least ")
         ),
         Err(why) => why.clone(),
@@ -720,7 +720,8 @@ pub(super) fn describe_listed_kills(result: &Result<(u64, u64, bool), String>) -
 
 pub(super) fn kills_of_impact(impact: &Assessment) -> Result<(u64, u64, bool), String> {
     let kills = impact.kills() + impact.counts.get(TaskFate::PendingRuns);
-    let restarts = impact.counts.sum(TaskFate::starts_new_task);
+    let restarts =
+        impact.counts.sum(TaskFate::starts_new_task) + impact.counts.get(TaskFate::PendingRuns);
     match KillCount::new(impact) {
         _ if refusal(impact).is_some() => Err("MUST NOT be restored".to_owned()),
         KillCount::Unknown => Err("unknown".to_owned()),

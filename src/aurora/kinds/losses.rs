@@ -314,9 +314,11 @@ fn prediction_lines(outputs: &Value) -> Vec<LossLine> {
     let later = outputs
         .get("counts")
         .map_or(0, |counts| count_or_zero(counts, "pending-runs"));
-    let counts = ["running", "kills", "kept", "starts", "unknown"].map(|name| count(outputs, name));
+    // A task that is killed later gets a successor, too.
+    let starts = or_unknown(count(outputs, "starts").map(|starts| starts + later));
+    let counts = ["running", "kills", "kept", "unknown"].map(|name| count(outputs, name));
     let others = or_unknown(other_tasks(outputs));
-    let [running, kills, kept, starts, unknown] = counts.map(or_unknown);
+    let [running, kills, kept, unknown] = counts.map(or_unknown);
     let mut lines = vec![plain(text(outputs, "headline"))];
     lines.extend(non_empty(text(outputs, "unknown_text")).map(plain));
     // Without a list of running tasks, every count would be 0.
@@ -510,6 +512,12 @@ mod tests {
                 .unwrap()
                 .ends_with(": `aurora_admin host_activate --hosts=h1 west`")
         );
+    }
+
+    #[test]
+    fn the_successor_of_a_pending_task_counts_as_a_start() {
+        let loss = predicted(&json!({ "starts": 5, "counts": { "pending-runs": 1 } }));
+        assert!(format!("{:?}", loss.details).contains("or scheduled: 6"));
     }
 
     #[test]

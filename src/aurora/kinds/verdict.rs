@@ -397,7 +397,7 @@ fn describe_evidence(answers: &[AnswerCheck]) -> String {
     if unknown.is_empty() {
         return known;
     }
-    format!("{known}. Not clear yet: {}", unknown.join(", "))
+    format!("{known}. Not clear when checked: {}", unknown.join(", "))
 }
 
 /// Returns how many tasks the Mesos master listed, if it answered.

@@ -99,6 +99,10 @@ impl State {
         if event.is_durable() {
             self.seq += 1;
         }
+        if matches!(event, Event::Resumed { .. }) {
+            // The time without a driver belongs to no step.
+            self.step_times.follow(None, self.last_event_at);
+        }
         self.last_event_at = at;
         let is_running = matches!(
             self.lifecycle,

@@ -329,7 +329,13 @@ impl DialogContent for ProblemPage {
             reason,
             match self.problem.kind {
                 _ if !is_obvious => "",
-                ProblemKind::InDoubt(..) => self.problem.detail.trim_end_matches('.'),
+                ProblemKind::InDoubt(..) => self
+                    .problem
+                    .detail
+                    .lines()
+                    .next()
+                    .unwrap_or_default()
+                    .trim_end_matches('.'),
                 _ => &self.problem.headline,
             },
         );

@@ -79,10 +79,17 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         Some((headline, _)) if summary.no_way_back.is_some() => headline,
         _ => &summary.diagnosis,
     };
+    let is_past = !diagnosed.is_empty()
+        && summary.over
+        && summary.next.is_none()
+        && state.has_changed_anything();
     let failed = state.failed_overrides();
     let failed = failed.map(|entry| format!("FAILED: {}", entry.describe()));
     out.extend([
-        line("found", diagnosed.to_owned()),
+        line(
+            "found",
+            diagnosed.to_owned() + only_if(is_past, " (before the changes)"),
+        ),
         line("decided", describe_decisions(state)),
         line("done", describe_completed(state)),
         line(
@@ -179,12 +186,15 @@ fn ending_line(state: &State, summary: &SessionSummary) -> String {
     }
 }
 
-fn join_newest(items: Vec<String>, noun: &str) -> String {
+fn join_newest_answers(items: &[String]) -> String {
     let earlier = items.len().saturating_sub(RECENT_MAX);
     items.iter().skip(earlier).joined("; ")
         + &only_if(
             earlier > 0,
-            format!("; and {}", text::words::count(earlier as u64, noun)),
+            format!(
+                "; and {}",
+                text::words::count(earlier as u64, "earlier answer")
+            ),
         )
 }
 
@@ -221,7 +231,7 @@ fn describe_decisions(state: &State) -> String {
         // A confirmation without an answer is in the line "done".
         (!answers.is_empty()).then(|| format!("{}: {}", model.title, answers.join(", ")))
     });
-    join_newest(decisions.collect(), "earlier answer")
+    join_newest_answers(&decisions.collect::<Vec<_>>())
 }
 
 /// True if a step changed something on this host.
@@ -259,7 +269,9 @@ fn describe_completed(state: &State) -> String {
     if titles.is_empty() && !state.has_changed_anything() {
         return format!("no changes{}", only_if(!state.is_over(), " yet"));
     }
-    join_newest(titles, "earlier step")
+    let earlier = titles.len().saturating_sub(RECENT_MAX);
+    titles.iter().skip(earlier).joined("; ")
+        + only_if(earlier > 0, "; the report has the earlier steps")
 }
 
 /// Describes the services that were running at the last check, and those that this session has stopped or started.

@@ -111,20 +111,20 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         });
     }
     add("to undo", &|host| {
-        let open = state
-            .undo
-            .iter()
-            .filter(|entry| {
-                &entry.host == host
-                    && entry.status == UndoStatus::Open
-                    && state.replacing_step(entry).is_none()
-                    && !state.was_tried_again(entry)
-            })
-            .count();
-        (
-            only_if(open > 0, text::words::count(open as u64, "change")),
-            TextRole::Plain,
-        )
+        let open = state.undo.iter().filter(|entry| {
+            &entry.host == host
+                && entry.status == UndoStatus::Open
+                && state.replacing_step(entry).is_none()
+                && !state.was_tried_again(entry)
+        });
+        // The numbers add up to what an abort undoes.
+        let text = match open.clone().filter(|entry| !entry.is_partial).count() {
+            _ if open.count() == 0 => String::new(),
+            _ if state.exclusion(host).is_some() => "by hand".to_owned(),
+            0 => "leftovers".to_owned(),
+            count => text::words::count(count as u64, "change"),
+        };
+        (text, TextRole::Plain)
     });
     columns.retain(|(_, cells)| cells.iter().any(|(text, _)| !text.is_empty()));
     let mut rest = canvas.draw_panel(area, &title);

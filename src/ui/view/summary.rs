@@ -35,7 +35,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     );
     if let Some(cause) = summary.cause.as_ref().filter(|_| summary.next.is_none()) {
         doc.fact(
-            "found    ",
+            "at first ",
             cause
                 .split_once(": ")
                 .map_or(cause.as_str(), |(headline, _)| headline)
@@ -100,7 +100,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let mut took = duration(summary.took_ms);
     if let Some((_, from, Some(to))) = &summary.outage {
         took = format!(
-            "{took}; {} from the stop until it served again",
+            "{took}; {} from the stop until the checks saw it serve",
             duration(text::words::clock_difference_ms(from.utc_ms, to.utc_ms))
         );
     }

@@ -289,7 +289,7 @@ fn the_backup_is_staged_again_after_the_leader_restarts() {
     sim.run().unwrap();
     while sim.current().as_deref() != Some("modify") && sim.run_one_effect() {}
     let detail = sim.state.rerun_problem(sim.now).unwrap().detail;
-    assert!(detail.contains("” was repeated: "), "{detail}");
+    assert!(detail.contains("was repeated, and has passed"), "{detail}");
     retry_until(&mut sim, "commit");
     assert_eq!(reopened(&sim), ["modify", "stage"]);
     let failed = |event: &Event| matches!(event, Event::AttemptFinished { outcome, .. } if !matches!(outcome, Outcome::Done(_)));
