@@ -515,7 +515,7 @@ phases:
             say: the new data is in place
 
       - id: release
-        title: Unblock the start of every member
+        title: Allow starts again
         why: Every member has its new data.
         expect: The start is no longer blocked. No member is running yet.
         by_hand: "{{ service.etcd.release }}"

@@ -276,7 +276,7 @@
       when: { not: log_begins_at_start }
 
 - id: let-go
-  title: Unblock the schedulers
+  title: Allow starts again
   why: Every replica is complete, blank and voting. The next step starts the schedulers.
   expect: >-
     The files that block the start are gone, and the service managers may start the schedulers again. No scheduler

@@ -165,18 +165,23 @@ impl ClusterLocks {
         match unfinished_work(state) {
             // An unreachable host keeps its lock. The other hosts know that the session is over, so the next session
             // removes it.
-            None if state.is_over() && !messages.is_empty() => {}
+            None if state.is_over() && !messages.is_empty() => {
+                tell!(
+                    "firstlight: the session's lock stays on the cluster's hosts, because not all of them answer; the next session removes it"
+                );
+            }
+            Some(_) if !state.is_over() => {
+                tell!("firstlight: the session's lock stays on the cluster's hosts for the resume");
+            }
             Some(work) => {
                 let id = &self.lock.session;
                 let advice = if is_over_without_changes(state) {
                     "the next session on this cluster takes it over".to_owned()
-                } else if state.is_over() {
+                } else {
                     format!(
                         "`firstlight sessions --cluster {} --unmark {id}` removes it",
                         state.session.opened.inventory_name
                     )
-                } else {
-                    "it is removed when the session is over".to_owned()
                 };
                 tell!(
                     "firstlight: the session's lock stays on the cluster's hosts, because {work}; {advice}"

@@ -139,8 +139,8 @@ fn has_same_inventory_file(state: &State) -> bool {
 pub fn remaining_changes(state: &State) -> Option<String> {
     let changes = match state.open_change_count() {
         0 => None,
-        1 => Some("1 of its changes is not undone".to_owned()),
-        count => Some(format!("{count} of its changes are not undone")),
+        1 => Some("1 change is not undone".to_owned()),
+        count => Some(format!("{count} changes are not undone")),
     };
     let stopped = state.step_that_left_stopped().map(|step| {
         let service = step

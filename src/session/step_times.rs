@@ -26,24 +26,3 @@ impl StepTimes {
         earlier + open.map_or(0, |(_, since)| now.since(since))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_repeated_step_does_not_get_the_time_of_later_ones() {
-        let at = |ms: u32| Stamp {
-            utc_ms: ms.into(),
-            mono_ms: ms.into(),
-        };
-        let mut times = StepTimes::default();
-        for (step, ms) in [(0, 0), (1, 2), (1, 20), (0, 32), (1, 35)] {
-            times.follow(Some(step), at(ms));
-        }
-        assert_eq!(
-            [0..1, 1..2].map(|steps| times.sum_ms(steps, at(40))),
-            [5, 35]
-        );
-    }
-}

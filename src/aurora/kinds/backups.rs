@@ -132,11 +132,8 @@ async fn list(context: &Context<'_>, backups: &Backups) -> CheckResult {
         ", newest ",
         usable_reports
             .first()
-            .map(|report| words::age(report.age_ms)),
-        // Pages show this line for minutes.
-        &jiff::Timestamp::now()
-            .strftime(" old at %H:%M:%S")
-            .to_string(),
+            .map(|report| dated_age(report.age_ms)),
+        "",
     );
     let usable_note = text_if(
         usable_reports.len() < reports.len(),
@@ -435,6 +432,13 @@ pub(super) fn summary_line(report: &BackupReport) -> String {
         describe_count(report.counts.jobs, "job"),
         describe_count(report.size, "byte"),
     )
+}
+
+/// A page shows an age for minutes, so a small one needs the time at which it was true.
+fn dated_age(age_ms: Option<i64>) -> String {
+    const HOUR_MS: i64 = 3_600_000;
+    let at = jiff::Timestamp::now().strftime(" at %H:%M:%S").to_string();
+    words::how_old(age_ms) + &text_if(matches!(age_ms, Some(0..HOUR_MS)), at)
 }
 
 #[cfg(test)]

@@ -99,7 +99,14 @@ impl State {
         if event.is_durable() {
             self.seq += 1;
         }
-        if matches!(event, Event::Resumed { .. }) {
+        if matches!(
+            event,
+            Event::Resumed { .. }
+                | Event::Noted {
+                    takes_over: true,
+                    ..
+                }
+        ) {
             // The time without a driver belongs to no step.
             self.step_times.follow(None, self.last_event_at);
         }

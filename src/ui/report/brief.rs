@@ -93,7 +93,11 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("decided", describe_decisions(state)),
         line("done", describe_completed(state)),
         line(
-            if has_no_driver { "last seen" } else { "runs" },
+            if has_no_driver || summary.over {
+                "last seen"
+            } else {
+                "runs"
+            },
             describe_services(state, summary, now),
         ),
         line("lost", describe_losses(state, &status, now)),
@@ -159,7 +163,7 @@ fn line(label: &str, text: String) -> String {
 /// The line about how the session ended, or why it is ending.
 fn ending_line(state: &State, summary: &SessionSummary) -> String {
     if summary.over {
-        // The line "runs" has the reasons.
+        // The line "last seen" has the reasons.
         let health = summary
             .service
             .as_ref()
@@ -235,7 +239,7 @@ fn describe_decisions(state: &State) -> String {
 }
 
 /// True if a step changed something on this host.
-pub(super) fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
+fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
     let context = RenderContext::new(state, &row.host);
     let mut actions = model
         .actions
@@ -313,7 +317,7 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
     }
     if let Some((at, seen)) = last_count(state) {
         parts.push(format!(
-            "{seen} ({} ago)",
+            "{} ago: {seen}",
             duration_in_seconds(now.since(at))
         ));
     }

@@ -62,13 +62,6 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
         if let Event::StepDone { step } = event
             && let Some(model) = state.runbook_step(step)
             && model.danger > Danger::Reads
-            && (model.with.is_empty()
-                || matches!(model.confirm, runbook::model::Confirm::Phrase(_))
-                || state.step(step).is_some_and(|step| {
-                    step.rows
-                        .iter()
-                        .any(|row| super::brief::has_changed(&state, model, row))
-                }))
         {
             add_done(&mut decisions, &done_title(&state, model), *at);
         }

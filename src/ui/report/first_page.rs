@@ -195,7 +195,18 @@ fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineI
         lines.push(plain(format!("{}{colon}{}", fact.about, fact.seen)));
     }
     if let Some(at) = &decision.done_at {
-        let steps = format!(": {}", decision.done.join("; "));
+        let excluded = report
+            .remains
+            .left_out
+            .iter()
+            .filter(|out| out.at.utc_ms < at.utc_ms)
+            .map(|out| &out.host)
+            .joined(", ");
+        let steps = format!(
+            "{}: {}",
+            prefixed(", without ", non_empty(&excluded)),
+            decision.done.join("; ")
+        );
         lines.push(strong(format!("done by {}", report.clock(at))).plain(steps));
     } else if decision.typed.is_some() {
         lines.push(strong("not completed"));
@@ -521,7 +532,7 @@ fn doubt_line(doubt: &DoubtEntry) -> ReportLine {
     };
     let how = match settled.happened {
         Some(true) => "it had happened",
-        Some(false) => "it counts as not done",
+        Some(false) => "that try counts as not done",
         None => "it was done by hand",
     };
     line.plain(format!("; {how}: {}", settled.how))

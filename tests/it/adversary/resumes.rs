@@ -177,7 +177,7 @@ fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
         assert!(brief.contains("NOT be blocked on s3"), "{brief}");
         walk.reach(&answers(Scenario::CorruptLog), "choose-backup");
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
-        assert!(brief.contains("Unblock the schedulers;"), "{brief}");
+        assert!(brief.contains("Allow starts again;"), "{brief}");
     });
 }
 

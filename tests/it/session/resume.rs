@@ -577,3 +577,30 @@ fn resumed_after_refusal(runbook: &str, finding: Finding) -> Sim<Refusing> {
     while sim.run_one_effect() {}
     sim
 }
+
+#[test]
+fn a_repeated_step_gets_neither_the_time_of_later_steps_nor_the_time_away() {
+    const HOUR_MS: u64 = 3_600_000;
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
+    sim.begin();
+    run_until(&mut sim, "commit");
+    sim.world.unstaged = true;
+    for command in [
+        Command::Leave {
+            why: "a break".to_owned(),
+        },
+        resume_command(),
+    ] {
+        sim.now.utc_ms += HOUR_MS as i64;
+        sim.now.mono_ms += HOUR_MS;
+        sim.send(&command).unwrap();
+    }
+    while !sim.state.rechecking.is_empty() && sim.run_one_effect() {}
+    retry_until(&mut sim, "commit");
+    assert_eq!(reopened(&sim), ["modify", "stage"]);
+    let hours = ["stage", "commit"].map(|step| {
+        let at = sim.state.position(&step.into()).unwrap();
+        sim.state.step_times.sum_ms(at..at + 1, sim.now) / HOUR_MS
+    });
+    assert_eq!(hours, [0, 1]);
+}

@@ -218,7 +218,7 @@ impl Spec for Service {
                 lock_file_path(beside)
             ),
             Self::Release { beside, .. } => format!(
-                "unblock the start of service {name}, and remove the file {}",
+                "remove any block of service {name}, and the file {}",
                 lock_file_path(beside)
             ),
             Self::Held { beside, .. } => format!(

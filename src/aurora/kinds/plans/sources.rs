@@ -243,6 +243,7 @@ impl Sources {
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
         costs.offer.holes_from_ms = report.holes_from_ms();
         if let Some(from_ms) = report.holes_from_ms() {
+            costs.offer.costs += "; may lack other changes";
             costs.offer.add_detail(&format!(
                 "the log has a gap: other changes after {} may be lost, too",
                 text::words::utc_time(from_ms)
