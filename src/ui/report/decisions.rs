@@ -36,15 +36,19 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     let mut last_driven = *at;
     // A resume ends all earlier confirmations, so the next step is asked for.
     let mut is_just_resumed = false;
+    let mut covers_nothing = false;
     for JournalRecord { at, event, .. } in rest {
         if let Event::Resumed { operator, .. } | Event::InventoryReplaced { operator, .. } = event {
             driver = operator;
         }
         is_just_resumed |= matches!(event, Event::Resumed { .. });
+        covers_nothing |= is_just_resumed;
         let decision = match event {
             Event::Confirmed { step, typed, .. } => {
                 let was_asked = std::mem::take(&mut is_just_resumed);
-                decision_for_confirmation(&state, step, typed.clone(), was_asked)
+                let continued = continuation(&state, step, &mut covers_nothing)
+                    .filter(|_| !state.is_unattended(event));
+                decision_for_confirmation(&state, step, typed.clone(), was_asked).or(continued)
             }
             _ => decision_for_event(&state, event, at.since(last_driven)),
         };
@@ -73,11 +77,35 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     decisions
 }
 
+/// The Enter for a step that usually needs none: it runs again, or a resume has ended the confirmation that covered it.
+fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option<DecisionEntry> {
+    let (step, model) = model::step(state, id)?;
+    if model.with.is_empty() {
+        let this = runbook::model::ConfirmedWith::Step(id.clone());
+        *covers_nothing &= state
+            .runbook()
+            .all_steps()
+            .all(|later| !later.with.contains(&this));
+        return None;
+    }
+    let verb = match (std::mem::take(covers_nothing), &step.reopen_reason) {
+        _ if state.has_old_writer => return None,
+        (_, Some(_)) => "Repeated",
+        (true, None) => "Continued with",
+        (false, None) => return None,
+    };
+    Some(DecisionEntry {
+        what: format!("{verb} “{}”", model.title),
+        because: step.reopen_reason.clone(),
+        ..DecisionEntry::default()
+    })
+}
+
 /// The title of a completed step. It must not claim a block that the service manager lacks.
 pub(super) fn done_title(state: &State, model: &runbook::model::Step) -> String {
     match state.unblockable_hosts(|_, step| *step == model.id) {
         Some(hosts) => format!(
-            "{} (starts could NOT be blocked on {hosts}: only a file warned)",
+            "{} (starts could NOT be blocked on {hosts}: there was only a note next to the data)",
             model.title
         ),
         None => model.title.clone(),

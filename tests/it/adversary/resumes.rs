@@ -88,6 +88,11 @@ fn one_enter_continues_a_resumed_series_of_steps() {
         insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "Continue with"));
         wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: move the log");
+        let report = ui::report::markdown(&ui::report::build_report(
+            &crate::ui::report::records_of(&walk.sim),
+            &walk.sim.state,
+        ));
+        assert_eq!(report.matches("**Continued with").count(), 1, "{report}");
     });
 }
 
