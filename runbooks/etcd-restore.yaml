@@ -327,7 +327,7 @@ phases:
             within: 2min
 
       - id: hold
-        title: Block starts where that is possible
+        title: Forbid starts
         why: After a reboot, or started by a colleague, a member would run on half-restored data.
         expect: A file next to the data says who blocks the start, and why.
         by_hand: "{{ service.etcd.hold }}"

@@ -40,7 +40,7 @@
   why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
   expect: >-
     “stop here” ends the session and changes nothing. For each plan, Firstlight stops the schedulers, and
-    nobody can change a job until the end. It then compares the plans again, and asks if yours costs more or is no longer the best.
+    nobody can change a job until Aurora is up again. It then compares the plans again, and asks if yours costs more or is no longer the best.
     A replica can only copy the log from a good one. If none is good, copying never ends.
   # One bad replica needs no restore: its scheduler copies the log from the others.
   by_hand: |-

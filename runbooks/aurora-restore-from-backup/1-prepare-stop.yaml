@@ -19,7 +19,7 @@
   on: schedulers
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
-    means: "{{ outputs.before.continue_text }} Nobody can change a job until the end."
+    means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again."
     evidence: [{ step: plan, as: plan }, { step: other-backup, as: plan }, { step: choose-moment, as: plan }]
   danger: changes
   confirm: { type: "stop {{ cluster.name }}" }
@@ -63,7 +63,7 @@
       say: the log's lock is free
 
 - id: hold
-  title: Block starts where that is possible
+  title: Forbid starts
   why: >-
     A scheduler must not start while its log is being replaced, because its vote would be worthless. Blocking the
     start also stops a supervisor, a reboot or a colleague. Not every service manager can block it.

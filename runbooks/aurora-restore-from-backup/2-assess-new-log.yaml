@@ -169,7 +169,7 @@
       within: 1s
 
 - id: hold-again
-  title: Block starts again, where possible
+  title: Forbid starts again
   why: A scheduler must not start while its new log is being written.
   expect: No process, and a file next to each log directory that says who blocks the start.
   by_hand: |-

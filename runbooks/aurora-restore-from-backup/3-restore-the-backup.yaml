@@ -320,11 +320,11 @@
   when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
   decision:
     headline: The newest data to restore is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
-    means: "If your plan adds changes from the log, this is the age of the last one. {{ outputs.impact.kills_text }}. To choose another backup, go back."
+    means: "Later changes from the log count for this age. {{ outputs.impact.kills_text }}. To choose another backup, go back."
   danger: reads
   checklist:
     - id: owners-told
-      text: The owners of the jobs know that any change since then is lost, and that earlier ones may be.
+      text: The owners of the jobs know that recent changes may be lost.
   confirm: { type: "restore an old backup of {{ cluster.name }}" }
 
 - id: copy-backup

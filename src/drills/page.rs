@@ -328,7 +328,11 @@ fn describe_incident(event: &Incident) -> String {
             description: what,
         }) => format!(
             " Then, {} after it happened: \u{201c}{what}\u{201d}.",
-            duration(*after_ms)
+            // As the times of the timeline differ.
+            duration(text::words::clock_difference_ms(
+                event.at_ms as i64,
+                (event.at_ms + after_ms) as i64
+            ))
         ),
         None if event.needs_reaction => " Nobody reacted to it.".to_owned(),
         None => String::new(),

@@ -222,7 +222,7 @@ impl State {
         let mut tasks = Vec::new();
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
-                tasks.push(entry.instruction("undo this change", self));
+                tasks.push(entry.instruction("to undo a change", self));
             }
         }
         for attempt in &excluded.in_doubt {

@@ -325,7 +325,7 @@ fn prediction_lines(outputs: &Value) -> Vec<LossLine> {
     if !outputs.get("running").is_some_and(Value::is_null) {
         lines.push(plain(format!(
             "running tasks: {running}; killed at the first implicit reconciliation: {kills}; killed later: {later}; kept: {kept}; \
-             others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; unknown: {unknown}"
+             others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; not predictable: {unknown}"
         )));
     }
     lines.extend(texts(outputs, "warnings").map(|note| plain(format!("note: {note}"))));

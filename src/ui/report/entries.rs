@@ -408,6 +408,8 @@ pub struct StepTime {
     /// True if a person does its work before it starts.
     #[serde(skip)]
     pub is_manual: bool,
+    #[serde(skip)]
+    pub is_done: bool,
     /// True if an answers file confirmed it.
     #[serde(skip)]
     pub is_unattended: bool,

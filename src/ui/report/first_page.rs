@@ -468,7 +468,7 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
     {
         lines.push(strong(skipped.how).plain(format!(": {}: {}", skipped.step, skipped.why)));
     }
-    lines.extend(report.doubts.iter().map(doubt_line));
+    lines.extend(report.doubts.iter().map(|doubt| doubt_line(report, doubt)));
     for drift in report.drift.iter().filter(|drift| drift.open) {
         let what = format!(
             ": {}, {} on {}: {}: {}",
@@ -521,7 +521,7 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
     page.list(lines);
 }
 
-fn doubt_line(doubt: &DoubtEntry) -> ReportLine {
+fn doubt_line(report: &SessionReport, doubt: &DoubtEntry) -> ReportLine {
     let what = format!(
         ": {} on {} ({}): {}",
         doubt.what, doubt.host, doubt.step, doubt.why
@@ -535,5 +535,19 @@ fn doubt_line(doubt: &DoubtEntry) -> ReportLine {
         Some(false) => "that try counts as not done",
         None => "it was done by hand",
     };
-    line.plain(format!("; {how}: {}", settled.how))
+    let is_completed = settled.happened == Some(false)
+        && report
+            .remains
+            .left_out
+            .iter()
+            .all(|out| out.host.as_str() != doubt.host)
+        && report
+            .steps
+            .iter()
+            .any(|step| step.step == doubt.step && step.is_done);
+    line.plain(format!(
+        "; {how}: {}{}",
+        settled.how,
+        only_if(is_completed, ". The step was completed later")
+    ))
 }

@@ -620,6 +620,7 @@ impl<'a> Gatherer<'a> {
                 waited_ms: step
                     .ready_at
                     .map(|ready| self.driven_ms(ready, step.started_at.unwrap_or(end))),
+                is_done: step.is_done(),
                 is_manual: model.is_manual(),
                 is_unattended: step.is_unattended,
                 worked_ms: step.started_at.map(|started| end.since(started)),

@@ -245,7 +245,7 @@ fn restore_resumes_without_a_host_that_died_midway() {
     // The changes made before the host died are still there, and are listed.
     let listed = rig.run(&["sessions"]).expect(0).out;
     assert!(
-        listed.contains("when s3 returns: (1) undo this change"),
+        listed.contains("when s3 returns: (1) to undo a change"),
         "{listed}"
     );
     let home = rig.cluster().layout().home(DEAD);

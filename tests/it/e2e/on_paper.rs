@@ -89,7 +89,7 @@ fn the_printed_plan_recovers_a_lost_log() {
         looked_up: Vec::new(),
     };
     reader.follow("Stop every scheduler");
-    reader.follow("Block starts where that is possible");
+    reader.follow("Forbid starts");
     let (flags, _) = reader.follow("Isolate the schedulers from Mesos");
     let flag = |name| {
         flags
@@ -110,7 +110,7 @@ fn the_printed_plan_recovers_a_lost_log() {
     for title in [
         "Rename the log of every replica",
         "Prove that every",
-        "Block starts again",
+        "Forbid starts again",
         "Initialize every replica",
         "Unblock",
         "Start every scheduler",

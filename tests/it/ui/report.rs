@@ -508,7 +508,7 @@ fn the_brief_shows_status_decision_and_risk_in_each_phase() {
         (
             "move-aside",
             [
-                "STOPPED by this session on s1, s2, s3; 44 tasks run",
+                "STOPPED by this session on s1, s2, s3; 2s ago: 44 tasks run",
                 "until this session continues; ",
             ],
         ),

@@ -408,7 +408,14 @@ impl RecoveryPlans {
             .replay
             .iter()
             .filter(|_| comparison.offer(Way::Replay).is_some())
-            .flat_map(PlanFile::page);
+            .flat_map(|file| {
+                [
+                    "The backup with later changes, as a file. Only a commit changes the cluster:"
+                        .to_owned(),
+                ]
+                .into_iter()
+                .chain(file.page())
+            });
         log.into_iter()
             .chain(self.costs(built).flat_map(Costs::lines))
             .chain(replay)
