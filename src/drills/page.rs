@@ -273,7 +273,7 @@ fn add_timeline(page: &mut Lines, debrief: &Debrief) {
     let mut entries: Vec<_> = decisions.chain(incidents).collect();
     entries.sort_by_key(|(at_ms, ..)| *at_ms);
     page.heading(&format!(
-        "Timeline: the decisions took {}",
+        "Timeline: these decisions took {}",
         duration(
             debrief
                 .decisions

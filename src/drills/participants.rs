@@ -116,6 +116,13 @@ impl WaitTimes {
         ) {
             self.steps.clear();
         }
+        if matches!(record.event, Event::StepReopened { .. })
+            && let Some(step) = state
+                .current_step()
+                .filter(|step| step.status == session::StepStatus::Ready)
+        {
+            self.steps.remove(&step.id);
+        }
         self.has_begun |= matches!(record.event, Event::Began);
         if state.is_unattended(&record.event) {
             self.has_person = false;

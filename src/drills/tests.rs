@@ -327,7 +327,25 @@ fn decision_time_counts_only_while_a_question_is_open() {
             ("Start every member", 0),
         ]
     );
-    assert!(drill.page().contains("the decisions took 24s"));
+    assert!(drill.page().contains("these decisions took 24s"));
+}
+
+#[test]
+fn a_question_that_a_repeated_step_has_interrupted_counts_anew() {
+    let mut drill = Drill::new();
+    drill.up_to_the_backup();
+    drill.wait(6);
+    let event = Event::StepReopened {
+        step: "stop".into(),
+        why: "etcd runs".to_owned(),
+        hosts: Vec::new(),
+    };
+    drill.state.apply(drill.now, &event).unwrap();
+    drill.append(event);
+    drill.run();
+    drill.wait(3);
+    drill.restore("b3");
+    assert!(times(&drill.debrief()).contains(&("Choose the backup", 3)));
 }
 
 #[test]

@@ -445,7 +445,7 @@ impl State {
     fn for_silent_host(&self, step: &StepState, host: &HostName) -> Vec<Remedy> {
         let has_only_copy = self.has_only_copy(host);
         let cost = if has_only_copy {
-            "it has the only good copy"
+            "only it has what you restore"
         } else {
             "continues when it answers"
         };

@@ -36,7 +36,7 @@ pub const RESUMED: &str =
 /// Where a resumed session was, and what has changed since.
 pub fn resumed(state: &State) -> String {
     let place = crate::model::steps(state)
-        .filter(|(step, _)| step.is_done())
+        .filter(|(step, model)| step.is_done() && !model.may_be_agreed())
         .last()
         .map(|(_, model)| format!(" after “{}”", model.title));
     let is_reopened = state

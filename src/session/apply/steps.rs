@@ -102,8 +102,10 @@ impl State {
         for drift in &mut self.drift {
             drift.before_rerun = Some(rerun.clone());
         }
+        // A step that only reads is repeated without a page, so nobody has seen the reason yet.
+        let has_changes = self.runbook_step(rerun).is_some_and(Step::has_changes);
         for step in &mut self.steps {
-            if step.reopen_reason.is_some() && !step.is_closed() {
+            if has_changes && step.reopen_reason.is_some() && !step.is_closed() {
                 Arc::make_mut(step).reopened_before = Some(rerun.clone());
             }
         }

@@ -377,7 +377,7 @@ impl Dialog {
         {
             return None;
         } else if self.options().allows_fast_typing && self.was_drawn_before(pressed) {
-            "Press Enter to confirm"
+            "your text was not on the screen yet. Press Enter to confirm"
         } else if is_readable {
             messages::NOT_DRAWN
         } else {

@@ -553,6 +553,16 @@ fn describe_risks(
     }
     match state.open_change_count() {
         0 => {}
+        count
+            if state
+                .open_changes()
+                .any(|entry| entry.has_failed && !state.was_tried_again(entry)) =>
+        {
+            risks.push(format!(
+                "up to {} on the cluster, counting failed actions, until this session ends",
+                text::words::count(count as u64, "change")
+            ));
+        }
         1 => risks.push(
             "1 change stays on the cluster until this session finishes or undoes it".to_owned(),
         ),

@@ -598,7 +598,7 @@ impl Losses {
         if owners.is_empty() || self.to_act.is_empty() {
             return owners;
         }
-        format!("everyone who has to act, and the owners of killed tasks: {owners}")
+        format!("{owners}; and everyone who has to act")
     }
 
     /// The jobs whose running tasks were adopted.

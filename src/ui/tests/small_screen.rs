@@ -245,7 +245,7 @@ fn the_table_of_hosts_never_contradicts_the_status_line() {
             "s3 DOWN",
             "s1  runs",
             "s2  port open",
-            "s3  runs, port closed",
+            "s3  runs, port DOWN",
         ],
     );
 }

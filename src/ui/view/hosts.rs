@@ -117,12 +117,18 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
                 && state.replacing_step(entry).is_none()
                 && !state.was_tried_again(entry)
         });
+        let has_failed = open
+            .clone()
+            .any(|entry| entry.has_failed && !entry.is_partial);
         // The numbers add up to what an abort undoes.
         let text = match open.clone().filter(|entry| !entry.is_partial).count() {
             _ if open.count() == 0 => String::new(),
             _ if state.exclusion(host).is_some() => "by hand".to_owned(),
             0 => "leftovers".to_owned(),
-            count => text::words::count(count as u64, "change"),
+            count => {
+                only_if(has_failed, "up to ").to_owned()
+                    + &text::words::count(count as u64, "change")
+            }
         };
         (text, TextRole::Plain)
     });
@@ -183,7 +189,7 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
         _ if answers == Some(false) => ("no answer", TextRole::Bad),
         _ if state.unwanted_service().is_some_and(|(on, _)| on == host) => ("RUNS", TextRole::Bad),
         // The status line counts ports, and asks at other moments.
-        (_, Some(true)) if is_open == Some(false) => ("runs, port closed", TextRole::Warn),
+        (_, Some(true)) if is_open == Some(false) => ("runs, port DOWN", TextRole::Warn),
         (_, Some(false)) if is_open == Some(true) => ("port open", TextRole::Warn),
         (_, Some(true)) if leads => ("LEADER", TextRole::Strong),
         (_, Some(true)) => ("runs", TextRole::Plain),

@@ -50,7 +50,7 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
                         format!("aborted: {reason}. The remaining steps clean up.")
                     }
                     EndReason::Early { outcome } => {
-                        format!("Only the clean-up is left: {outcome}.")
+                        format!("Only the last phase is left: {outcome}.")
                     }
                 },
             );
