@@ -23,7 +23,7 @@ fn a_lost_member_leads_into_its_replacement() {
     }
     let drill = Drill::up("lost-member");
     let mut terminal = drill.open_wizard();
-    terminal.follow_until(|text| text.contains("Enter accepts 1 consequence"));
+    terminal.follow_until(|text| text.contains("FIRSTLIGHT  Replace a member"));
     terminal.press("\r");
     terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("q");
@@ -141,7 +141,7 @@ fn the_debrief_of_a_lost_member_covers_its_replacement() {
         crate::screen::Terminal::run(crate::screen::program(&args, rig.state()), (40, 120));
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
-    terminal.follow_until(|text| text.contains("Enter accepts 1 consequence"));
+    terminal.follow_until(|text| text.contains("FIRSTLIGHT  Replace a member"));
     terminal.press("\r");
     terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("q");
