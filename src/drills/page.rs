@@ -309,6 +309,12 @@ fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
 
 fn describe_incident(event: &Incident) -> String {
     let text = format!("{}.", event.description);
+    // Whole seconds are counted as the times of the timeline differ.
+    let after = |ms: u64| {
+        let on_clock =
+            text::words::clock_difference_ms(event.at_ms as i64, (event.at_ms + ms) as i64);
+        duration(if ms < 1_000 { ms } else { on_clock })
+    };
     let (noticed, missed) = match event.kind {
         Some(SurpriseKind::SessionKilled) => {
             ("The next person continued it", "Nobody continued it")
@@ -319,7 +325,7 @@ fn describe_incident(event: &Incident) -> String {
         // It is unknown which records belong to it.
         (Some(SurpriseKind::Damage) | None, _)
         | (Some(SurpriseKind::NewestBackupDamaged), None) => String::new(),
-        (_, Some(ms)) => format!(" {noticed} after {}.", duration(ms)),
+        (_, Some(ms)) => format!(" {noticed} after {}.", after(ms)),
         (_, None) => format!(" {missed}."),
     };
     let reaction = match &event.reaction {
@@ -328,11 +334,7 @@ fn describe_incident(event: &Incident) -> String {
             description: what,
         }) => format!(
             " Then, {} after it happened: \u{201c}{what}\u{201d}.",
-            // As the times of the timeline differ.
-            duration(text::words::clock_difference_ms(
-                event.at_ms as i64,
-                (event.at_ms + after_ms) as i64
-            ))
+            after(*after_ms)
         ),
         None if event.needs_reaction => " Nobody reacted to it.".to_owned(),
         None => String::new(),

@@ -657,6 +657,14 @@ impl State {
         })
     }
 
+    /// True if its action has failed, and no later try has completed the step there.
+    pub fn is_uncertain(&self, entry: &UndoEntry) -> bool {
+        entry.has_failed
+            && self
+                .row(&entry.step, &entry.host)
+                .is_none_or(|row| !row.status.is_done())
+    }
+
     /// Number of changes that are still in place, without those of failed actions.
     pub fn open_change_count(&self) -> usize {
         self.open_changes()

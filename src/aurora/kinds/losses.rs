@@ -325,7 +325,7 @@ fn prediction_lines(outputs: &Value) -> Vec<LossLine> {
     if !outputs.get("running").is_some_and(Value::is_null) {
         lines.push(plain(format!(
             "running tasks: {running}; killed at the first implicit reconciliation: {kills}; killed later: {later}; kept: {kept}; \
-             others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; not predictable: {unknown}"
+             others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; out of reach or without data: {unknown}"
         )));
     }
     lines.extend(texts(outputs, "warnings").map(|note| plain(format!("note: {note}"))));
@@ -385,7 +385,7 @@ fn actual_lines(outputs: &Value, predicted: Option<&Value>) -> Vec<LossLine> {
     }
     if let Some(others @ 1..) = predicted.and_then(other_tasks) {
         lines.push(plain(format!(
-            "tasks that were starting, ending or out of reach, and so had no fixed fate in the prediction: {others}; its table lists them"
+            "“others” in the prediction: {others}; its table says why, for example that a task was just starting"
         )));
     }
     lines.extend(

@@ -556,7 +556,7 @@ fn describe_risks(
         count
             if state
                 .open_changes()
-                .any(|entry| entry.has_failed && !state.was_tried_again(entry)) =>
+                .any(|entry| state.is_uncertain(entry) && !state.was_tried_again(entry)) =>
         {
             risks.push(format!(
                 "up to {} on the cluster, counting failed actions, until this session ends",

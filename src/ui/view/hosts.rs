@@ -119,7 +119,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         });
         let has_failed = open
             .clone()
-            .any(|entry| entry.has_failed && !entry.is_partial);
+            .any(|entry| state.is_uncertain(entry) && !entry.is_partial);
         // The numbers add up to what an abort undoes.
         let text = match open.clone().filter(|entry| !entry.is_partial).count() {
             _ if open.count() == 0 => String::new(),
