@@ -393,7 +393,6 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
     } else {
         None
     };
-    let is_unreadable = matches!(read, Some(Err(_)));
     let (revision, seen) = match read {
         Some(Ok(read)) if read.database.revision > 1 => {
             let warning = phrase(
@@ -429,7 +428,7 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
         None => (None, "no data".to_owned()),
     };
     Ok(Report::passes(clean::line(seen)).with_outputs(json!({
-        "revision": revision.iter().joined_or("", if is_unreadable { "unknown" } else { "none" }),
+        "revision": revision.iter().joined_or("", "none"),
         "replayed": yes_no(revision.is_some() && !printed.has("without-log")),
         "apart": yes_no(printed.has("apart")),
         "old": printed.get("old"),
