@@ -99,14 +99,9 @@ impl State {
         if event.is_durable() {
             self.seq += 1;
         }
-        if matches!(
-            event,
-            Event::Resumed { .. }
-                | Event::Noted {
-                    takes_over: true,
-                    ..
-                }
-        ) {
+        if matches!(event, Event::Resumed { .. })
+            || crate::old_journals::is_takeover(event, self.has_old_writer)
+        {
             // The time without a driver belongs to no step.
             self.step_times.follow(None, self.last_event_at);
         }
