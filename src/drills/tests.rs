@@ -291,6 +291,7 @@ fn a_damaged_backup_is_never_recommended() {
         drill.debrief().deviations.first().unwrap().recommended,
         "b2"
     );
+    assert!(drill.page().contains("The surprise damaged"));
 }
 
 #[test]
