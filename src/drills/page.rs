@@ -309,7 +309,7 @@ fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
 
 fn describe_incident(event: &Incident) -> String {
     let text = format!("{}.", event.description);
-    // Whole seconds are counted as the times of the timeline differ.
+    // Round like the timeline, so that a reader gets the same difference.
     let after = |ms: u64| {
         let on_clock =
             text::words::clock_difference_ms(event.at_ms as i64, (event.at_ms + ms) as i64);

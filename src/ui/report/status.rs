@@ -454,7 +454,7 @@ pub struct ChangeEntry {
     /// True if its undo puts renamed data back.
     #[serde(skip)]
     pub moves_back: bool,
-    /// True if its action was not completed, so that nothing may be left of it.
+    /// True if its action was not completed. It may have left nothing.
     #[serde(skip)]
     pub is_partial: bool,
 }
@@ -581,7 +581,7 @@ impl Losses {
         }
     }
 
-    /// What the checks after the recovery found to be lost; empty if there was none.
+    /// The losses that the final checks found; empty without such a check.
     pub fn describe_found(&self) -> String {
         let losses = self.by_step.iter().map(|(step, loss)| match loss {
             StepLoss::Described(description) => description.clone(),
