@@ -42,7 +42,8 @@ impl Duty {
     /// `None` if Aurora needs no help.
     fn verb(self) -> Option<&'static str> {
         Some(match self {
-            Self::Check { .. } | Self::CheckRevived { .. } => return None,
+            Self::Check { .. } => return None,
+            Self::CheckRevived { .. } => "check the revived tasks of",
             Self::Create { .. } => "create",
             Self::ResumeUpdate => "resume the update of",
             Self::CheckUpdate => "check the update of",
@@ -212,7 +213,13 @@ mod tests {
         };
         job.counts = serde_json::from_str(r#"{"restarted": 3, "killed": 1}"#).unwrap();
         impact.by_job.push(job);
-        let text = OwnerMessages::new("west", &impact, &[], &[]).file();
+        let messages = OwnerMessages::new("west", &impact, &[], &[]);
+        assert!(
+            messages.to_act().contains(
+                &"the role media: check the revived tasks of media/test/thumbs".to_owned()
+            )
+        );
+        let text = messages.file();
         assert!(
             text.contains("media/test/thumbs: Aurora restarts 2 tasks"),
             "{text}"
