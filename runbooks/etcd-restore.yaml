@@ -94,7 +94,7 @@ host_columns:
     on: members
     after:
       members: "{{ outputs.member.revision }}"
-      survivors: "{{ outputs.survivor.revision }}"
+      survivors: "{{ outputs.survivor.found }}"
       aside: ""
       start: "{{ outputs.after.revision }}"
 
@@ -594,7 +594,7 @@ phases:
           Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
           {{ cluster.name }} since the restore.
         on_return: >-
-          The new cluster has {{ outputs.founders.members }} of the members. Do not let its etcd start with the old data. Add it:
+          The new cluster has {{ outputs.founders.members }} of the members. On {{ host.name }}, etcd must not start with the old data. Add it:
 
           firstlight start etcd-replace-member --cluster {{ cluster.name }}
         guard:

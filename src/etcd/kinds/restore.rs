@@ -61,6 +61,7 @@ fields! {
         /// Write the data of the stopped member to `DATA_DIR.survived.db`, with the last writes from its log. Outputs:
         /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory. `old` is
         /// the directory to rename: only `member`, if other files are next to it. `old_log` is `yes` if the log is outside that.
+        /// `found` is as `revision`, but `unknown` if the data cannot be read.
         SaveData {
             /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data. If it is `damaged`, only the
             /// database is used.
@@ -139,7 +140,7 @@ impl Spec for EtcdRestore {
 
     fn outputs(&self) -> Option<Vec<String>> {
         let names: &[&str] = match self {
-            Self::SaveData { .. } => &["revision", "replayed", "apart", "old", "old_log"],
+            Self::SaveData { .. } => &["revision", "found", "replayed", "apart", "old", "old_log"],
             Self::Members { .. } => &["cluster", "members", "shrinks", "copied_to"],
             Self::Load { .. } => &["marked"],
             Self::WaitForKubernetes { .. } => &["ready", "seen"],
@@ -393,6 +394,11 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
     } else {
         None
     };
+    let without_revision = if matches!(read, Some(Err(_))) {
+        "unknown"
+    } else {
+        "none"
+    };
     let (revision, seen) = match read {
         Some(Ok(read)) if read.database.revision > 1 => {
             let warning = phrase(
@@ -429,6 +435,7 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
     };
     Ok(Report::passes(clean::line(seen)).with_outputs(json!({
         "revision": revision.iter().joined_or("", "none"),
+        "found": revision.iter().joined_or("", without_revision),
         "replayed": yes_no(revision.is_some() && !printed.has("without-log")),
         "apart": yes_no(printed.has("apart")),
         "old": printed.get("old"),
