@@ -121,7 +121,7 @@ impl State {
             let (host, found) = (&drift.host, &drift.message);
             reasons.push(match &drift.before_rerun {
                 Some(rerun) => format!("its result on {host} had changed, too. Before “{}” ran again, a check had found: {found}", self.step_title(rerun)),
-                None => format!("its result on {host} has changed: {found}"),
+                None => format!("this step's result on {host} has changed: {found}"),
             });
             if !hosts.contains(&drift.host) {
                 hosts.push(drift.host.clone());

@@ -111,7 +111,7 @@ impl UndoEntry {
             runbook::plan::describe_on(&self.kind, state.inventory(), &self.host)
         });
         if self.is_partial || self.has_failed {
-            command + "  # after a failed try, if it is there"
+            command + "  # only if the failed step has left it"
         } else {
             command
         }

@@ -105,7 +105,7 @@ fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option
 pub(super) fn done_title(state: &State, model: &runbook::model::Step) -> String {
     match state.unblockable_hosts(|_, step| *step == model.id) {
         Some(hosts) => format!(
-            "{} (starts could NOT be blocked on {hosts}: there was only a note next to the data)",
+            "{} (starts could NOT be blocked on {hosts}: only a note asked people not to start it)",
             model.title
         ),
         None => model.title.clone(),

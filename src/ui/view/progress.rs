@@ -115,10 +115,16 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         .take_while(|(step, _)| step.is_closed())
         .filter(|(step, _)| step.is_done())
         .collect();
-    let (tick, role) = scene.theme.finding(Finding::Holds);
     for (_, model) in done.iter().rev().take(height.saturating_sub(doc.len())) {
-        let title = scene.theme.fit(&model.title, doc.remaining_width(4));
-        doc.marked(role, &format!("{tick} "), TextRole::Dim, &title);
+        let ((mark, role), title) = match state.unblockable_hosts(|_, step| *step == model.id) {
+            Some(hosts) => (
+                ('!', TextRole::Warn),
+                format!("Only a note forbids starts on {hosts}"),
+            ),
+            None => (scene.theme.finding(Finding::Holds), model.title.clone()),
+        };
+        let title = scene.theme.fit(&title, doc.remaining_width(4));
+        doc.marked(role, &format!("{mark} "), TextRole::Dim, &title);
     }
 }
 

@@ -180,6 +180,14 @@ fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
         );
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
         assert!(brief.contains("NOT be blocked on s3"), "{brief}");
+        walk.follow_file(&answers(Scenario::CorruptLog), &|walk| {
+            walk.sim.state.is_busy()
+        });
+        let progress = ScriptedWizard::default().screen(walk);
+        assert!(
+            progress.contains("! Only a note forbids starts on s3"),
+            "{progress}"
+        );
         walk.reach(&answers(Scenario::CorruptLog), "choose-backup");
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
         assert!(brief.contains("Allow starts again;"), "{brief}");

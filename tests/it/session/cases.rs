@@ -717,7 +717,7 @@ fn assert_ends_after_rerun(mut sim: Sim<Scripted>, again: bool) {
         .unwrap();
     assert_eq!(
         why,
-        "its result on s1 has changed: it is open; its result on s3 has changed: it is open"
+        "this step's result on s1 has changed: it is open; this step's result on s3 has changed: it is open"
     );
     let (condition, reasons) = seen(&sim, "change");
     assert_eq!(condition, StepDisplayStatus::Blocked);

@@ -385,7 +385,7 @@ impl ReplayReport {
             let doubt = if unknown.is_in_doubt { ". IN DOUBT: the job may have been updated" } else { "" };
             match (unknown.is_adopted, unknown.can_adopt) {
                 (true, _) => ("adopted", format!("{tasks} of {job}: deploy this job again{doubt}")),
-                (_, true) => ("unknown", format!("{tasks} of {job}: Aurora kills them, unless you use `backup replay --adopt {job}`{doubt}")),
+                (_, true) => ("unknown", format!("{tasks} of {job}: Aurora kills them, unless they are adopted (in the list of plans, or with `backup replay --adopt {job}`){doubt}")),
                 _ => ("unknown", format!("{tasks} of {job}: Aurora kills them; no log has their configuration")),
             }
         }));
