@@ -802,7 +802,8 @@ async fn an_init_script_stops_and_starts_a_service() {
             .await
             .contains("cannot block a start")
     );
-    bench.done(bench.release("scheduler", OURS)).await;
+    let released = bench.done(bench.release("scheduler", OURS)).await;
+    assert!(released.starts_with("removed the note "), "{released}");
 }
 
 #[test]

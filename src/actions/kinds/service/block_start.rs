@@ -460,6 +460,9 @@ pub async fn unblock_service(
         }
     }
     host.remove(path).await?;
+    if before.manager_blocks.is_none() && templates.hold.is_empty() {
+        return Ok(Report::passes(format!("removed the note {path}")));
+    }
     let remark = text_if(
         block.was_blocked,
         "; its start was blocked before, and still is",
