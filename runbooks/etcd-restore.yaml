@@ -561,7 +561,7 @@ phases:
         confirm: key
         inputs:
           - id: newer_data
-            title: What now?
+            title: Use the host that is back?
             type: choice
             choices:
               - choice: start again
@@ -594,7 +594,7 @@ phases:
           Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
           {{ cluster.name }} since the restore.
         on_return: >-
-          The new cluster has {{ outputs.founders.members }} of the members. On {{ host.name }}, etcd must not start with the old data. Add it:
+          The new cluster has {{ outputs.founders.members }} of the members. On {{ host.name }}, etcd must not start as it is. Add the member:
 
           firstlight start etcd-replace-member --cluster {{ cluster.name }}
         guard:

@@ -398,7 +398,7 @@
       register: looked
 
 - id: modify
-  title: Remove any unwanted staged tasks
+  title: Finalize the list of staged tasks
   why: >-
     You can remove a task that must not come back. If it runs, Aurora kills it at the first implicit
     reconciliation. Cron jobs, quotas and updates cannot be removed.

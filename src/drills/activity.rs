@@ -64,10 +64,12 @@ pub fn mistyped(entries: &[ActivityEntry]) -> impl Iterator<Item = &ActivityEntr
 
 /// Lists the steps whose phrase was mistyped.
 pub fn mistyped_phrases(entries: &[ActivityEntry]) -> String {
-    list_with_counts(
-        mistyped(entries)
-            .filter_map(|entry| Some(format!("\u{201c}{}\u{201d}", entry.step.as_ref()?))),
-    )
+    list_with_counts(mistyped(entries).filter_map(|entry| {
+        Some(format!(
+            "at the step \u{201c}{}\u{201d}",
+            entry.step.as_ref()?
+        ))
+    }))
 }
 
 /// Lists the help pages that were opened, with their keys.

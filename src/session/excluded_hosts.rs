@@ -222,7 +222,8 @@ impl State {
         let mut tasks = Vec::new();
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
-                tasks.push(entry.instruction("to undo a change", self));
+                let lead = format!("to undo a change of “{}”", self.step_title(&entry.step));
+                tasks.push(entry.instruction(&lead, self));
             }
         }
         for attempt in &excluded.in_doubt {

@@ -187,8 +187,9 @@ impl State {
                 match self.attempts.get(attempt) {
                     Some(open) if open.is_host_silent => {
                         format!(
-                            "{} stopped answering during the step.\nChecked at {}.",
+                            "{} stopped answering during “{}”.\nChecked at {}.",
                             row.host,
+                            model.title,
                             text::words::utc_time(open.updated_at.utc_ms)
                         )
                     }

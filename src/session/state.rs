@@ -506,7 +506,7 @@ impl State {
     }
 
     /// Returns the title of a step, or its id if the runbook does not have it.
-    pub(super) fn step_title<'a>(&'a self, id: &'a StepId) -> &'a str {
+    pub fn step_title<'a>(&'a self, id: &'a StepId) -> &'a str {
         self.runbook_step(id)
             .map_or(id.as_str(), |model| &model.title)
     }

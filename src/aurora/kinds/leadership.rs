@@ -68,7 +68,7 @@ impl Spec for Leadership {
 
     fn describe(&self) -> String {
         format!(
-            "watch for {} who leads under {} in ZooKeeper at {}",
+            "watch for up to {} who leads under {} in ZooKeeper at {}",
             self.r#for, self.path, self.connect
         )
     }

@@ -368,10 +368,10 @@ fn describe_losses(
     if summary.no_way_back.is_none() {
         let ahead = summary.coming.iter().find_map(|clock| {
             Some(format!(
-                "{}; the {} comes at {}",
-                clock.consequences.as_ref()?,
+                "not counted. Prediction for the {} at {}: {}",
                 clock.title,
-                utc_time(clock.at_ms)
+                utc_time(clock.at_ms),
+                clock.consequences.as_ref()?
             ))
         });
         let past = losses.at_start.as_ref();

@@ -96,7 +96,13 @@ fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option
     };
     Some(DecisionEntry {
         what: format!("{verb} “{}”", model.title),
-        because: step.reopen_reason.clone(),
+        because: match &step.reopened_before {
+            Some(rerun) => Some(format!(
+                "it was outdated, as was “{}”",
+                state.step_title(rerun)
+            )),
+            None => step.reopen_reason.clone(),
+        },
         ..DecisionEntry::default()
     })
 }

@@ -124,6 +124,15 @@ fn build_with_limits(
         );
     }
     doc.required_lines = doc.len();
+    if let Some(favour) = state.favours().next()
+        && model.danger == Danger::Reads
+        && state.why_cannot_include(&favour.host).is_none()
+    {
+        doc.text(
+            TextRole::Strong,
+            &format!("Or press C to ask a colleague {}.", favour.say),
+        );
+    }
     let has_list = model
         .inputs
         .iter()

@@ -35,7 +35,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     );
     if let Some(cause) = summary.cause.as_ref().filter(|_| summary.next.is_none()) {
         doc.fact(
-            "at first ",
+            "before   ",
             cause
                 .split_once(": ")
                 .map_or(cause.as_str(), |(headline, _)| headline)

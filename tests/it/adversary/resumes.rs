@@ -245,3 +245,31 @@ fn a_block_whose_result_was_lost_is_not_taken_for_enforced() {
         assert_eq!(walk.sim.state.unblockable_hosts(|_, _| true).unwrap(), "s3");
     });
 }
+
+#[test]
+fn a_second_repeated_step_is_not_explained_by_what_the_first_has_repaired() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        let leader = walk.sim.world.leader.unwrap();
+        walk.sim.world.stop(leader);
+        walk.sim.world.start(leader);
+        walk.resume();
+        let mut wizard = ScriptedWizard::resumed();
+        for _ in 0..4 {
+            let page = walk.wait_for(&mut wizard, "What do you want to do?");
+            wizard.press(walk, &[KeyCode::Enter]);
+            if page.contains("1  Finalize") {
+                break;
+            }
+        }
+        let report = ui::report::markdown(&ui::report::build_report(
+            &crate::ui::report::records_of(&walk.sim),
+            &walk.sim.state,
+        ));
+        assert!(
+            report.contains("it was outdated, as was “Stage the backup"),
+            "{report}"
+        );
+    });
+}

@@ -188,7 +188,7 @@ fn drill_continues_when_a_colleague_takes_over() {
     for says in [
         "with Ada, Ben",
         "(lost-quorum)",
-        "Mistyped phrases: \u{201c}Stop every scheduler\u{201d} once",
+        "Mistyped phrases: at the step \u{201c}Stop every scheduler\u{201d} once",
         "Help opened: commands by hand once, list of keys once",
     ] {
         assert!(page.contains(says), "{says}: {page}");

@@ -230,7 +230,10 @@ fn a_command_for_an_excluded_host_has_its_own_line() {
     })
     .unwrap();
     let task = &sim.state.follow_ups()[0].tasks[0];
-    assert!(task.starts_with("to undo a change:\nsudo mv "), "{task}");
+    assert!(
+        task.starts_with("to undo a change of “") && task.contains("”:\nsudo mv "),
+        "{task}"
+    );
     let line = sim.state.follow_ups()[0].describe();
-    assert!(line.contains("to undo a change: sudo mv "), "{line}");
+    assert!(line.contains("”: sudo mv "), "{line}");
 }

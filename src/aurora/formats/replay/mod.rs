@@ -226,6 +226,11 @@ impl AppliedLog {
         })
     }
 
+    /// Without a log, `setbacks` is unknown.
+    pub fn has_log(&self) -> bool {
+        self.report.since_ms.is_some()
+    }
+
     pub fn complete(
         &self,
         master: Option<&MasterState>,
@@ -320,14 +325,13 @@ impl ReplayReport {
             "applied",
             match self.applied.first().zip(self.applied.last()) {
                 Some((first, last)) => format!(
-                    "{}, {} {}",
+                    "{}, {}",
                     count(self.applied.len() as u64, "transaction"),
                     if self.missing.is_empty() {
-                        "at"
+                        format!("at {}", span((*first, *last)))
                     } else {
-                        "from what is left of"
-                    },
-                    span((*first, *last))
+                        format!("up to position {last}")
+                    }
                 ),
                 None => "no transaction".to_owned(),
             },

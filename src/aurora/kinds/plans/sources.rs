@@ -20,6 +20,7 @@ use aurora::{
 };
 use hosts::lock;
 use logs::replog::Losses;
+use session::plans::Soundness;
 use text::{
     digest::sha256_hex,
     words::{count, utc_time},
@@ -158,6 +159,23 @@ impl Sources {
 
     /// The costs of a listed backup as it is.
     pub async fn plain(
+        &self,
+        context: &Context<'_>,
+        way: Way,
+        entry: &Value,
+    ) -> Result<Costs, Obstacle> {
+        let mut costs = self.known_costs(context, way, entry).await?;
+        let has_log = self
+            .applied
+            .as_ref()
+            .is_some_and(|applied| applied.log.has_log());
+        if !has_log && costs.offer.soundness == Soundness::Sound {
+            costs.offer.costs += "; may lack other changes";
+        }
+        Ok(costs)
+    }
+
+    async fn known_costs(
         &self,
         context: &Context<'_>,
         way: Way,
