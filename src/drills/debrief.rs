@@ -159,6 +159,7 @@ impl Debrief {
             outage_ms,
             still_down: self.outage == Outage::Ongoing,
             lost: self.lost.number(),
+            is_predicted: matches!(self.lost, DrillLoss::Predicted(_)),
             best: self.best_loss,
             people: self.people.clone(),
             not_recommended: Some(self.deviations.len() + self.overrides.len()),

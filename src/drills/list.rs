@@ -56,6 +56,8 @@ struct DrillRow {
     outage_ms: Option<u64>,
     still_down: Option<bool>,
     lost: Option<u64>,
+    #[serde(skip)]
+    is_predicted: bool,
     best_lost: Option<u64>,
     /// The value of `--surprises`.
     surprises: Option<String>,
@@ -89,6 +91,7 @@ impl DrillRow {
             outage_ms: result.outage_ms,
             still_down: is_over.then_some(result.still_down),
             lost: result.lost,
+            is_predicted: result.is_predicted,
             best_lost: result.best,
             surprises: record.surprises_from,
             not_recommended: result.not_recommended,
@@ -163,7 +166,7 @@ fn render_table(rows: &[DrillRow]) -> String {
     page.table(&sides, &lines);
     page.blank();
     page.paragraph(
-        "LOST counts tasks or revisions. * marks a drill with surprises. `firstlight drills last` prints the newest debrief.",
+        "LOST has the counted or predicted tasks or revisions. * marks a drill with surprises. `firstlight drills last` prints the newest debrief.",
     );
     page.text().to_owned()
 }
@@ -214,6 +217,7 @@ pub fn comparable_drills(
             outage_ms: row.outage_ms,
             still_down: row.still_down == Some(true),
             lost: row.lost,
+            is_predicted: row.is_predicted,
         })
         .collect();
     drills.reverse();
@@ -233,9 +237,10 @@ pub fn describe_earlier(
     let lines = rows.take(EARLIER_MAX).map(|row| {
         let [_, _, _, took, outage, lost, ..] = row.cells();
         let lost = prefixed(", lost ", row.system.loss_unit().and(Some(lost)));
+        let predicted = if row.is_predicted { " (predicted)" } else { "" };
         let surprises = row.surprises.as_ref().map_or("", |_| ", with surprises");
         format!(
-            "{}: took {took}, outage {outage}{lost}{surprises}",
+            "{}: took {took}, outage {outage}{lost}{predicted}{surprises}",
             row.label()
         )
     });

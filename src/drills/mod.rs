@@ -208,7 +208,7 @@ fn welcome(args: &DrillArgs, fault: &DrillFault, has_person: bool) -> anyhow::Re
     let mut page = TextPage::default();
     page.paragraph(
         "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
-         end you see what it was, and how long each decision took. The files of the last drill's cluster are replaced.",
+         end you see what it was, and how long each decision took. It replaces the cluster of any earlier drill with this system.",
     );
     if !fault.complaint.is_empty() {
         page.paragraph(fault.complaint);

@@ -309,12 +309,7 @@ fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
 
 fn describe_incident(event: &Incident) -> String {
     let text = format!("{}.", event.description);
-    // Round like the timeline, so that a reader gets the same difference.
-    let after = |ms: u64| {
-        let on_clock =
-            text::words::clock_difference_ms(event.at_ms as i64, (event.at_ms + ms) as i64);
-        duration(if ms < 1_000 { ms } else { on_clock })
-    };
+    let at = |ms: u64| clock(event.at_ms + ms);
     let (noticed, missed) = match event.kind {
         Some(SurpriseKind::SessionKilled) => {
             ("The next person continued it", "Nobody continued it")
@@ -325,17 +320,14 @@ fn describe_incident(event: &Incident) -> String {
         // It is unknown which records belong to it.
         (Some(SurpriseKind::Damage) | None, _)
         | (Some(SurpriseKind::NewestBackupDamaged), None) => String::new(),
-        (_, Some(ms)) => format!(" {noticed} after {}.", after(ms)),
+        (_, Some(ms)) => format!(" {noticed} at {}.", at(ms)),
         (_, None) => format!(" {missed}."),
     };
     let reaction = match &event.reaction {
         Some(Reaction {
             after_ms,
             description: what,
-        }) => format!(
-            " Then, {} after it happened: \u{201c}{what}\u{201d}.",
-            after(*after_ms)
-        ),
+        }) => format!(" Then, at {}: \u{201c}{what}\u{201d}.", at(*after_ms)),
         None if event.needs_reaction => " Nobody reacted to it.".to_owned(),
         None => String::new(),
     };

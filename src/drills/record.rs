@@ -70,6 +70,9 @@ pub struct DrillResult {
     pub still_down: bool,
     /// Lost tasks, or revisions of etcd.
     pub lost: Option<u64>,
+    /// True if the drill ended before that loss could be counted.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_predicted: bool,
     /// The loss of the best recovery.
     pub best: Option<u64>,
     /// Everyone who took part. Empty in old files.

@@ -515,8 +515,11 @@ fn the_debrief_shows_the_reaction_to_a_surprise() {
     drill.run();
     let page = drill.page();
     let line = page.replace("\n           ", " ");
-    let expected = "Then, 24s after it happened: \u{201c}Stop every member\u{201d}.";
-    assert!(line.contains(expected), "{page}");
+    let expected = format!(
+        "Then, at {}: \u{201c}Stop every member\u{201d}.",
+        text::words::clock(drill.debrief().incidents[0].at_ms + 24_000)
+    );
+    assert!(line.contains(&expected), "{page}");
     assert_eq!(
         times(&drill.debrief()).last().unwrap(),
         &("Stop every member", 24)

@@ -29,6 +29,8 @@ pub struct ComparedDrill {
     pub still_down: bool,
     /// Lost tasks or revisions. `null` if unknown.
     pub lost: Option<u64>,
+    #[serde(skip)]
+    pub is_predicted: bool,
 }
 
 pub(super) fn write(drill: &DrillSection, session: &str, blocks: &mut Vec<ReportBlock>) {
@@ -55,6 +57,7 @@ pub(super) fn write(drill: &DrillSection, session: &str, blocks: &mut Vec<Report
             None => "unknown".to_owned(),
         };
         let lost = match entry.lost {
+            Some(lost) if entry.is_predicted => format!(", {lost} lost (predicted)"),
             Some(lost) => format!(", {lost} lost"),
             None if is_counted => ", loss unknown".to_owned(),
             None => String::new(),
@@ -84,6 +87,7 @@ mod tests {
             outage_ms,
             still_down,
             lost: Some(3),
+            is_predicted: session == "c",
         };
         let drill = DrillSection {
             people: Vec::new(),
@@ -108,7 +112,7 @@ mod tests {
             [
                 (100, "1m, 3 lost"),
                 (0, "still down at the end, 3 lost"),
-                (25, "15s, 3 lost")
+                (25, "15s, 3 lost (predicted)")
             ]
         );
         assert!(bars[2].label.ends_with("(this drill)"));

@@ -96,7 +96,7 @@ fn debrief_reveals_the_fault_and_the_surprise() {
         "(lost-quorum)",
         "Ada, Ben",
         "A colleague started s2",
-        "A step noticed it after",
+        "A step noticed it at",
         "the best recovery loses 0",
         "firstlight drill --seed",
     ] {
