@@ -53,7 +53,7 @@ consequences:
   - id: reset
     text: A restore can kill tasks started after the backup.
   - id: others
-    text: A restore loses later changes to jobs, quotas and updates.
+    text: A restore can lose later changes to jobs, quotas and updates.
   - id: age
     text: The older the backup, the more tasks it kills.
 

@@ -139,7 +139,7 @@ impl State {
                     let detail = match (failure, self.exclusion(host)) {
                     (Some(why), _) => format!("It could not be stopped: {why}"),
                     (None, Some(_)) => {
-                        "It was excluded, so nobody has prepared it. With its old state, it could undo the recovery."
+                        "It was excluded, so nobody has prepared it. As it is, it could harm the recovery."
                             .to_owned()
                     }
                     (None, None) => format!(

@@ -274,8 +274,7 @@ fn describe_completed(state: &State) -> String {
         return format!("no changes{}", only_if(!state.is_over(), " yet"));
     }
     let earlier = titles.len().saturating_sub(RECENT_MAX);
-    titles.iter().skip(earlier).joined("; ")
-        + only_if(earlier > 0, "; the report has the earlier steps")
+    titles.iter().skip(earlier).joined("; ") + only_if(earlier > 0, "; the report has all steps")
 }
 
 /// Describes the services that were running at the last check, and those that this session has stopped or started.

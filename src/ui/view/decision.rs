@@ -114,8 +114,8 @@ fn build_with_limits(
             .count()
         {
             0 => {}
-            1 => doc.text(TextRole::Strong, "First tick the box: space"),
-            _ => doc.text(TextRole::Strong, "First tick every box: space"),
+            1 => doc.text(TextRole::Strong, "First tick the box"),
+            _ => doc.text(TextRole::Strong, "First tick every box"),
         }
         doc.labelled(
             "Enter, then type  ",

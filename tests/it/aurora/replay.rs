@@ -220,6 +220,10 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
     };
     let before = run_check(&world, kind("none"), &known).await.outputs;
     assert_eq!(before["best"], "backup");
+    assert!(
+        before.to_string().contains("may lack other changes"),
+        "{before}"
+    );
     let chosen = aurora_kinds::plans::Chosen::from_outputs(&before, "restore").unwrap();
     known.insert("plan".into(), [("local".into(), chosen.outputs())].into());
     assert_eq!(
@@ -228,6 +232,7 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
     );
     let after = run_check(&world, kind("s3"), &known).await.outputs;
     assert_eq!([&after["best"], &after["stands"]], ["replay", "no"]);
+    assert!(!after["page"].to_string().contains("may lack"), "{after}");
 }
 
 #[tokio::test]

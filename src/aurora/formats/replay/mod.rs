@@ -330,7 +330,7 @@ impl ReplayReport {
                     if self.missing.is_empty() {
                         format!("at {}", span((*first, *last)))
                     } else {
-                        format!("up to position {last}")
+                        format!("the last at position {last}")
                     }
                 ),
                 None => "no transaction".to_owned(),

@@ -170,7 +170,7 @@ impl Sources {
             .as_ref()
             .is_some_and(|applied| applied.log.has_log());
         if !has_log && costs.offer.soundness == Soundness::Sound {
-            costs.offer.costs += "; may lack other changes";
+            costs.offer.costs += UNKNOWN_LOSSES;
         }
         Ok(costs)
     }
@@ -260,8 +260,10 @@ impl Sources {
         );
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
         costs.offer.holes_from_ms = report.holes_from_ms();
+        if report.holes_from_ms().is_some() || !applied.log.has_log() {
+            costs.offer.costs += UNKNOWN_LOSSES;
+        }
         if let Some(from_ms) = report.holes_from_ms() {
-            costs.offer.costs += "; may lack other changes";
             costs.offer.add_detail(&format!(
                 "the log has a gap: other changes after {} may be lost, too",
                 text::words::utc_time(from_ms)
@@ -317,6 +319,9 @@ impl Sources {
         .await
     }
 }
+
+/// Ends the costs of a plan if no log shows all that has changed since its backup.
+const UNKNOWN_LOSSES: &str = "; may lack other changes";
 
 fn side_of(backup: &[u8]) -> Result<BackupSide, Obstacle> {
     BackupSide::read(backup).map_err(|error| Obstacle::Here(error.to_string()))
