@@ -249,7 +249,10 @@ impl Probe for Impact {
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         outputs.master_lists = master_lists;
         let setbacks = self.setbacks(context).await.unwrap_or_default();
-        outputs.setbacks_text = describe_setbacks(&setbacks);
+        let has_holes = self
+            .plan_entry(context)
+            .is_some_and(|entry| entry["has_holes"] == true);
+        outputs.setbacks_text = describe_setbacks(&setbacks, has_holes);
         let messages = OwnerMessages::new(
             &context.env.inventory.cluster,
             &impact,
@@ -291,16 +294,21 @@ impl Impact {
         )
     }
 
-    fn adopted_jobs<'a>(&'a self, context: &'a Context<'_>) -> Vec<&'a str> {
+    /// The entry of this file, if `recovery_plans` has made it.
+    fn plan_entry<'a>(&'a self, context: &'a Context<'_>) -> Option<&'a Value> {
         let made = self
             .plans
             .as_ref()
             .and_then(|plans| context.first_result(plans)?["backups"].as_array());
-        let own = made
-            .into_iter()
+        made.into_iter()
             .flatten()
-            .find(|entry| entry["sha256"].as_str() == self.sha256.as_ref().map(Text::as_str));
-        let jobs = own.and_then(|entry| entry.pointer("/amended/deploy_again")?.as_array());
+            .find(|entry| entry["sha256"].as_str() == self.sha256.as_ref().map(Text::as_str))
+    }
+
+    fn adopted_jobs<'a>(&'a self, context: &'a Context<'_>) -> Vec<&'a str> {
+        let jobs = self
+            .plan_entry(context)
+            .and_then(|entry| entry.pointer("/amended/deploy_again")?.as_array());
         jobs.into_iter()
             .flatten()
             .filter_map(Value::as_str)
@@ -538,7 +546,7 @@ pub(super) fn lost_jobs(impact: &Assessment) -> Vec<String> {
 }
 
 /// Empty if there are none. Jobs that are lost or come back have their own sentences.
-fn describe_setbacks(setbacks: &[Setback]) -> String {
+fn describe_setbacks(setbacks: &[Setback], has_holes: bool) -> String {
     let mut all = setbacks
         .iter()
         .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
@@ -548,7 +556,9 @@ fn describe_setbacks(setbacks: &[Setback]) -> String {
         Some(all.count()).filter(|more| *more > 0),
         " more",
     );
-    text_if(!names.is_empty(), format!("Also lost: {names}{more}."))
+    let lost = (!names.is_empty()).then(|| format!("Also lost: {names}{more}."));
+    let gap = has_holes.then_some("The old log has a gap: changes in it may be lost.");
+    lost.as_deref().into_iter().chain(gap).joined(" ")
 }
 
 /// Describes these jobs in a sentence; empty if there are none.

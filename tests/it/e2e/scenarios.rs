@@ -247,6 +247,7 @@ fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
         .expect(0);
     before.assert_nothing_lost(&rig);
     let report = rig.report();
+    assert!(report.contains("The old log has a gap"), "{report}");
     assert!(
         report.contains("later changes: kills 0") && report.contains("aurora update resume"),
         "{report}"
