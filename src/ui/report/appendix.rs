@@ -323,9 +323,18 @@ fn write_record(report: &SessionReport, page: &mut ReportPage) {
         vec![plain("Inventory"), plain(&report.inventory)],
         vec![plain("Journal"), journal],
     ];
-    for presence in &report.presences {
+    for (number, presence) in (1..).zip(&report.presences) {
         let end = match &presence.left {
             Some(why) => &format!("left: {why}"),
+            None if number < report.presences.len()
+                && report
+                    .summary
+                    .ended
+                    .as_ref()
+                    .is_none_or(|end| end.utc_ms > presence.to.utc_ms) =>
+            {
+                "interrupted"
+            }
             None if report.summary.over => "to the end",
             None => "still open, or interrupted",
         };
@@ -341,7 +350,11 @@ fn write_record(report: &SessionReport, page: &mut ReportPage) {
             report.clock(&presence.to)
         );
         rows.push(vec![
-            plain("Driven by"),
+            plain(if report.practice {
+                "Login"
+            } else {
+                "Driven by"
+            }),
             strong(&presence.operator).plain(what),
         ]);
     }

@@ -367,7 +367,7 @@ fn describe_losses(
     if summary.no_way_back.is_none() {
         let ahead = summary.coming.iter().find_map(|clock| {
             Some(format!(
-                "not counted. Prediction for the {} at {}: {}",
+                "prediction for the {} at {}: {}",
                 clock.title,
                 utc_time(clock.at_ms),
                 clock.consequences.as_ref()?

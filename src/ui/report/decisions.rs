@@ -67,7 +67,7 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
             && let Some(model) = state.runbook_step(step)
             && model.danger > Danger::Reads
         {
-            add_done(&mut decisions, &done_title(&state, model), *at);
+            add_done(&mut decisions, &state, model, *at);
         }
         // The caller has already applied the same events successfully.
         if state.apply(*at, event).is_err() {
@@ -119,7 +119,13 @@ pub(super) fn done_title(state: &State, model: &runbook::model::Step) -> String 
 }
 
 /// Adds a completed step to the last decision. If a step's own phrase was typed before a resume, it belongs to that.
-fn add_done(decisions: &mut [DecisionEntry], title: &String, at: Stamp) {
+fn add_done(
+    decisions: &mut [DecisionEntry],
+    state: &State,
+    model: &runbook::model::Step,
+    at: Stamp,
+) {
+    let title = &done_title(state, model);
     let before = decisions
         .iter_mut()
         .rfind(|decision| !decision.is_interlude);
@@ -137,6 +143,8 @@ fn add_done(decisions: &mut [DecisionEntry], title: &String, at: Stamp) {
     if !cause.done.contains(title) {
         cause.done.push(title.clone());
     }
+    cause.had_nothing_to_do =
+        model.runs_undo() && cause.done.len() == 1 && !state.has_changed_anything();
     cause.done_at = Some(at.into());
 }
 

@@ -154,6 +154,9 @@ pub struct DecisionEntry {
     pub on: Vec<DecisionFact>,
     /// The steps that changed something because of it.
     pub done: Vec<String>,
+    /// True if the session had still changed nothing after them.
+    #[serde(skip)]
+    pub had_nothing_to_do: bool,
     /// When the last of them was done.
     pub done_at: Option<Moment>,
 }

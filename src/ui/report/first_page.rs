@@ -206,6 +206,7 @@ fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineI
             "{}: {}",
             prefixed(", without ", non_empty(&excluded)),
             decision.done.join("; ")
+                + only_if(decision.had_nothing_to_do, " (there was nothing to undo)")
         );
         lines.push(strong(format!("done by {}", report.clock(at))).plain(steps));
     } else if decision.typed.is_some() {
@@ -494,7 +495,7 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
         let seen = prefixed(&format!(": {host}"), non_empty(&first.seen));
         lines.push(
             strong(finding.map_or("not checked", finding_word))
-                .plain(format!(": {gate}, {step} on {hosts}{seen}")),
+                .plain(format!(": “{gate}” on {hosts}, in “{step}”{seen}")),
         );
     }
     if groups.len() > OPEN_CHECKS_MAX {

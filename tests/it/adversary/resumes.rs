@@ -38,6 +38,11 @@ impl Simulation<'_> {
         .unwrap();
     }
 
+    fn report_text(&self) -> String {
+        let records = crate::ui::report::records_of(&self.sim);
+        ui::report::markdown(&ui::report::build_report(&records, &self.sim.state))
+    }
+
     /// Lets the wizard and the session work until the screen has this text.
     fn wait_for(&mut self, wizard: &mut ScriptedWizard, text: &str) -> String {
         for _ in 0..500 {
@@ -88,10 +93,7 @@ fn one_enter_continues_a_resumed_series_of_steps() {
         insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "Continue with"));
         wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: move the log");
-        let report = ui::report::markdown(&ui::report::build_report(
-            &crate::ui::report::records_of(&walk.sim),
-            &walk.sim.state,
-        ));
+        let report = walk.report_text();
         assert_eq!(report.matches("**Continued with").count(), 1, "{report}");
     });
 }
@@ -263,13 +265,23 @@ fn a_second_repeated_step_is_not_explained_by_what_the_first_has_repaired() {
                 break;
             }
         }
-        let report = ui::report::markdown(&ui::report::build_report(
-            &crate::ui::report::records_of(&walk.sim),
-            &walk.sim.state,
-        ));
+        let report = walk.report_text();
         assert!(
             report.contains("it was outdated, as was “Stage the backup"),
             "{report}"
         );
+    });
+}
+
+#[test]
+fn a_killed_driver_did_not_drive_to_the_end() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "hold");
+        walk.resume();
+        walk.end_with(&text, Exit::Done);
+        let report = walk.report_text();
+        let ends = ["; interrupted |", "; to the end |"].map(|end| report.matches(end).count());
+        assert_eq!(ends, [1, 1], "{report}");
     });
 }

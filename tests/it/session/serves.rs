@@ -212,7 +212,7 @@ fn the_same_problem_on_several_hosts_is_reported_once() {
         "{text}"
     );
     assert!(
-        text.contains(": it is up, Up on s1, s2, s3: s1: it refuses connections"),
+        text.contains(": “it is up” on s1, s2, s3, in “Up”: s1: it refuses connections"),
         "{text}"
     );
 }
