@@ -139,7 +139,7 @@ impl State {
                     let detail = match (failure, self.exclusion(host)) {
                     (Some(why), _) => format!("It could not be stopped: {why}"),
                     (None, Some(_)) => {
-                        "It was excluded, so nobody has prepared it. As it is, it could harm the recovery."
+                        "It was excluded, so nobody has prepared it, and it could harm the recovery. It counts as running until it has stayed stopped for a while."
                             .to_owned()
                     }
                     (None, None) => format!(
@@ -247,7 +247,7 @@ impl State {
         match kind {
             ProblemKind::SilentHost(host) => format!("{host} does not answer"),
             ProblemKind::ServiceRuns { host, service } if self.exclusion(host).is_some() => {
-                format!("{host} is back, and its {service} runs")
+                format!("{host} is back, and has started its {service}")
             }
             ProblemKind::ServiceRuns { host, service } => {
                 format!("Somebody has started the {service} on {host}")

@@ -186,7 +186,7 @@ pub async fn find_returned_host(
         .zip(&excluded)
         .find_map(|(runs, host)| runs.then_some(host))?;
     let report = Report::fails(format!(
-        "{running_host} was excluded as dead, but its {service} is running again with a log that nobody has checked: stop it \
+        "{running_host} was excluded as dead, but its {service} is running again with data that nobody has checked: stop it \
          there, then run this again (R)"
     ));
     Some(report.with_cause(Cause::ServiceRuns {

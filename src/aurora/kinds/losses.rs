@@ -352,6 +352,7 @@ fn reverted_lines(outputs: &Value, in_backup: bool) -> Vec<LossLine> {
                 match text(item, "change") {
                     // Firstlight itself may have paused it in that file.
                     "stays" => "is on hold".to_owned(),
+                    "in-backup" => "in the restored file".to_owned(),
                     change => change.replace('-', " "),
                 },
                 text(item, "words")

@@ -267,11 +267,11 @@ impl KeyDifferences {
             .collect()
     }
 
-    /// For a cell of a table: `14 incl. billing` with a whole namespace, or else `4 in shop` or `4, some in shop`.
+    /// For a cell of a table: `14 incl. billing` with a whole namespace, or else `4 in shop` or `4 in 2 places`.
     pub fn brief(&self, change: KeyChange) -> String {
         let number = grouped(self.notable(change).count() as u64);
         let mut groups = KeyGroup::all(self.notable(change));
-        let more = if groups.len() > 1 { ", some" } else { "" };
+        let places = groups.len();
         groups.retain(|group| ![CLUSTER_WIDE, NO_PREFIX].contains(&group.place));
         let whole = if change == KeyChange::Changed {
             Vec::new()
@@ -281,7 +281,8 @@ impl KeyDifferences {
         match (whole.as_slice(), groups.first()) {
             ([only], _) => format!("{number} incl. {only}"),
             ([first, ..], _) => format!("{number} incl. {first}, …"),
-            ([], Some(largest)) => format!("{number}{more} in {}", largest.place),
+            ([], Some(_)) if places > 1 => format!("{number} in {places} places"),
+            ([], Some(only)) => format!("{number} in {}", only.place),
             ([], None) => number,
         }
     }

@@ -28,7 +28,7 @@ pub enum Way {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Offer {
     pub way: Way,
-    /// Follows the name of the way, such as `with 3 later changes`.
+    /// Follows the name of the way, such as `with later changes`.
     pub what: String,
     pub costs: String,
     /// The first jobs and other things that it loses, one in each line.

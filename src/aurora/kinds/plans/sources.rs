@@ -342,19 +342,15 @@ pub(super) fn short_time(at_ms: i64) -> String {
 fn describe_replay(report: &ReplayReport, adopted: usize) -> String {
     let start = (report.snapshot.is_some() || report.is_other_history)
         .then(|| "the log's own state".to_owned());
-    let numbers = [
-        (report.applied.len(), "later change"),
-        (adopted, "adopted job"),
-    ];
-    let numbers = numbers
-        .into_iter()
-        .filter(|(number, _)| *number > 0)
-        .map(|(number, noun)| count(number as u64, noun));
+    // A transaction can have several changes, so their number would not match the losses of other plans.
+    let changes = (!report.applied.is_empty()).then(|| "later changes".to_owned());
+    let jobs = (adopted > 0).then(|| count(adopted as u64, "adopted job"));
     format!(
         "with {}",
         start
             .into_iter()
-            .chain(numbers)
+            .chain(changes)
+            .chain(jobs)
             .joined_or(", ", "no later change")
     )
 }
