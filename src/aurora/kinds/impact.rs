@@ -249,10 +249,10 @@ impl Probe for Impact {
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         outputs.master_lists = master_lists;
         let setbacks = self.setbacks(context).await.unwrap_or_default();
-        let has_holes = self
+        let log_has_gap = self
             .plan_entry(context)
-            .is_some_and(|entry| entry["has_holes"] == true);
-        outputs.setbacks_text = describe_setbacks(&setbacks, has_holes);
+            .is_some_and(|entry| entry["log_has_gap"] == true);
+        outputs.setbacks_text = describe_setbacks(&setbacks, log_has_gap);
         let messages = OwnerMessages::new(
             &context.env.inventory.cluster,
             &impact,
@@ -546,7 +546,7 @@ pub(super) fn lost_jobs(impact: &Assessment) -> Vec<String> {
 }
 
 /// Empty if there are none. Jobs that are lost or come back have their own sentences.
-fn describe_setbacks(setbacks: &[Setback], has_holes: bool) -> String {
+fn describe_setbacks(setbacks: &[Setback], log_has_gap: bool) -> String {
     let mut all = setbacks
         .iter()
         .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
@@ -557,7 +557,7 @@ fn describe_setbacks(setbacks: &[Setback], has_holes: bool) -> String {
         " more",
     );
     let lost = (!names.is_empty()).then(|| format!("Also lost: {names}{more}."));
-    let gap = has_holes.then_some("The old log has a gap: changes in it may be lost.");
+    let gap = log_has_gap.then_some("The old log has a gap: changes in it may be lost.");
     lost.as_deref().into_iter().chain(gap).joined(" ")
 }
 

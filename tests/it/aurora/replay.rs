@@ -330,3 +330,13 @@ async fn a_log_is_only_called_lost_if_every_host_was_read() {
         "The replicated log may be lost"
     );
 }
+
+#[test]
+fn without_a_log_every_later_change_is_missing() {
+    let files = testing::replicas::directory(DISASTER);
+    let options = aurora::replay::ReplayOptions::default();
+    let (_, report) = aurora::replay::amend(&files.files()["backup"], &[], &options).unwrap();
+    assert_eq!(report.holes_from_ms(), None);
+    let lines = format!("{:?}", report.describe());
+    assert!(lines.contains("every change after the backup"), "{lines}");
+}

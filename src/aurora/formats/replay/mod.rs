@@ -352,10 +352,10 @@ impl ReplayReport {
                 }
             })
             .collect();
-        missing.extend(
-            self.start_may_be_lost
-                .then(|| "perhaps changes right after the backup, which no log has".to_owned()),
-        );
+        missing.extend(self.start_may_be_lost.then(|| match self.since_ms {
+            Some(_) => "perhaps changes right after the backup, which no log has".to_owned(),
+            None => "every change after the backup: there is no log to apply".to_owned(),
+        }));
         missing.extend(
             self.end_may_be_lost
                 .then(|| "perhaps the last changes: the end of the log is damaged".to_owned()),

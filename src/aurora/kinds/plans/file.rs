@@ -154,7 +154,7 @@ impl PlanFile {
             "replayed": offer.what.clone() + &text_if(offer.has_holes, " (other changes are unknown)"),
             "saves": self.costs.saves(plain),
             "amended": { "changes": self.page(), "deploy_again": deploy_again },
-            "impact": impact, "kills": offer.kills, "problems": self.problems, "has_holes": offer.has_holes,
+            "impact": impact, "kills": offer.kills, "problems": self.problems, "log_has_gap": offer.holes_from_ms.is_some(),
             "counts": kills_no_other.then(|| json!({ "own": counts, "plain": plain.counts })),
             // Right after its backup, which stays the first entry for answers files.
             "rank": base["rank"].as_i64().unwrap_or(0).saturating_add(1),
