@@ -119,7 +119,9 @@ impl UndoEntry {
 
     /// [`Self::by_hand`] after some words. A command gets its own line, so that no view wraps it like a sentence.
     pub fn instruction(&self, lead: &str, state: &State) -> String {
-        let gap = self.kind.undo_command().map_or(' ', |_| '\n');
+        let is_command = self.kind.undo_command().is_some()
+            || matches!(self.kind.role(), Some(runbook::kind::Role::Blocks { .. }));
+        let gap = if is_command { '\n' } else { ' ' };
         format!("{lead}:{gap}{}", self.by_hand(state))
     }
 }

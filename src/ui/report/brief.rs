@@ -179,12 +179,12 @@ fn ending_line(state: &State, summary: &SessionSummary) -> String {
             let permanent = prefixed(", but not this: ", summary.permanent.as_ref());
             line(
                 "aborted",
-                format!("{reason}; Firstlight is undoing its changes{permanent}"),
+                format!("{reason}; the remaining steps undo what they can{permanent}"),
             )
         }
         Some(EndReason::Early { outcome }) => line(
-            "ends early",
-            format!("{outcome}; Firstlight is undoing its changes"),
+            "so far",
+            format!("{outcome}; the last steps are not finished"),
         ),
         None => String::new(),
     }
@@ -538,7 +538,7 @@ fn describe_risks(
         let until = if summary.over {
             ": do not start them until the problem above is fixed"
         } else {
-            " until this session continues or is aborted"
+            " until this session or a person starts them"
         };
         risks.push(format!("the stopped services stay stopped{until}"));
     }

@@ -132,6 +132,12 @@ fn the_shipped_answers_recover_each_scenario() {
                 _ => {}
             }
             if scenario == Scenario::LostQuorum {
+                walk.reach(&text, "start-normal");
+                let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
+                assert!(
+                    brief.contains("last steps are not finished") && !brief.contains("undoing"),
+                    "{brief}"
+                );
                 walk.end_with(&text, Exit::EndedEarly);
                 walk.assert_serves(0, TASKS);
             } else {
