@@ -251,7 +251,7 @@ impl Probe for Impact {
         let setbacks = self.setbacks(context).await.unwrap_or_default();
         let log_has_gap = self
             .plan_entry(context)
-            .is_some_and(|entry| entry["log_has_gap"] == true);
+            .is_some_and(|entry| entry.pointer("/amended/log_has_gap") == Some(&Value::Bool(true)));
         outputs.setbacks_text = describe_setbacks(&setbacks, log_has_gap);
         let messages = OwnerMessages::new(
             &context.env.inventory.cluster,

@@ -340,3 +340,49 @@ fn without_a_log_every_later_change_is_missing() {
     let lines = format!("{:?}", report.describe());
     assert!(lines.contains("every change after the backup"), "{lines}");
 }
+
+#[tokio::test]
+async fn the_copy_of_a_plan_on_the_leader_is_not_taken_for_the_newest_backup() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed(dir.path()).await;
+    let world = world.with_evidence(actions::EvidenceStore::in_session(dir.path()));
+    let save = json!({ "recovery_plans": {
+        "backups": "found", "replicas": "replicas", "master": silent_master(), "chosen": "plan", "save": true,
+    } });
+    let first = run_saving(&world, save.clone(), &known).await;
+    let chosen = aurora_kinds::plans::Chosen::from_outputs(&first, "restore").unwrap();
+    let [path, name] = ["path", "name"].map(|key| first["backups"][0][key].as_str().unwrap());
+    fs::copy(path, dir.path().join(name)).unwrap();
+    let listed = run_check(&world, json!({ "backups": { "dir": dir.path() } }), &known).await;
+    known.insert("found".into(), [("s1".into(), listed.outputs)].into());
+    // A new session may need it: the log can begin with that file.
+    let unchosen = run_saving(&world, save.clone(), &known).await;
+    assert_ne!(unchosen["best_backup"], first["best_backup"]);
+
+    known.insert("plan".into(), [("local".into(), chosen.outputs())].into());
+    let again = run_saving(&world, save, &known).await;
+    assert_eq!(
+        [&again["stands"], &again["backups"][0]["name"]],
+        ["yes", name]
+    );
+}
+
+#[tokio::test]
+async fn the_new_empty_log_on_a_returned_host_counts_as_no_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed_as(dir.path(), DISASTER, 0).await;
+    write_recorded("aurora-log/aurora-noops/r3", &dir.path().join("s3"));
+    exclude_s3(&mut known);
+    let kind = json!({ "recovery_plans": {
+        "backups": "found", "replicas": "replicas", "master": silent_master(), "back": "s3", "path_var": "log_dir",
+    } });
+    let outputs = run_check(&world, kind, &known).await.outputs;
+    assert_eq!(
+        [&outputs["back"], &outputs["also_read"]],
+        [&json!(["s3"]), &json!([])]
+    );
+    assert!(
+        !outputs.to_string().contains("another cluster"),
+        "{outputs}"
+    );
+}

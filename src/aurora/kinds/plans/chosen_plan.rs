@@ -150,6 +150,7 @@ impl ChosenPlan {
         let page = costs.lines().chain(unknown).collect();
         Ok((
             Chosen {
+                base: base["path"].as_str().map(str::to_owned),
                 plan: costs.offer,
                 was_best: false,
                 backup,

@@ -122,6 +122,8 @@ pub struct Chosen {
     pub backup: Option<String>,
     /// The position of a [`Way::Moment`].
     pub position: Option<u64>,
+    /// The path of the best backup at that time.
+    pub base: Option<String>,
 }
 
 impl Chosen {
@@ -135,6 +137,7 @@ impl Chosen {
             plan,
             backup: None,
             position: None,
+            base: outputs["best_backup"].as_str().map(str::to_owned),
         })
     }
 
@@ -329,6 +332,7 @@ mod tests {
             was_best: false,
             backup: None,
             position: None,
+            base: None,
         };
         let asks = [1, 2, 3].map(|from_ms| {
             Comparison {

@@ -150,11 +150,11 @@ impl PlanFile {
             .is_some_and(|(own, theirs)| own.is_subset(theirs));
         let deploy_again: Vec<_> = offer.adopts.iter().map(clean::line).collect();
         let members = json!({
-            "name": format!("{}-{mark}-{}", base["name"].as_str().unwrap_or_default(), if self.is_plain() { "paused" } else { "replayed" }),
+            "name": name_prefix(base, &mark) + if self.is_plain() { "paused" } else { "replayed" },
             "replayed": offer.what.clone() + &text_if(offer.has_holes, " (other changes are unknown)"),
             "saves": self.costs.saves(plain),
-            "amended": { "changes": self.page(), "deploy_again": deploy_again },
-            "impact": impact, "kills": offer.kills, "problems": self.problems, "log_has_gap": offer.holes_from_ms.is_some(),
+            "amended": { "changes": self.page(), "deploy_again": deploy_again, "log_has_gap": offer.holes_from_ms.is_some() },
+            "impact": impact, "kills": offer.kills, "problems": self.problems,
             "counts": kills_no_other.then(|| json!({ "own": counts, "plain": plain.counts })),
             // Right after its backup, which stays the first entry for answers files.
             "rank": base["rank"].as_i64().unwrap_or(0).saturating_add(1),
@@ -163,6 +163,18 @@ impl PlanFile {
         add_known(&mut entry, &members);
         Ok(entry)
     }
+}
+
+fn name_prefix(base: &Value, sha256: &str) -> String {
+    format!("{}-{sha256:.4}-", base["name"].as_str().unwrap_or_default())
+}
+
+/// True if a listed backup is the file of a plan that began with `base`.
+pub(super) fn is_made_from(entry: &Value, base: &Value) -> bool {
+    let prefix = name_prefix(base, entry["sha256"].as_str().unwrap_or_default());
+    entry["name"]
+        .as_str()
+        .is_some_and(|name| name.starts_with(&prefix))
 }
 
 /// Adds the members that are not null.

@@ -8,7 +8,7 @@ use super::{
     file::{PlanFile, add_known},
     lists_every_task, moments,
     new_facts::returned_hosts,
-    sources::{Obstacle, Sources, best_listed_backup, listed_backups, read_backup, saved_logs},
+    sources::{Obstacle, Sources, best_of, listed_backups, read_backup, saved_logs},
 };
 use crate::{
     fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
@@ -151,7 +151,7 @@ impl Probe for RecoveryPlans {
                 .collect(),
             ..Built::default()
         };
-        if let Some(base) = best_listed_backup(context, &self.backups, &sources.live) {
+        if let Some(base) = best_of(&self.bases(context, chosen.as_ref()), &sources.live) {
             built.warnings.extend(
                 super::size_warning(base["bytes"].as_u64(), base["tasks"].as_u64())
                     .map(str::to_owned),
@@ -234,6 +234,22 @@ impl Probe for RecoveryPlans {
 }
 
 impl RecoveryPlans {
+    /// The backups that a plan can begin with. This session's own file is among the listed ones once it is on the leader.
+    fn bases<'a>(&self, context: &Context<'a>, chosen: Option<&Chosen>) -> Vec<&'a Value> {
+        let listed = listed_backups(context, &self.backups);
+        let is_own = |entry: &Value| {
+            chosen.is_some_and(|chosen| chosen.base.as_deref() != entry["path"].as_str())
+                && listed
+                    .iter()
+                    .any(|base| super::file::is_made_from(entry, base))
+        };
+        listed
+            .iter()
+            .copied()
+            .filter(|entry| !is_own(entry))
+            .collect()
+    }
+
     /// Returns the logs, and a line for each one that cannot be read.
     async fn read_logs(
         &self,
@@ -280,7 +296,18 @@ impl RecoveryPlans {
         built: &mut Built<'a>,
     ) {
         let replay = async {
-            sources.apply_logs(context, base).await?;
+            let has_only_returned = sources
+                .logs
+                .iter()
+                .all(|log| context.is_excluded(&log.host.as_str().into()));
+            match sources.apply_logs(context, base).await {
+                // A host that returns without a log copies the new, empty one. That must not prevent an adoption.
+                Err(Obstacle::Files(ReplayError::Unrelated)) if has_only_returned => {
+                    sources.logs = Vec::new().into();
+                    sources.apply_logs(context, base).await?;
+                }
+                applied => applied?,
+            }
             sources
                 .compute(context, |sources| sources.replay(Vec::new()))
                 .await

@@ -225,10 +225,9 @@ impl Sources {
     }
 
     pub fn replay(&self, mut adopt: Vec<String>) -> Result<PlanFile, Obstacle> {
-        let applied = self
-            .applied
-            .as_ref()
-            .ok_or_else(|| Obstacle::Here("no backup was read".to_owned()))?;
+        let applied = self.applied.as_ref().ok_or_else(|| {
+            Obstacle::Here("the logs could not be applied to the backup".to_owned())
+        })?;
         let mut problems = Vec::new();
         // A job whose tasks have ended since must not cost the whole replay.
         let (bytes, report) = loop {
@@ -372,7 +371,10 @@ pub(crate) fn best_listed_backup<'a>(
     register: &str,
     live: &LiveSide,
 ) -> Option<&'a Value> {
-    let entries = listed_backups(context, register);
+    best_of(&listed_backups(context, register), live)
+}
+
+pub(super) fn best_of<'a>(entries: &[&'a Value], live: &LiveSide) -> Option<&'a Value> {
     let judged: Vec<_> = entries
         .iter()
         .map(|entry| {

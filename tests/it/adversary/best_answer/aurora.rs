@@ -273,7 +273,7 @@ impl Site {
                 let mut outputs = choose(chosen, known).outputs;
                 if let Some(digest) = &chosen.backup {
                     let plan = self.offer(Way::OtherBackup, changes_in(digest.as_str()), self.read.0);
-                    outputs = Chosen { plan, was_best: false, backup: Some(digest.to_string()), position: None }.outputs();
+                    outputs = Chosen { plan, was_best: false, backup: Some(digest.to_string()), position: None, base: None }.outputs();
                 }
                 outputs["logs"] = outputs_of(known, Some(&chosen.plans))["logs"].clone();
                 seen(outputs)
