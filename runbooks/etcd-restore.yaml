@@ -393,7 +393,7 @@ phases:
         by_hand: use the newest file that has what you need
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: Any counts are of objects or keys. The old data is renamed and kept.
+          means: Any counts are of objects or keys. The old data will be renamed and kept.
           costs: "{{ outputs.found.differs }}"
         danger: reads
         confirm: key

@@ -190,6 +190,7 @@ pub fn compute_debrief(
         deviations: Vec::new(),
         overrides: Vec::new(),
         favours: Vec::new(),
+        follows_own_note: false,
         has_complaint: !fault.complaint.is_empty(),
     };
     for record in rest {
@@ -274,6 +275,8 @@ struct DebriefBuilder<'a> {
     overrides: Vec<OverrideNote>,
     favours: Vec<AskedFavour>,
     has_complaint: bool,
+    /// True if the next side action is no decision of a person.
+    follows_own_note: bool,
 }
 
 impl DebriefBuilder<'_> {
@@ -282,6 +285,14 @@ impl DebriefBuilder<'_> {
         self.waits.push(&self.state, record);
         let current = self.state.current_step().map(|step| step.id.clone());
         let current = current.as_ref();
+        let is_own_note = matches!(
+            record.event,
+            Event::Noted {
+                automatic: true,
+                ..
+            }
+        );
+        let is_automatic = std::mem::replace(&mut self.follows_own_note, is_own_note);
         match &record.event {
             Event::Resumed { operator, .. } => {
                 let previous = self.people.current.clone();
@@ -330,7 +341,7 @@ impl DebriefBuilder<'_> {
                 self.add_reaction(current, at, "Leave the session".to_owned());
             }
             Event::Abandoned { .. } => self.add_answer(at, "Abort".to_owned()),
-            Event::SideActionStarted { host, kind, .. } => {
+            Event::SideActionStarted { host, kind, .. } if !is_automatic => {
                 let favour = self.state.favours().find(|favour| favour.kind == *kind);
                 if let Some(favour) = favour {
                     let what = format!("Ask a colleague {}", favour.say);

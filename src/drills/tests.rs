@@ -451,6 +451,7 @@ fn a_takeover_splits_the_decision_time_between_people() {
     drill.append(Event::Noted {
         text: "from root on vm".to_owned(),
         takes_over: true,
+        automatic: false,
     });
     drill.leave_and_resume("bob", 0);
     drill.wait(3);

@@ -281,6 +281,9 @@ pub enum Event {
         /// True if it says that somebody takes the session over. That person resumes it next.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         takes_over: bool,
+        /// True if Firstlight has written it, as the reason for the side action that it starts next.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        automatic: bool,
     },
     /// The actions will be predicted before the first change.
     ForecastExpected,
@@ -363,6 +366,7 @@ impl Event {
         Self::Noted {
             text,
             takes_over: false,
+            automatic: false,
         }
     }
 

@@ -95,7 +95,7 @@ fn is_health(text: &str) -> bool {
 
 /// True if another person takes the session over. `is_old` is about the process that drove it until then.
 pub fn is_takeover(event: &Event, is_old: bool) -> bool {
-    matches!(event, Event::Noted { text, takes_over } if *takes_over || is_old && text.starts_with("taken over from "))
+    matches!(event, Event::Noted { text, takes_over, .. } if *takes_over || is_old && text.starts_with("taken over from "))
 }
 
 /// True if a message names this host or this file.

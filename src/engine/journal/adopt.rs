@@ -126,6 +126,7 @@ impl SessionStore {
             &[Event::Noted {
                 text: remote.why.to_owned(),
                 takes_over: true,
+                automatic: false,
             }],
         )?;
         if is_new {

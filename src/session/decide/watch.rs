@@ -78,10 +78,14 @@ impl DecisionDraft<'_> {
         match failed.map(|watch| watch.stops.as_deref()) {
             Some(None) => _ = self.redo_outdated(OutdatedCause::NewFacts(model, &report.seen))?,
             Some(Some(service)) if !is_starting && !self.state.runs_side_action_on(host) => {
-                self.emit(Event::note(format!(
-                    "Firstlight stops the {service} on {host}: {}",
-                    report.seen
-                )))?;
+                self.emit(Event::Noted {
+                    text: format!(
+                        "Firstlight began to stop the {service} on {host}, when it found: {}",
+                        report.seen
+                    ),
+                    takes_over: false,
+                    automatic: true,
+                })?;
                 self.start_side_action(host, (catalog().built_in.stop_service)(service.into()))?;
             }
             _ => {}

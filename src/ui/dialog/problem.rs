@@ -323,6 +323,11 @@ impl DialogContent for ProblemPage {
                 ProblemKind::SilentHost(_) | ProblemKind::InDoubt(..)
             ) | (ReasonFor::Kill(..), _)
         );
+        // The reason stays in the records after the host has come back.
+        let headline = match &self.problem.kind {
+            ProblemKind::SilentHost(host) => &format!("{host} did not answer"),
+            _ => &self.problem.headline,
+        };
         propose_reason(
             situation,
             ui,
@@ -336,7 +341,7 @@ impl DialogContent for ProblemPage {
                     .next()
                     .unwrap_or_default()
                     .trim_end_matches('.'),
-                _ => &self.problem.headline,
+                _ => headline,
             },
         );
         if let Some(dialog) = ui.dialog.as_mut().filter(|_| is_obvious) {

@@ -299,7 +299,7 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
                     (true, false) => "was started by this session",
                     (true, true) => "was found running",
                     (false, false) => "was STOPPED by this session",
-                    (false, true) => "was found STOPPED",
+                    (false, true) => "was left STOPPED",
                 };
                 by_host.insert(&change.host, how);
             }

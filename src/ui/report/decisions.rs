@@ -37,7 +37,23 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     // A resume ends all earlier confirmations, so the next step is asked for.
     let mut is_just_resumed = false;
     let mut covers_nothing = false;
+    let mut follows_own_note = false;
+    let mut own_stops = std::collections::BTreeSet::new();
     for JournalRecord { at, event, .. } in rest {
+        if let Event::SideActionStarted { host, .. } = event
+            && follows_own_note
+        {
+            own_stops.insert(host);
+        }
+        follows_own_note = matches!(
+            event,
+            Event::Noted {
+                automatic: true,
+                ..
+            }
+        );
+        let is_automatic = follows_own_note
+            || matches!(event, Event::SideActionFinished { host, .. } if own_stops.remove(host));
         if let Event::Resumed { operator, .. } | Event::InventoryReplaced { operator, .. } = event {
             driver = operator;
         }
@@ -55,7 +71,11 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
         if let Some(decision) = decision {
             decisions.push(DecisionEntry {
                 at: (*at).into(),
-                by: driver.clone(),
+                by: if is_automatic {
+                    "Firstlight".to_owned()
+                } else {
+                    driver.clone()
+                },
                 is_interlude: decision.is_interlude || matches!(event, Event::Resumed { .. }),
                 ..decision
             });
@@ -65,9 +85,15 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
         }
         if let Event::StepDone { step } = event
             && let Some(model) = state.runbook_step(step)
-            && model.danger > Danger::Reads
         {
-            add_done(&mut decisions, &state, model, *at);
+            if model.danger > Danger::Reads {
+                add_done(&mut decisions, &state, model, *at);
+            } else if let Some(own) = decisions
+                .iter_mut()
+                .rfind(|decision| decision.what == model.title)
+            {
+                own.only_asked = true;
+            }
         }
         // The caller has already applied the same events successfully.
         if state.apply(*at, event).is_err() {
@@ -277,7 +303,7 @@ fn describe_side_action(state: &State, event: &Event) -> Option<String> {
             seen,
         } if !(*succeeded && state.inventory().practice && host.as_str() == LOCAL) => {
             let verb = if *succeeded { "Ran" } else { "Tried" };
-            Some(format!("{verb} an offered action{}: {seen}", on_host(host)))
+            Some(format!("{verb} an action{}: {seen}", on_host(host)))
         }
         _ => None,
     }

@@ -157,6 +157,9 @@ pub struct DecisionEntry {
     /// True if the session had still changed nothing after them.
     #[serde(skip)]
     pub had_nothing_to_do: bool,
+    /// True if its step is done, and is one that changes nothing.
+    #[serde(skip)]
+    pub only_asked: bool,
     /// When the last of them was done.
     pub done_at: Option<Moment>,
 }

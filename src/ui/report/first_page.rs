@@ -209,7 +209,7 @@ fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineI
                 + only_if(decision.had_nothing_to_do, " (there was nothing to undo)")
         );
         lines.push(strong(format!("done by {}", report.clock(at))).plain(steps));
-    } else if decision.typed.is_some() {
+    } else if decision.typed.is_some() && !decision.only_asked {
         lines.push(strong("not completed"));
     }
     let mut below = ReportPage::default();

@@ -244,6 +244,11 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         }
         Event::Forecast { warnings } => format!("warning: {}", warnings.join(". ")),
         Event::LockMissing { why } => format!("no lock keeps other sessions out: {why}"),
+        Event::Noted {
+            text,
+            automatic: true,
+            ..
+        } => text.clone(),
         Event::Noted { text, .. } => format!("{by} noted: {text}"),
         Event::UndoByHand { entry, reason } => format!(
             "{by} undid by hand, or left as it is: {}: {reason}",
@@ -265,7 +270,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             format!("{by} confirmed that {host} is repaired: {how}")
         }
         Event::SideActionStarted { host, kind, .. } => {
-            format!("{by} ordered on {host}: {}", kind.describe())
+            format!("started on {host}: {}", kind.describe())
         }
         Event::SideActionFinished {
             host,

@@ -145,7 +145,10 @@ fn build_with_limits(
         doc.gap();
         doc.text(
             TextRole::Dim,
-            &format!("found {age} ago: all ages and numbers are from that time"),
+            &match step.reopen_reason {
+                Some(_) => format!("first asked {age} ago: ages and numbers may be from that time"),
+                None => format!("found {age} ago: all ages and numbers are from that time"),
+            },
         );
     }
     doc

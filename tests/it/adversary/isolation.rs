@@ -82,9 +82,11 @@ fn schedulers_that_are_not_isolated_are_stopped_while_a_page_waits_also_after_a_
             notes.len() == 2
                 && notes[0]
                     .text
-                    .starts_with("Firstlight stops the scheduler on"),
+                    .starts_with("Firstlight began to stop the scheduler on"),
             "{notes:?}"
         );
+        let report = walk.report_text();
+        assert_eq!(report.matches(" Firstlight **").count(), 4, "{report}");
     });
 }
 

@@ -38,7 +38,7 @@ impl Simulation<'_> {
         .unwrap();
     }
 
-    fn report_text(&self) -> String {
+    pub(super) fn report_text(&self) -> String {
         let records = crate::ui::report::records_of(&self.sim);
         ui::report::markdown(&ui::report::build_report(&records, &self.sim.state))
     }

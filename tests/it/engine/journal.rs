@@ -727,7 +727,8 @@ fn a_session_is_adopted_from_a_copy_of_its_journal() {
             None,
             &Event::Noted {
                 text: "taken over".to_owned(),
-                takes_over: true
+                takes_over: true,
+                automatic: false,
             }
         )
     );

@@ -123,3 +123,20 @@ fn the_prefix_of_the_keys_does_not_matter() {
         );
     }
 }
+
+#[test]
+fn a_count_names_a_place_only_if_all_keys_are_there() {
+    for (second, cell) in [
+        ("secrets/shop/b", "2 in shop"),
+        ("secrets/web/b", "2 in 2 places"),
+    ] {
+        let later = with(
+            hourly(3),
+            &[("secrets/shop/a", Vec::new()), (second, Vec::new())],
+        );
+        assert_eq!(
+            KeyDifferences::between(&hourly(3), &later).brief(Created),
+            cell
+        );
+    }
+}

@@ -206,6 +206,9 @@ fn snapshot_is_restored_if_no_member_survived() {
         "programs that are installed as links need no copy: {journal}"
     );
     assert!(!journal.contains("may fail"), "{journal}");
+    // The database of m3 is destroyed, and the others have none.
+    let records = drill.firstlight(&["journal", "show", "last", "--json"]);
+    assert_eq!(records.matches(r#""found":"unknown""#).count(), 1);
 }
 
 #[test]

@@ -181,7 +181,7 @@ fn before_the_start_the_report_says_down_and_lists_no_lifted_block() {
     terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("q");
     assert_eq!(terminal.code(), 0);
-    assert!(brief.contains("found STOPPED on m2, m3"), "{brief}");
+    assert!(brief.contains("left STOPPED on m2, m3"), "{brief}");
     let (page, _) = report.split_once("Step by step").unwrap();
     assert!(
         page.contains("still DOWN")

@@ -410,6 +410,7 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
     note.event = Event::Noted {
         text: "taken over from ada on bastion by grace on laptop: lost".to_owned(),
         takes_over: true,
+        automatic: false,
     };
     let before = build_report(&records, &state);
     records.insert(at, note);

@@ -306,7 +306,7 @@ impl TriageQuestion {
     pub fn label(self) -> &'static str {
         match self {
             Self::A1 => "changing leaders",
-            Self::A2 => "unusual messages",
+            Self::A2 => "unusual replica messages",
             Self::A3 => "damaged replicas",
         }
     }
