@@ -342,13 +342,16 @@ impl ReplayReport {
             .zip(&self.missing_between_ms)
             .map(|(positions, (after_ms, before_ms))| {
                 let (positions, after) = (
-                    span(*positions) + ", absent or unreadable",
+                    format!(
+                        "what was written at position {}, now damaged or gone",
+                        span(*positions)
+                    ),
                     utc_time(*after_ms),
                 );
                 match before_ms.map(utc_time) {
-                    Some(before) if before == after => format!("position {positions} (at {after})"),
-                    Some(before) => format!("position {positions} (between {after} and {before})"),
-                    None => format!("position {positions} (after {after})"),
+                    Some(before) if before == after => format!("{positions} (at {after})"),
+                    Some(before) => format!("{positions} (between {after} and {before})"),
+                    None => format!("{positions} (after {after})"),
                 }
             })
             .collect();

@@ -307,7 +307,7 @@ impl TriageQuestion {
         match self {
             Self::A1 => "changing leaders",
             Self::A2 => "unusual replica messages",
-            Self::A3 => "damaged replicas",
+            Self::A3 => "lost or damaged logs",
         }
     }
 
