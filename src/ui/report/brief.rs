@@ -296,6 +296,8 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
         for change in state.service_changes.iter() {
             if change.service == last.service && state.exclusion(&change.host).is_none() {
                 let how = match (change.is_start, change.changed_nothing) {
+                    (true, _) if change.must_repeat => "has to be started again",
+                    (false, _) if change.must_repeat => "MAY RUN, and has to be stopped again",
                     (true, false) => "was started by this session",
                     (true, true) => "was found running",
                     (false, false) => "was STOPPED by this session",

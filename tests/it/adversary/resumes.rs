@@ -142,6 +142,8 @@ fn a_scheduler_that_was_stopped_again_is_no_problem_any_more() {
         walk.follow_file(&text, &|walk| {
             walk.sim.state.rerun_problem(walk.sim.now).is_some()
         });
+        let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(brief.contains("has to be stopped again on s2"), "{brief}");
         walk.follow_file(&text, &|walk| walk.sim.state.is_current(&"hold".into()));
         walk.run_until_user_needed().unwrap();
         assert_eq!(walk.sim.state.problem(walk.sim.now), None);
