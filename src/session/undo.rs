@@ -107,13 +107,20 @@ impl State {
 impl UndoEntry {
     /// How a person undoes it: a command, if there is one.
     pub fn by_hand(&self, state: &State) -> String {
-        let command = self.kind.undo_command().unwrap_or_else(|| {
+        self.command(state) + &self.condition("  # ")
+    }
+
+    fn command(&self, state: &State) -> String {
+        self.kind.undo_command().unwrap_or_else(|| {
             runbook::plan::describe_on(&self.kind, state.inventory(), &self.host)
-        });
+        })
+    }
+
+    fn condition(&self, separator: &str) -> String {
         if self.is_partial || self.has_failed {
-            command + "  # only if the failed step has left it"
+            format!("{separator}only if the failed step has left it")
         } else {
-            command
+            String::new()
         }
     }
 
@@ -122,7 +129,12 @@ impl UndoEntry {
         let is_command = self.kind.undo_command().is_some()
             || matches!(self.kind.role(), Some(runbook::kind::Role::Blocks { .. }));
         let gap = if is_command { '\n' } else { ' ' };
-        format!("{lead}:{gap}{}", self.by_hand(state))
+        // The rest of a wrapped comment would be pasted as a command.
+        format!(
+            "{lead}{}:{gap}{}",
+            self.condition(", "),
+            self.command(state)
+        )
     }
 }
 

@@ -491,7 +491,7 @@ impl ChangeEntry {
             by_hand: entry.by_hand(state),
             open,
             status,
-            is_partial: entry.is_partial,
+            is_partial: entry.is_partial || state.is_uncertain(entry),
             moves_back: matches!(entry.kind.role(), Some(Role::Restores { .. })),
         }
     }

@@ -624,6 +624,17 @@ fn a_block_that_was_tried_again_counts_once() {
     });
     sim.run().unwrap();
     sim.settle(100);
+    let failed = sim
+        .state
+        .undo
+        .iter()
+        .find(|entry| entry.has_failed)
+        .unwrap();
+    let task = failed.instruction("to undo it", &sim.state);
+    assert!(
+        task.contains("has left it:\n") && !task.contains('#'),
+        "{task}"
+    );
     let mut sim = sim.fork(Scripted::default());
     sim.send(&Command::Retry {
         step: "hold".into(),
