@@ -3,8 +3,9 @@
 use std::{fs, path::Path};
 
 use super::{
-    list,
+    list, page,
     record::{DEBRIEF_FILE, DrillRecord},
+    render_debrief,
 };
 use engine::journal::{JournalRecord, SessionStore};
 use session::State;
@@ -16,7 +17,7 @@ pub fn build_report(root: &Path, records: &[JournalRecord], state: &State) -> Se
     let sessions = SessionStore::new(root);
     report.summary.continued_in = sessions.successors(&report.session).pop();
     let drill = sessions.origin(&report.session);
-    report.drill = drill_section(&sessions, &drill).unwrap_or_else(|error| {
+    report.drill = drill_section(&sessions, &drill, state.is_over()).unwrap_or_else(|error| {
         tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
         None
     });
@@ -41,12 +42,29 @@ pub fn build_report(root: &Path, records: &[JournalRecord], state: &State) -> Se
     report
 }
 
-fn drill_section(sessions: &SessionStore, id: &str) -> anyhow::Result<Option<DrillSection>> {
+fn drill_section(
+    sessions: &SessionStore,
+    id: &str,
+    is_over: bool,
+) -> anyhow::Result<Option<DrillSection>> {
     let dir = sessions.dir(id)?;
-    let Some(record) = DrillRecord::read(dir.path())?.filter(|record| record.result.is_some())
+    let Some(record) =
+        DrillRecord::read(dir.path())?.filter(|record| is_over || record.result.is_some())
     else {
         return Ok(None);
     };
+    // The result is saved only when the trainee leaves the last page.
+    if record.result.is_none() {
+        let debrief = render_debrief(sessions, id, &record, false)?;
+        return Ok(debrief.map(|(lines, result)| DrillSection {
+            people: result.people,
+            debrief: page::render(&record, &lines)
+                .lines()
+                .map(str::to_owned)
+                .collect(),
+            drills: Vec::new(),
+        }));
+    }
     let debrief = fs::read_to_string(dir.path().join(DEBRIEF_FILE)).unwrap_or_default();
     Ok(Some(DrillSection {
         people: record

@@ -96,10 +96,14 @@ impl ReportWriter {
             Ok(Ok(Ok(()))) => return,
             Ok(Ok(Err(error))) => format!("{error:#}"),
             Ok(Err(error)) => error.to_string(),
-            Err(_) => format!(
-                "the disk did not answer within {}",
-                text::words::std_duration(FINISH_TIMEOUT)
-            ),
+            Err(_) => {
+                tell!(
+                    "firstlight: writing the report takes more than {}, so its files may be out of date. `firstlight report {}` prints the current one.",
+                    text::words::std_duration(FINISH_TIMEOUT),
+                    self.id
+                );
+                return;
+            }
         };
         warn_not_written(&self.id, &why);
     }

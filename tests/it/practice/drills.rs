@@ -108,6 +108,15 @@ fn debrief_reveals_the_fault_and_the_surprise() {
     assert!(rig.run(&["drills", "last"]).expect(0).out.contains(&saved));
     let csv = rig.run(&["drills", "--format", "csv"]).expect(0).out;
     assert!(csv.contains("Ada; Ben,lost-quorum,"), "{csv}");
+
+    // The files as they are while the last page is still open.
+    let path = rig.session().join("drill.json");
+    let mut record: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    record["result"].take();
+    fs::write(path, record.to_string()).unwrap();
+    fs::remove_file(rig.session().join("debrief.txt")).unwrap();
+    let report = rig.run(&["report"]).expect(0).out;
+    assert!(report.contains("A colleague started s2"), "{report}");
 }
 
 /// Each attempt to write on the host fails until someone frees space. Nothing is lost.
