@@ -336,7 +336,7 @@
   danger: reads
   checklist:
     - id: copies-given-up
-      text: Give up the log, and restore a backup. Every change since the backup is lost.
+      text: Give up the log, and restore a backup. Changes since the backup may be lost.
   confirm: key
   do:
     # Only a log that was checked may be renamed.

@@ -54,6 +54,17 @@ impl State {
                 }))
     }
 
+    /// True if an earlier decision has answered the step, and nothing has changed since.
+    pub fn has_standing_agreement(&self, model: &Step) -> bool {
+        let mut agreed = model
+            .inputs
+            .iter()
+            .filter_map(|input| input.agreed.as_ref());
+        agreed.any(|agreed| agreed.when.is_some())
+            && !model.with.is_empty()
+            && !self.must_ask_again(model)
+    }
+
     /// True if an earlier decision does not answer the step after all. After going back, the engineer may want another answer.
     pub(super) fn must_ask_again(&self, model: &Step) -> bool {
         model

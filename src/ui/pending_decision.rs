@@ -400,7 +400,7 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
         .map(|step| {
             step.title.clone()
                 + if may_end_before(&step.id) {
-                    ", if needed"
+                    " (only if the plan needs it)"
                 } else {
                     ""
                 }

@@ -721,7 +721,7 @@ async fn kills_and_restarts(
 pub(super) fn describe_listed_kills(result: &Result<(u64, u64, bool), String>) -> String {
     match result {
         Ok((kills, restarts, is_exact)) => format!(
-            "kills {}{kills}, starts {restarts}",
+            "kills {}{kills}, starts {restarts} new",
             text_if(!is_exact, "at least ")
         ),
         Err(why) => why.clone(),

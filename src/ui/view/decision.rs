@@ -204,6 +204,11 @@ fn write_body(
     }
     if let Some(why) = &step.reopen_reason {
         doc.warning("again, because ", why);
+    } else if state.resumed_at.is_some() && state.has_standing_agreement(model) {
+        doc.text(
+            TextRole::Strong,
+            "The earlier choice still holds. After a resume, you confirm it once more.",
+        );
     }
     if let Some(means) = &decision.means {
         // An empty placeholder between two sentences leaves its spaces behind.

@@ -124,6 +124,9 @@ fn the_stop_does_not_promise_a_step_that_a_recovered_log_leaves_out() {
     story(SURVIVOR, |walk| {
         walk.reach(&answers(Scenario::LostQuorum), "stop-schedulers");
         let screen = walk.type_keys(&mut ScriptedWizard::default(), "");
-        assert!(screen.contains("from Mesos, if needed"), "{screen}");
+        assert!(
+            screen.contains("from Mesos (only if the plan needs it)"),
+            "{screen}"
+        );
     });
 }
