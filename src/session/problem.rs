@@ -58,6 +58,20 @@ impl State {
         Some(self.with_remedies(step, model, (kind, detail), now))
     }
 
+    /// The current problem in one line, for a record.
+    pub(super) fn describe_problem(&self, now: Stamp) -> Option<String> {
+        let step = self.current_step()?;
+        let model = self.runbook_step(&step.id)?;
+        let (kind, detail) = self.find_problem(step, model, now)?;
+        let headline = self.headline(model, &kind);
+        Some(match (kind, detail.lines().next()) {
+            (ProblemKind::Stopped(..) | ProblemKind::Gate { .. }, Some(line)) => {
+                format!("{headline}: {line}")
+            }
+            _ => headline,
+        })
+    }
+
     /// True while the first check of an action in doubt is under way. It usually leaves nothing to ask.
     pub fn is_checking_doubt(&self) -> bool {
         self.attempts.values().any(|attempt| {

@@ -81,6 +81,8 @@ pub struct State {
     pub step_times: crate::step_times::StepTimes,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
+    /// The problem that was open when the session was aborted.
+    pub problem_at_abort: Option<String>,
     /// The steps with an agreed answer over which the session has gone back.
     pub(super) revisited: Vec<StepId>,
     /// The step that the session last went back to.

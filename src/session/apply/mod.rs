@@ -306,6 +306,9 @@ impl State {
                 };
             }
             Event::Abandoned { reason } => {
+                if self.problem_at_abort.is_none() {
+                    self.problem_at_abort = self.describe_problem(at);
+                }
                 self.lifecycle = SessionLifecycle::Ending {
                     why: EndReason::Abandoned {
                         reason: reason.clone(),

@@ -66,6 +66,7 @@ impl State {
             excluded_hosts: Vec::new(),
             recovered_results: Vec::new(),
             answered_failures: Arc::default(),
+            problem_at_abort: None,
             revisited: Vec::new(),
             went_back_to: None,
             needed_before: Vec::new(),

@@ -98,7 +98,7 @@ fn step_entry(
     );
     let when = step.started.as_ref().or(step.ready.as_ref());
     let took = match step
-        .waited_ms
+        .own_wait_ms
         .filter(|_| step.is_manual && step.status == "done")
     {
         Some(_) if step.is_unattended => {

@@ -64,6 +64,10 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     );
     let mut out = line(&format!("{}:", opened.inventory.cluster), what);
     out += &ending_line(state, summary);
+    out += &line(
+        "problem",
+        prefixed("at the abort: ", summary.problem_at_abort.as_ref()),
+    );
     if let Some(down) = state.describe_downtime() {
         out += &line(
             "now",

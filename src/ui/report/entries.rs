@@ -409,6 +409,9 @@ pub struct StepTime {
     pub started: Option<Moment>,
     /// Time until its start, in which a person read and decided.
     pub waited_ms: Option<u64>,
+    /// The same without the time in which other steps ran, if the session went back.
+    #[serde(skip)]
+    pub own_wait_ms: Option<u64>,
     /// Time from its start to its end, or to the newest event.
     pub worked_ms: Option<u64>,
     /// True if a person does its work before it starts.

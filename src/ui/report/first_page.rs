@@ -125,7 +125,14 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             None => format!(" {service}, from {from}. The final checks have not ended yet."),
         }));
     }
-    let waited: u64 = report.steps.iter().filter_map(|step| step.waited_ms).sum();
+    if let Some(problem) = &summary.problem_at_abort {
+        page.text(strong("Problem at the abort:").plain(format!(" {problem}")));
+    }
+    let waited: u64 = report
+        .steps
+        .iter()
+        .filter_map(|step| step.own_wait_ms)
+        .sum();
     let drivers = report.presences.iter().map(|presence| {
         format!(
             "{}{} on {}",

@@ -49,6 +49,7 @@ pub fn build_report(records: &[JournalRecord], state: &State) -> SessionReport {
         lost: Vec::new(),
         last_driven: state.session.opened_at,
         undriven_periods: Vec::new(),
+        reopened_at: HashMap::new(),
     };
     for record in records {
         gatherer.add_record(record);
@@ -126,6 +127,7 @@ struct Gatherer<'a> {
     last_driven: Stamp,
     /// Times without a driver: from, to.
     undriven_periods: Vec<(i64, i64)>,
+    reopened_at: HashMap<&'a StepId, Stamp>,
 }
 
 impl<'a> Gatherer<'a> {
@@ -135,6 +137,9 @@ impl<'a> Gatherer<'a> {
         self.add_operator_event(event);
         self.add_attempt_event(event);
         self.add_check_event(event);
+        if let Event::StepReopened { step, .. } = event {
+            self.reopened_at.insert(step, *at);
+        }
         let text = describe_event(&TimelineNames(self, duration_in_json), event);
         let words = match event {
             Event::AttemptFinished { .. } => describe_event(&TimelineNames(self, duration), event),
@@ -601,6 +606,30 @@ impl<'a> Gatherer<'a> {
         to.since(from).saturating_sub(away.sum())
     }
 
+    /// How long a step waited before its last start. No two steps wait at the same time.
+    fn own_wait_ms(&self, step: &session::StepState, end: Stamp) -> Option<u64> {
+        let turns = [step.ready_at?]
+            .into_iter()
+            .chain(self.reopened_at.get(&step.id).copied());
+        let ready = turns.max_by_key(|at| at.utc_ms)?;
+        let to = match step.started_at.filter(|at| at.utc_ms >= ready.utc_ms) {
+            Some(started) => started,
+            None if step.is_closed() || self.state.is_current(&step.id) => end,
+            None => ready,
+        };
+        let earlier = self
+            .state
+            .steps
+            .iter()
+            .take_while(|other| other.id != step.id);
+        let from = earlier
+            .filter_map(|other| other.closed_at)
+            .filter(|at| at.utc_ms <= to.utc_ms)
+            .chain([ready])
+            .max_by_key(|at| at.utc_ms)?;
+        Some(self.driven_ms(from, to))
+    }
+
     fn add_steps(&mut self) {
         let state = self.state;
         for (step, (_, shown_phase, _)) in state.steps.iter().zip(state.runbook().numbered_steps())
@@ -620,6 +649,7 @@ impl<'a> Gatherer<'a> {
                 waited_ms: step
                     .ready_at
                     .map(|ready| self.driven_ms(ready, step.started_at.unwrap_or(end))),
+                own_wait_ms: self.own_wait_ms(step, end),
                 is_done: step.is_done(),
                 is_manual: model.is_manual(),
                 is_unattended: step.is_unattended,

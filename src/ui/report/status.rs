@@ -93,6 +93,9 @@ pub struct SessionSummary {
     /// The session that followed with another runbook. Only the report has this: it comes from the session's directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub continued_in: Option<String>,
+    /// The problem that was open when it was aborted.
+    #[serde(skip)]
+    pub problem_at_abort: Option<String>,
     /// True while this session keeps the cluster down.
     #[serde(skip)]
     pub is_kept_down: bool,
@@ -175,6 +178,7 @@ impl SessionSummary {
             outcome,
             abandoned: None,
             continued_in: None,
+            problem_at_abort: state.problem_at_abort.clone(),
             is_kept_down: state.describe_downtime().is_some(),
             service,
             no_way_back: past_return.map(|model| model.title.clone()),

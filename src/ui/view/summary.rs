@@ -44,6 +44,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
                 .unwrap_or_default(),
         );
     }
+    if let Some(problem) = &summary.problem_at_abort {
+        doc.warning("problem  ", &format!("at the abort: {problem}"));
+    }
     if let Some(watch) = &summary.watch {
         doc.warning("watch    ", watch);
     }

@@ -421,3 +421,24 @@ fn a_rename_that_a_started_scheduler_prevented_goes_on_after_the_new_stop() {
         )));
     });
 }
+
+#[test]
+fn the_records_of_an_aborted_session_name_the_problem_that_was_open() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        walk.sim.world.machines[1].answers = false;
+        let problem = walk.next_problem(&text).unwrap();
+        walk.take(&problem, &RemedyAction::Abort);
+        walk.sim.world.machines[1].answers = true;
+        walk.follow_file(&text, &|_| false);
+        assert!(walk.sim.state.is_over(), "{}", walk.ending());
+        for page in [
+            ScriptedWizard::default().screen(walk),
+            ui::report::brief(&walk.sim.state, walk.sim.now, true),
+            walk.report_text().replace("**", ""),
+        ] {
+            assert!(page.contains("at the abort: s2 does not answer"), "{page}");
+        }
+    });
+}

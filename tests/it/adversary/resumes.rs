@@ -272,6 +272,15 @@ fn a_second_repeated_step_is_not_explained_by_what_the_first_has_repaired() {
             report.contains("it was outdated, as was “Stage the backup"),
             "{report}"
         );
+        // The time between its two runs was no wait for a decision.
+        let records = crate::ui::report::records_of(&walk.sim);
+        let steps = ui::report::build_report(&records, &walk.sim.state).steps;
+        let stage = steps
+            .iter()
+            .find(|step| step.step.starts_with("Stage the backup"))
+            .unwrap();
+        let since_resume = walk.sim.now.since(walk.sim.state.resumed_at.unwrap());
+        assert!(stage.own_wait_ms.unwrap() <= since_resume, "{stage:?}");
     });
 }
 
@@ -285,5 +294,17 @@ fn a_killed_driver_did_not_drive_to_the_end() {
         let report = walk.report_text();
         let ends = ["; interrupted |", "; to the end |"].map(|end| report.matches(end).count());
         assert_eq!(ends, [1, 1], "{report}");
+    });
+}
+
+#[test]
+fn a_question_that_only_the_resume_repeats_says_so() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "choose-backup");
+        walk.resume();
+        walk.wait_for(
+            &mut ScriptedWizard::resumed(),
+            "The earlier choice still holds",
+        );
     });
 }

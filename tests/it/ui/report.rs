@@ -433,7 +433,7 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
         after
             .steps
             .iter()
-            .filter_map(|step| step.waited_ms)
+            .filter_map(|step| step.waited_ms.max(step.own_wait_ms))
             .all(|waited| waited < 3_600_000),
         "{:?}",
         after.steps
