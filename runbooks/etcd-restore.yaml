@@ -241,7 +241,7 @@ phases:
         when: can-choose
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: Any counts are of objects or keys. Nothing is changed yet.
+          means: Counts of objects or keys compare each file with the members' data, or else with the newest snapshot. Nothing is changed yet.
         danger: reads
         confirm: key
         inputs:
@@ -393,7 +393,7 @@ phases:
         by_hand: use the newest file that has what you need
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: Any counts are of objects or keys. The old data will be renamed and kept.
+          means: Counts of objects or keys compare each file with the members' data, or else with the newest snapshot. The old data will be renamed and kept.
           costs: "{{ outputs.found.differs }}"
         danger: reads
         confirm: key

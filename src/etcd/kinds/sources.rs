@@ -297,7 +297,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
     let note = [
         phrase("You get back ", &back, ". "),
         phrase(
-            "It has encrypted objects, so the API server must keep these keys: ",
+            "It has encrypted objects. The API server's encryption config must still have: ",
             &keys,
             ". ",
         ),
