@@ -125,13 +125,29 @@ impl State {
             .reopen_reason
             .as_ref()
             .filter(|_| super::block_reasons(self, &step.id, now).is_empty())?;
-        let detail = match &step.reopened_before {
+        let mut detail = match &step.reopened_before {
             Some(rerun) => format!(
                 "“{}” was repeated, and has passed. This step was outdated, too, and comes next.",
                 self.step_title(rerun)
             ),
             None => text::words::capitalized(why),
         };
+        let later: Vec<_> = self
+            .steps_with_models()
+            .filter(|(other, model)| {
+                other.id != step.id
+                    && other.reopen_reason.is_some()
+                    && !other.is_closed()
+                    && model.has_changes()
+            })
+            .map(|(_, model)| format!("“{}”", model.title))
+            .collect();
+        if !later.is_empty() {
+            detail = format!(
+                "{detail}\nAlso to repeat, after this step: {}.",
+                later.join(", ")
+            );
+        }
         let found = (ProblemKind::Outdated, detail);
         Some(self.with_remedies(step, model, found, now))
     }

@@ -147,11 +147,13 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     out + &line("record", format!("firstlight report {session}"))
 }
 
-/// A line of the status; nothing without a text. Instructions are never cut.
+/// A line of the status; nothing without a text. Instructions and risks are never cut.
 fn line(label: &str, text: String) -> String {
     let mut text = clean::line(text);
-    if !matches!(label, "to do" | "next" | "to tell" | "to act" | "watch")
-        && let Some((end, _)) = text.char_indices().nth(LINE_MAX)
+    if !matches!(
+        label,
+        "to do" | "next" | "to tell" | "to act" | "watch" | "to decide" | "at risk"
+    ) && let Some((end, _)) = text.char_indices().nth(LINE_MAX)
     {
         text.truncate(end);
         text.truncate(text.rfind(' ').unwrap_or(end));
@@ -602,4 +604,18 @@ fn takeover_instructions(state: &State, driven: bool) -> String {
         "{first}: firstlight resume {}{lost}",
         state.session.opened.session
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_history_is_cut_but_a_risk_is_not() {
+        let text = "word ".repeat(LINE_MAX) + "last";
+        assert!(line("done", text.clone()).ends_with("word…\n"));
+        for label in ["to decide", "at risk"] {
+            assert!(line(label, text.clone()).ends_with("last\n"));
+        }
+    }
 }

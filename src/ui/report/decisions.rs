@@ -122,15 +122,20 @@ fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option
     };
     Some(DecisionEntry {
         what: format!("{verb} “{}”", model.title),
-        because: match &step.reopened_before {
-            Some(rerun) => Some(format!(
-                "it was outdated, as was “{}”",
-                state.step_title(rerun)
-            )),
-            None => step.reopen_reason.clone(),
-        },
+        because: why_repeated(state, step),
         ..DecisionEntry::default()
     })
+}
+
+fn why_repeated(state: &State, step: &StepState) -> Option<String> {
+    match &step.reopened_before {
+        _ if state.has_old_writer => None,
+        Some(rerun) => Some(format!(
+            "it was outdated, as was “{}”",
+            state.step_title(rerun)
+        )),
+        None => step.reopen_reason.clone(),
+    }
 }
 
 /// The title of a completed step. It must not claim a block that the service manager lacks.
@@ -341,6 +346,7 @@ fn decision_for_confirmation(
             .filter_map(|input| describe(state, input))
             .collect(),
         typed,
+        because: why_repeated(state, step),
         on: known_facts(state, model, step),
         ..DecisionEntry::default()
     })

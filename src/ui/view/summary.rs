@@ -220,7 +220,10 @@ fn write_checks(doc: &mut Doc, service: &ClusterHealth) {
             _ if finding == Finding::Holds => {
                 format!("{}: {description}", model::host_list(&hosts))
             }
-            _ if hosts.len() > 1 => format!("{}: {description}: failed", model::host_list(&hosts)),
+            _ if hosts.len() > 1 => format!(
+                "{}: failed the check “{description}”",
+                model::host_list(&hosts)
+            ),
             Some(host) if finding == Finding::Fails => format!("{host}: {seen}"),
             Some(host) => format!("{host}: {description}: {seen}"),
         };
@@ -317,7 +320,7 @@ fn write_losses(
             let text = describe_unchecked(&at_start.loss) + &jobs;
             doc.labelled(LOST, TextRole::Warn, &text);
         } else if matches!(summary.outage, Some((.., Some(_)))) {
-            doc.fact(LOST, "no check found a loss");
+            doc.fact(LOST, "no check found a loss before the session ended");
         }
     }
     if let Some(besides) = non_empty(&losses.besides) {

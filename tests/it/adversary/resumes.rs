@@ -147,6 +147,13 @@ fn a_scheduler_that_was_stopped_again_is_no_problem_any_more() {
         walk.follow_file(&text, &|walk| walk.sim.state.is_current(&"hold".into()));
         walk.run_until_user_needed().unwrap();
         assert_eq!(walk.sim.state.problem(walk.sim.now), None);
+        let records = crate::ui::report::records_of(&walk.sim);
+        let decisions = ui::report::build_report(&records, &walk.sim.state).decisions;
+        let stops = decisions
+            .iter()
+            .filter(|one| one.what.starts_with("Stop every"));
+        let has_reason: Vec<_> = stops.map(|stop| stop.because.is_some()).collect();
+        assert_eq!(has_reason, [false, true]);
     });
 }
 
@@ -264,7 +271,11 @@ fn a_second_repeated_step_is_not_explained_by_what_the_first_has_repaired() {
             let page = walk.wait_for(&mut wizard, "What do you want to do?");
             wizard.press(walk, &[KeyCode::Enter]);
             if page.contains("1  Finalize") {
+                assert!(!page.contains("Also to repeat"), "{page}");
                 break;
+            }
+            if page.contains("1  Stage") {
+                assert!(page.contains("after this step: “Finalize"), "{page}");
             }
         }
         let report = walk.report_text();
