@@ -393,8 +393,12 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
             .runbook()
             .all_steps()
             .skip_while(|step| step.id != *id);
-        rest.take_while(|step| step.id != *later)
-            .any(|step| step.ends.is_some())
+        state
+            .phase_and_step(later)
+            .is_some_and(|(phase, _)| !phase.always)
+            && rest
+                .take_while(|step| step.id != *later)
+                .any(|step| step.ends.is_some())
     };
     covered
         .map(|step| {

@@ -409,3 +409,27 @@ fn a_look_at_the_details_keeps_the_selected_answer() {
         fixture.assert_shows(&format!("▸ {digit}"));
     }
 }
+
+#[test]
+fn an_early_end_puts_no_condition_on_a_step_that_always_runs() {
+    let mut opened = opened(Mode::Recovery, false);
+    opened.runbook = include_str!("decisions.yaml")
+        .replace(
+            "      - id: copy\n",
+            "        ends: { when: { mode: training }, outcome: enough }\n      - id: copy\n",
+        )
+        .replace(
+            "      - id: start\n",
+            "  - id: tidy\n    title: Tidy\n    always: true\n    steps:\n      - id: start\n",
+        )
+        .replace("decision: { headline: Start them again }", "with: stop");
+    let state = State::open(opened, Fixture::recovery().now)
+        .unwrap_or_else(|problems| panic!("{problems}"));
+    assert_eq!(
+        crate::pending_decision::covered_step_titles(&state, &"stop".into()),
+        [
+            "Copy the log (only if the plan needs it)",
+            "Start the schedulers"
+        ]
+    );
+}
