@@ -66,7 +66,7 @@
   inputs:
     - id: course
       title: What do you want to do?
-      help: If an excluded host comes back, Firstlight notices it, and offers “look again”.
+      help: If an excluded host comes back while this question is open, Firstlight offers “look again”.
       type: choice
       choices:
         - choice: restore

@@ -217,7 +217,7 @@
     - replica: { blank: true }
       say: no old data is left in the log's directory
   on_return: >-
-    Its scheduler may have started with the host, using a log from before the recovery. Stop it and rename that log;
+    Its scheduler must not run with a log from before the recovery. Stop it if it runs, and rename that log;
     do not initialize a new one. Without a log, the scheduler copies it from the others:
 
     {{ service.scheduler.stop }} ;

@@ -127,7 +127,7 @@
       say: no old data is left in the log's directory
   watch: { isolation: { running: {} }, stops: scheduler, until: commit }
   on_return: >-
-    Its scheduler may have started with the host, using its old log. Stop it and rename that log;
+    Its scheduler must not run with its old log. Stop it if it runs, and rename that log;
     do not initialize a new one. Without a log, the scheduler copies it from the others:
 
     {{ service.scheduler.stop }} ;

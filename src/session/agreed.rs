@@ -65,6 +65,13 @@ impl State {
             && !self.must_ask_again(model)
     }
 
+    /// Why Firstlight has gone back over this question.
+    pub fn why_revisited(&self, model: &Step) -> Option<&String> {
+        self.went_back_because
+            .as_ref()
+            .filter(|_| self.revisited.contains(&model.id))
+    }
+
     /// True if an earlier decision does not answer the step after all. After going back, the engineer may want another answer.
     pub(super) fn must_ask_again(&self, model: &Step) -> bool {
         model

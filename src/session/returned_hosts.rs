@@ -31,6 +31,17 @@ impl Exclusion {
     pub fn has_returned(&self) -> bool {
         self.repair_note.is_none() && self.last_finding() != Finding::Unknown
     }
+
+    /// Says that the host has returned, and what the last check found there.
+    pub fn describe_return(&self) -> Option<String> {
+        let service = if self.last_finding() == Finding::Holds {
+            "is stopped"
+        } else {
+            "RUNS"
+        };
+        self.has_returned()
+            .then(|| format!("{} IS BACK, and its service {service}", self.host))
+    }
 }
 
 impl State {

@@ -87,6 +87,8 @@ pub struct State {
     pub(super) revisited: Vec<StepId>,
     /// The step that the session last went back to.
     pub went_back_to: Option<StepId>,
+    /// The reason for that, unless a person chose it.
+    pub(super) went_back_because: Option<String>,
     /// Where the best data was before the session last went back. It counts until the plans are compared again.
     pub(super) needed_before: Vec<Vec<HostName>>,
     /// The limits in the runbook of this state are this many times those in its file.

@@ -272,7 +272,14 @@ impl State {
                 )?;
             }
             Event::StepReopened { step, why, hosts } => self.step_reopened(step, why, hosts)?,
-            Event::WentBack { step, .. } => self.went_back(step)?,
+            Event::WentBack {
+                step,
+                reason,
+                automatic,
+            } => {
+                self.went_back(step)?;
+                self.went_back_because = automatic.then(|| reason.clone());
+            }
             Event::RecheckStarted { step, host } => {
                 self.row_mut(step, host)?.rechecked_at = Some(at);
                 self.begin_recheck();

@@ -69,6 +69,7 @@ impl State {
             problem_at_abort: None,
             revisited: Vec::new(),
             went_back_to: None,
+            went_back_because: None,
             needed_before: Vec::new(),
             time_factor: 1,
             failed_entries: Arc::default(),

@@ -130,6 +130,11 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
             .chain(state.unblocked_start_warning())
             .map(|text| line("no start", text)),
     );
+    let returned = state
+        .excluded_hosts
+        .iter()
+        .filter_map(session::Exclusion::describe_return);
+    out.extend(returned.map(|back| line("excluded", format!("at the last check: {back}"))));
     for follow_up in state.follow_ups() {
         let host = &follow_up.host;
         let when = state.when_to_repair(host);

@@ -134,7 +134,11 @@ fn why_repeated(state: &State, step: &StepState) -> Option<String> {
             "it was outdated, as was “{}”",
             state.step_title(rerun)
         )),
-        None => step.reopen_reason.clone(),
+        None => step
+            .reopen_reason
+            .as_ref()
+            .or_else(|| state.why_revisited(state.runbook_step(&step.id)?))
+            .cloned(),
     }
 }
 

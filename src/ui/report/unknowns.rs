@@ -38,7 +38,7 @@ pub fn list_unknowns(state: &State, driven: bool) -> Vec<String> {
         state
             .excluded_hosts
             .iter()
-            .filter(|excluded| excluded.repair_note.is_none())
+            .filter(|excluded| excluded.repair_note.is_none() && !excluded.has_returned())
             .map(Exclusion::describe),
     );
     unknowns.extend(

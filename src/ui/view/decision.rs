@@ -202,7 +202,7 @@ fn write_body(
     } else {
         write_continuation(state, pending, doc);
     }
-    if let Some(why) = &step.reopen_reason {
+    if let Some(why) = step.reopen_reason.as_ref().or(state.why_revisited(model)) {
         doc.warning("again, because ", why);
     } else if state.resumed_at.is_some() && state.has_standing_agreement(model) {
         doc.text(

@@ -10,17 +10,14 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
         let host = &follow_up.host;
         let returned = state
             .exclusion(host)
-            .filter(|excluded| excluded.has_returned());
+            .and_then(session::Exclusion::describe_return);
         if returned.is_some() != have_returned {
             continue;
         }
         doc.text(
             TextRole::Bad,
-            &match returned.map(session::Exclusion::last_finding) {
-                Some(session::Finding::Fails) => {
-                    format!("{host} IS BACK, and its service RUNS. Do this now, then press x:")
-                }
-                Some(_) => format!("{host} IS BACK. Do this now, then press x:"),
+            &match returned {
+                Some(back) => format!("{back}. Do this now, then press x:"),
                 None => format!(
                     "WHEN {host} RETURNS (excluded: {}), do this, then press x:",
                     follow_up.reason

@@ -227,9 +227,22 @@ pub fn write_resolved_doubts(state: &State, doc: &mut Doc) {
     }
 }
 
-/// Warns if an excluded host runs again, unless the page already does.
+/// Warns if an excluded host is back, unless the page already does.
 fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: &StepId) {
     let state = scene.state();
+    let is_named = |host: &str| {
+        matches!(page, PageKind::Decision(pending) if RenderContext::local(state)
+            .render_if_known(pending.decision.costs.as_ref())
+            .is_some_and(|costs| costs.contains(host)))
+    };
+    for excluded in &state.excluded_hosts {
+        if let (PageKind::Decision(_), Some(back)) = (page, excluded.describe_return())
+            && excluded.last_finding() == session::Finding::Holds
+            && !is_named(excluded.host.as_str())
+        {
+            doc.warning("! ", &format!("{back}. It is still excluded"));
+        }
+    }
     let Some((returned, text)) = state
         .running_excluded_host()
         .zip(state.returned_host_warning())
@@ -238,11 +251,7 @@ fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: 
     };
     let is_shown = match page {
         PageKind::Progress => true,
-        PageKind::Decision(pending) => {
-            let costs =
-                RenderContext::local(state).render_if_known(pending.decision.costs.as_ref());
-            costs.is_some_and(|costs| costs.contains(returned.host.as_str()))
-        }
+        PageKind::Decision(_) => is_named(returned.host.as_str()),
         _ => block_reasons(state, id, scene.situation.now)
             .iter()
             .any(|(_, why)| *why == text),

@@ -150,7 +150,14 @@ fn a_returned_host_is_stopped_by_the_recommended_answer() {
         let problem = walk.next_problem(&text).unwrap();
         walk.assert_pages("returned_host");
         walk.take(&problem, &recommended(&problem));
+        let back = "s3 IS BACK, and its service is stopped";
+        walk.wait_for(&mut ScriptedWizard::default(), back);
         walk.end_with(&text, Exit::Done);
+        let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(
+            brief.contains(back) && !brief.contains("s3 is excluded"),
+            "{brief}"
+        );
         assert_eq!(walk.sim.world.machines[2].process, None);
         walk.assert_serves(1, TASKS_IN_BACKUP);
     });

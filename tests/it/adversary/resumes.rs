@@ -44,7 +44,7 @@ impl Simulation<'_> {
     }
 
     /// Lets the wizard and the session work until the screen has this text.
-    fn wait_for(&mut self, wizard: &mut ScriptedWizard, text: &str) -> String {
+    pub fn wait_for(&mut self, wizard: &mut ScriptedWizard, text: &str) -> String {
         for _ in 0..500 {
             let screen = wizard.screen(self);
             assert!(!screen.contains("Run this step?"), "{screen}");
@@ -317,5 +317,22 @@ fn a_question_that_only_the_resume_repeats_says_so() {
             &mut ScriptedWizard::resumed(),
             "The earlier choice still holds",
         );
+    });
+}
+
+#[test]
+fn a_question_that_new_facts_have_reopened_says_why() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        let event = session::Event::WentBack {
+            step: "list-backups".into(),
+            reason: "s3 is back".to_owned(),
+            automatic: true,
+        };
+        let mut state = walk.sim.state.clone();
+        state.apply(walk.sim.now, &event).unwrap();
+        let why = |id: &str| state.why_revisited(state.runbook_step(&id.into()).unwrap());
+        assert_eq!(why("choose-backup").unwrap(), "s3 is back");
+        assert_eq!(why("commit"), None);
     });
 }
