@@ -200,7 +200,7 @@
       when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
 - id: replay
-  title: Add the later changes to the newest backup
+  title: Look for later changes to add to the backup
   why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW

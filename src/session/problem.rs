@@ -173,8 +173,10 @@ impl State {
                             .to_owned()
                     }
                     (None, None) => format!(
-                        "“{}” needs it stopped, and has changed nothing.",
-                        model.title
+                        "“{}” needs it stopped, and has changed nothing there.{}",
+                        model.title,
+                        self.unblocked_start_warning()
+                            .map_or_else(String::new, |warning| format!("\n{warning}."))
                     ),
                 };
                     (

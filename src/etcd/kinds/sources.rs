@@ -344,7 +344,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
         "choice": choice,
         "path": source.path,
         "sha256": database.sha256,
-        "detail_members": ["loss", "you_get_back", "host", "revision", "written"],
+        "detail_members": ["loss", "you_get_back", "host", "revision", "written", "encryption_keys"],
         "name": source.name,
         "rank": rank,
         "never_first": !judged.may_be_default,

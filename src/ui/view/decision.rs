@@ -202,8 +202,10 @@ fn write_body(
     } else {
         write_continuation(state, pending, doc);
     }
-    if let Some(why) = step.reopen_reason.as_ref().or(state.why_revisited(model)) {
+    if let Some(why) = &step.reopen_reason {
         doc.warning("again, because ", why);
+    } else if let Some(why) = state.why_revisited(model) {
+        doc.warning("Check your choice: ", why);
     } else if state.resumed_at.is_some() && state.has_standing_agreement(model) {
         doc.text(
             TextRole::Strong,

@@ -171,6 +171,8 @@ fn a_refusal_from_before_the_resume_is_checked_again() {
         walk.follow_file(&text, &|walk| {
             walk.sim.state.problem(walk.sim.now).is_some()
         });
+        let detail = walk.sim.state.problem(walk.sim.now).unwrap().detail;
+        assert!(detail.contains("cannot be blocked on s3"), "{detail}");
         walk.resume();
         let page = walk.wait_for(&mut ScriptedWizard::resumed(), "pass now");
         assert!(
