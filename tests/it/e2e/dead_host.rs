@@ -154,7 +154,7 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
         rig.run(&["sessions"])
             .expect(0)
             .out
-            .contains("when s3 returns: (1) Its scheduler may have started")
+            .contains("when s3 returns: (1) Its scheduler must not run")
     );
     // The host is still off, so it cannot have been repaired.
     let settle = ["settle", DEAD, "--because", "its log was moved aside"];
