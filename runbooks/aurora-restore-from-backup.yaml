@@ -214,6 +214,7 @@ outline:
     items:
       - { title: Check every replica, from: replicas-stopped }
       - { title: Write the recovered log, from: set-lost-aside, when: plans_with_log }
+      - { title: Check the copies, from: copies, when: plans_with_log }
       - { title: Give up the log, from: copies-fail, when: { text: "{{ inputs.survivor }}", is: [restore] } }
       - { title: Isolate from Mesos, from: block-traffic }
       - { title: Reinitialize the log, from: move-aside }

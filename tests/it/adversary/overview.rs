@@ -53,6 +53,19 @@ fn the_checklist_has_only_the_items_of_the_chosen_path() {
 }
 
 #[test]
+fn checking_a_copy_does_not_count_as_writing_the_log() {
+    story(SURVIVOR, |walk| {
+        let text = answers(Scenario::LostQuorum).replace("survivor: copy", "survivor: copied");
+        walk.reach(&text, "copies-fail");
+        let list = walk.checklist();
+        assert!(
+            list.contains("Check the copies: done") && !list.contains("recovered log"),
+            "{list}"
+        );
+    });
+}
+
+#[test]
 fn after_an_abort_nothing_counts_as_done_that_was_not() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
