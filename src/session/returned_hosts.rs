@@ -32,15 +32,16 @@ impl Exclusion {
         self.repair_note.is_none() && self.last_finding() != Finding::Unknown
     }
 
-    /// Says that the host has returned, and what the last check found there.
-    pub fn describe_return(&self) -> Option<String> {
-        let service = if self.last_finding() == Finding::Holds {
-            "is stopped"
-        } else {
-            "RUNS"
+    /// Says that the host has returned, and what the last check found there. If the runbook has no
+    /// service, that check only asks whether the host answers.
+    pub fn describe_return(&self, main_service: Option<&str>) -> Option<String> {
+        let service = match main_service {
+            None => "",
+            Some(_) if self.last_finding() == Finding::Holds => ", and its service is stopped",
+            Some(_) => ", and its service RUNS",
         };
         self.has_returned()
-            .then(|| format!("{} IS BACK, and its service {service}", self.host))
+            .then(|| format!("{} IS BACK{service}", self.host))
     }
 }
 

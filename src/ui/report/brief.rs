@@ -133,7 +133,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     let returned = state
         .excluded_hosts
         .iter()
-        .filter_map(session::Exclusion::describe_return);
+        .filter_map(|excluded| excluded.describe_return(state.main_service()));
     out.extend(returned.map(|back| line("excluded", format!("at the last check: {back}"))));
     for follow_up in state.follow_ups() {
         let host = &follow_up.host;

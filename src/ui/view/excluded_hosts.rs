@@ -10,7 +10,7 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
         let host = &follow_up.host;
         let returned = state
             .exclusion(host)
-            .and_then(session::Exclusion::describe_return);
+            .and_then(|excluded| excluded.describe_return(state.main_service()));
         if returned.is_some() != have_returned {
             continue;
         }

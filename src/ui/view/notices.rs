@@ -236,7 +236,8 @@ fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: 
             .is_some_and(|costs| costs.contains(host)))
     };
     for excluded in &state.excluded_hosts {
-        if let (PageKind::Decision(_), Some(back)) = (page, excluded.describe_return())
+        if let (PageKind::Decision(_), Some(back)) =
+            (page, excluded.describe_return(state.main_service()))
             && excluded.last_finding() == session::Finding::Holds
             && !is_named(excluded.host.as_str())
         {

@@ -152,6 +152,8 @@ fn a_returned_host_is_stopped_by_the_recommended_answer() {
         walk.take(&problem, &recommended(&problem));
         let back = "s3 IS BACK, and its service is stopped";
         walk.wait_for(&mut ScriptedWizard::default(), back);
+        let without_service = walk.sim.state.excluded_hosts[0].describe_return(None);
+        assert_eq!(without_service.unwrap(), "s3 IS BACK");
         walk.end_with(&text, Exit::Done);
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
         assert!(
