@@ -27,6 +27,8 @@ pub enum Release {
     Third,
     /// Commit `594a4f28`. From here on, a digest is that of [`plan_digest`].
     Fourth,
+    /// Commit `969f22da`, version 0.5.0.
+    Fifth,
 }
 
 /// The keys that each release added to the runbook language.
@@ -72,7 +74,7 @@ macro_rules! packed {
 }
 
 /// The shipped runbooks of each release, with their scripts.
-const RUNBOOKS: [(Release, &str, &[u8]); 10] = [
+const RUNBOOKS: [(Release, &str, &[u8]); 13] = [
     packed!(First, "b8edef4", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "etcd-restore"),
@@ -83,10 +85,19 @@ const RUNBOOKS: [(Release, &str, &[u8]); 10] = [
     packed!(Fourth, "594a4f28", "aurora-restore-from-backup"),
     packed!(Fourth, "594a4f28", "etcd-restore"),
     packed!(Fourth, "594a4f28", "etcd-replace-member"),
+    packed!(Fifth, "969f22da", "aurora-restore-from-backup"),
+    packed!(Fifth, "969f22da", "etcd-restore"),
+    packed!(Fifth, "969f22da", "etcd-replace-member"),
 ];
 
 impl Release {
-    pub const ALL: [Self; 4] = [Self::First, Self::Second, Self::Third, Self::Fourth];
+    pub const ALL: [Self; 5] = [
+        Self::First,
+        Self::Second,
+        Self::Third,
+        Self::Fourth,
+        Self::Fifth,
+    ];
 
     /// Returns the text of the shipped runbook with this id, if the release had it.
     pub fn shipped_runbook(self, id: &str) -> Option<Vec<u8>> {

@@ -32,6 +32,7 @@ impl Files {
             Release::Second => include_bytes!("../../data/released/f5f1d8a5.json.gz"),
             Release::Third => include_bytes!("../../data/released/38965406.json.gz"),
             Release::Fourth => include_bytes!("../../data/released/594a4f28.json.gz"),
+            Release::Fifth => include_bytes!("../../data/released/969f22da.json.gz"),
         };
         let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
         Self(serde_json::from_str(&text).unwrap())
@@ -282,8 +283,32 @@ fn a_runbook_with_a_newer_key_has_no_digest_of_a_release() {
         .map(|release| release.digest(data("every-kind.yaml").as_bytes(), &inventory, None));
     assert_eq!(
         digests.map(|digest| digest.is_some()),
-        [false, false, true, true]
+        [false, false, true, true, true]
     );
+}
+
+/// Together they have `include`, `instructions`, `watch`, `agreed` and the short form.
+#[test]
+fn own_runbooks_of_the_fifth_release_keep_their_digests() {
+    let (rig, files) = (Rig::bare(), Files::of(Release::Fifth));
+    fs::create_dir(rig.path("move")).unwrap();
+    for (path, text) in files.below("runbooks/") {
+        rig.file(path, text);
+    }
+    let shop = files.put(&rig, "inventories/shop.yaml");
+    let in_shop = ["--cluster", shop.as_str()];
+    for (name, cluster) in [
+        ("move", &in_shop[..]),
+        ("sale", &in_shop),
+        ("failover", &[]),
+        ("keys", &[]),
+    ] {
+        let runbook = rig.path(&format!("{name}.yaml")).display().to_string();
+        let plan = ["plan", &runbook, "--mode", "recovery", "--digest"];
+        let printed = rig.run(&[&plan[..], cluster].concat()).expect(0).out;
+        let released = answers(&files.0[&format!("answers/{name}.answers.yaml")]);
+        assert_eq!(printed.trim(), released.plan, "{name}");
+    }
 }
 
 /// The answers lack something else, so that nothing runs.

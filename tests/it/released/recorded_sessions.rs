@@ -189,8 +189,15 @@ fn lost_outputs(records: &[JournalRecord]) -> Vec<String> {
                 else {
                     continue;
                 };
-                // `edit` keeps `was` for its own undo. No runbook can use it.
-                let is_private = |name: &str| kind.name() == "edit" && name == "was";
+                // No runbook could ever use these: they are for an undo, and for the comparison after the stop.
+                let is_private = |name: &str| match kind.name() {
+                    "edit" => name == "was",
+                    "etcd_plan" => [
+                        "id", "is_best", "loss", "lost", "name", "revision", "snapshot",
+                    ]
+                    .contains(&name),
+                    _ => false,
+                };
                 let unknown = outputs
                     .keys()
                     .filter(|name| !named.contains(name) && !is_private(name));

@@ -1,4 +1,4 @@
-//! Runs the unfinished sessions of release 594a4f28 to their end, with the hosts and the answers that it left.
+//! Runs the unfinished sessions of releases to their end, with the hosts and the answers that they left.
 //!
 //! Their records have absolute paths and fixed ports, so each runs in namespaces with a `/tmp` and a network of its own.
 
@@ -7,10 +7,9 @@ use std::process::Command;
 use crate::screen::PROGRAM;
 use testing::needs;
 
-const FILES: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/tests/data/released/594a4f28-unfinished.tar.xz"
-);
+const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/released");
+const FOURTH: &str = "594a4f28";
+const FIFTH: &str = "969f22da";
 const UNSHARE: &str = "unshare --mount --net --pid --fork --kill-child --mount-proc";
 /// The program and the test's `PATH` may be in the real `/tmp`.
 const SET_UP: &str = r#"
@@ -24,7 +23,7 @@ const SET_UP: &str = r#"
 "#;
 
 /// Resumes a session, and returns what `check` prints after its end. `None` if the test is skipped.
-fn resume(id: &str, answers: &str, check: &str) -> Option<String> {
+fn resume(release: &str, id: &str, answers: &str, check: &str) -> Option<String> {
     let can_unshare = || needs::succeeds(&["sh", "-c", &format!("{UNSHARE} true")]);
     if !needs::programs(&["xz", "ip"]) || !needs::that(can_unshare(), "needs the right to mount") {
         return None;
@@ -36,11 +35,12 @@ fn resume(id: &str, answers: &str, check: &str) -> Option<String> {
         firstlight journal verify {id} >&2
         {check}"
     );
+    let files = format!("{FILES}/{release}-unfinished.tar.xz");
     let mut unshare = UNSHARE.split(' ');
     let ran = Command::new(unshare.next().unwrap())
         .args(unshare)
         .args([
-            "timeout", "400", "bash", "-ec", &script, "bash", FILES, PROGRAM,
+            "timeout", "400", "bash", "-ec", &script, "bash", &files, PROGRAM,
         ])
         .current_dir(dir.path())
         .output()
@@ -56,7 +56,7 @@ fn resume(id: &str, answers: &str, check: &str) -> Option<String> {
 #[test]
 fn an_imported_checklist_is_completed() {
     let id = "20261227-152917-failover-naa7";
-    if let Some(brief) = resume(id, "failover", &format!("firstlight brief {id}")) {
+    if let Some(brief) = resume(FOURTH, id, "failover", &format!("firstlight brief {id}")) {
         assert!(brief.contains("\nended "), "{brief}");
     }
 }
@@ -64,14 +64,20 @@ fn an_imported_checklist_is_completed() {
 #[test]
 fn a_runbook_in_the_short_form_is_completed_after_a_failed_check() {
     let check = "grep -c discount.*20 shop/a/shop.ini shop/b/shop.ini";
-    if let Some(found) = resume("20261227-152925-shop-29d6", "sale", check) {
+    if let Some(found) = resume(FOURTH, "20261227-152925-shop-29d6", "sale", check) {
         assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
     }
 }
 
 #[test]
-#[ignore = "long"]
-fn etcd_is_restored_after_its_data_was_renamed() {
+fn a_runbook_with_includes_and_a_watch_is_completed_after_a_failed_check() {
+    let check = "grep -c list=winter shop/a/shop.ini shop/b/shop.ini";
+    if let Some(found) = resume(FIFTH, "20261231-030307-shop-d2jw", "move", check) {
+        assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
+    }
+}
+
+fn assert_etcd_is_restored(release: &str, id: &str, answers: &str) {
     if !needs::programs(&["etcd", "etcdctl"]) {
         return;
     }
@@ -79,22 +85,47 @@ fn etcd_is_restored_after_its_data_was_renamed() {
         for name in m1 m2 m3; do etcd/member start $name >&2; done
         . etcd/m1/settings
         ETCDCTL_API=3 etcdctl --command-timeout 60s --endpoints "$CLIENT" get "" --prefix --keys-only | grep -c ."#;
-    if let Some(keys) = resume(
-        "20261227-153100-practice-etcd-xfgw",
-        "etcd-pinned",
-        count_keys,
-    ) {
+    if let Some(keys) = resume(release, id, answers, count_keys) {
         assert_eq!(keys, "123\n");
     }
 }
 
 #[test]
 #[ignore = "long"]
+fn etcd_is_restored_after_its_data_was_renamed() {
+    assert_etcd_is_restored(FOURTH, "20261227-153100-practice-etcd-xfgw", "etcd-pinned");
+}
+
+#[test]
+#[ignore = "long"]
+fn etcd_is_restored_after_the_copy_of_a_compressed_snapshot_was_interrupted() {
+    assert_etcd_is_restored(FIFTH, "20261231-022956-practice-etcd-7szh", "etcd-planned");
+}
+
+#[test]
+#[ignore = "long"]
 fn aurora_is_restored_with_the_replay_that_was_chosen() {
     let id = "20261227-153135-practice-fh0c";
-    if let Some(brief) = resume(id, "aurora-pinned", &format!("firstlight brief {id}")) {
+    if let Some(brief) = resume(
+        FOURTH,
+        id,
+        "aurora-pinned",
+        &format!("firstlight brief {id}"),
+    ) {
         assert!(
             brief.contains("practice is UP") && brief.contains("No task was lost"),
+            "{brief}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_mistake_is_undone_after_the_renaming_of_the_logs_was_interrupted() {
+    let id = "20261231-024048-practice-vh5y";
+    if let Some(brief) = resume(FIFTH, id, "mistake", &format!("firstlight brief {id}")) {
+        assert!(
+            brief.contains("practice is UP") && brief.contains("44 tasks"),
             "{brief}"
         );
     }

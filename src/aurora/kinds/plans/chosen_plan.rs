@@ -36,9 +36,11 @@ fields! {
 impl Spec for ChosenPlan {
     fn outputs(&self) -> Option<Vec<String>> {
         Some(
-            ["plan", "was_best", "backup", "position", "logs", "page"]
-                .map(str::to_owned)
-                .into(),
+            [
+                "plan", "was_best", "backup", "position", "base", "logs", "page",
+            ]
+            .map(str::to_owned)
+            .into(),
         )
     }
 
