@@ -5,8 +5,8 @@ use super::LineEdits;
 /// The signs between a name and its value.
 pub(super) const SEPARATORS: &[char] = &['=', ':'];
 
-/// Refuses settings that programs read in different ways. For some, a line that is indented further continues the one
-/// above, and `Port` is `port`. For others, both are settings of their own.
+/// Refuses settings that programs read in different ways. For some, bare text that is indented further continues the
+/// line above, and `Port` is `port`. For others, both are settings of their own. An indented `name = value` always is.
 pub(super) fn check_unambiguous(
     text: &str,
     section: &str,
@@ -30,7 +30,8 @@ pub(super) fn check_unambiguous(
         .zip(text.lines())
         .filter(|(_, line)| has_content(line))
     {
-        let continues = open.filter(|first| is_continued || indent(line) > indent(first));
+        let continues = open
+            .filter(|first| is_continued || indent(line) > indent(first) && !is_assignment(line));
         is_continued = line.ends_with('\\');
         if is_inside
             && let Some(name) = continues.and_then(|first| wanted(first).or_else(|| wanted(line)))
@@ -70,6 +71,15 @@ pub(super) fn check_unambiguous(
         ));
     }
     Ok(())
+}
+
+/// True for `name = value`, but not for an address with a query or for `package>=1`. Samba has names such as
+/// `idmap config * : range`.
+fn is_assignment(line: &str) -> bool {
+    let is_in_name = |char: char| char.is_alphanumeric() || " \t_-.:*".contains(char);
+    line.split_once('=').is_some_and(|(name, value)| {
+        !name.trim().is_empty() && name.chars().all(is_in_name) && !value.starts_with('=')
+    })
 }
 
 fn has_content(line: &str) -> bool {
@@ -215,7 +225,13 @@ mod tests {
         for unclear in [
             "port = 1\n  3",
             "port = 1\n\n# c\n  3",
-            "a =\n  b\n  port = 1",
+            "a =\n  b\n  port",
+            "port = 1\n  db2:5432",
+            "port = 1\n  http://db2/?a=b",
+            "port =\n  package==1",
+            "port = 1 \\\n  a = 3",
+            "a = 1 \\\n  port = 1",
+            "a = 1\n  port = 1\n    3",
             "port = 1 \\\n3",
             "Port = 1",
             "[DB]",
@@ -230,6 +246,20 @@ mod tests {
             );
         }
         assert!(set("", "port", "2\n[a]").is_err());
+    }
+
+    #[test]
+    fn an_indented_setting_is_one_of_its_own() {
+        let lines = LineEdits::from([("read only".to_owned(), "no".into())]);
+        for text in [
+            "[db]\nread only = yes\n\n  # Tuning\n  max_connections = 500\n  quick\n",
+            "[db]\r\n read only = yes\r\n\t\tidmap config * : range = 1-9\r\n",
+            "[db]\nvalid users =\n   read only = yes\n      path=/srv\n",
+            "[db]\nuser = mysql\n  skip-networking\n  read only = yes\n",
+        ] {
+            let edited = super::super::Wanted::Lines(&lines, Some(&"db".into())).apply(text);
+            assert_eq!(edited, Ok(text.replace("yes", "no")));
+        }
     }
 
     #[test]

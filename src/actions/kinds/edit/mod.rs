@@ -34,8 +34,8 @@ fields! {
             keep: Option<Text> = default,
             /// A section of an INI file, such as `mysqld`. The keys of `lines` are then names of settings in it:
             /// `{ port: "3307" }` also changes `port = 3306`. A comment after the old value goes with it.
-            /// A missing setting or section is added. A setting that may
-            /// continue on another line, or that the file writes in another case, is refused.
+            /// A missing setting or section is added. An indented `name = value` is a setting of its own. A setting is
+            /// refused if it ends with a backslash, if indented bare text follows it, or if the file writes it in another case.
             section: Option<Text> = default,
         },
         /// Write a whole file. The key `w` shows the difference. An existing file keeps its owner and mode, and its original
