@@ -38,6 +38,7 @@ mod ids;
 mod inventory_change;
 mod irreversible;
 mod later_actions;
+mod losses;
 mod missing_values;
 pub mod old_journals;
 mod outdated;
@@ -89,6 +90,7 @@ pub use ids::{AttemptId, UndoId};
 pub use inventory_change::inventory_differences;
 pub use irreversible::IrreversibleChange;
 pub use later_actions::needed_programs;
+pub use losses::StepLoss;
 pub use missing_values::MissingValue;
 pub use output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,

@@ -3,8 +3,6 @@
 //!
 //! The three parts are members of the JSON report, except for the fields with `serde(skip)`.
 
-use std::collections::BTreeSet;
-
 use serde::Serialize;
 
 use super::{
@@ -16,16 +14,16 @@ use super::{
 };
 use crate::{
     compose::{JoinDisplay, non_empty, prefixed, unique},
-    model::{self, is_done},
+    model,
 };
 use runbook::{
     kind::{ReportRole, Role, loss::Loss},
-    model::{Danger, DecisionScreen, HostName, Step},
+    model::{Danger, DecisionScreen, HostName},
     plan::describe_on,
 };
 use session::{
     Availability, ClusterHealth, Countdown, EndReason, Finding, RenderContext, SessionLifecycle,
-    State, StepState, StepStatus, UndoEntry, UndoStatus,
+    State, StepLoss, StepState, StepStatus, UndoEntry, UndoStatus,
 };
 use text::units::Stamp;
 
@@ -537,15 +535,6 @@ pub struct Losses {
     pub by_step: Vec<(String, StepLoss)>,
 }
 
-/// A loss in the outputs of a step.
-pub enum StepLoss {
-    Described(String),
-    /// The number of lost ids.
-    Counted(usize),
-    /// The step that counts them was not completed.
-    Unknown,
-}
-
 impl Losses {
     pub fn new(state: &State) -> Self {
         let radius = impact::gather(state);
@@ -556,11 +545,6 @@ impl Losses {
         let expected = committed.or(at_start.as_ref().map(|impact| &impact.loss));
         let spared = predicted
             .filter(|_| !is_committed && state.is_over() && impact::owners_were_warned(state));
-        let by_step = state.runbook().all_steps().flat_map(|step| {
-            step_losses(state, step)
-                .into_iter()
-                .map(|loss| (step.title.clone(), loss))
-        });
         Self {
             to_tell: match impact::last(&radius, HAPPENED) {
                 Some(happened) => happened.loss.clone(),
@@ -578,7 +562,7 @@ impl Losses {
             besides: committed
                 .map(|loss| loss.besides.clone())
                 .unwrap_or_default(),
-            by_step: by_step.collect(),
+            by_step: state.found_losses(),
             amended: Amendment::find(state),
             at_start,
             radius,
@@ -587,12 +571,7 @@ impl Losses {
 
     /// The losses that the final checks found; empty without such a check.
     pub fn describe_found(&self) -> String {
-        let losses = self.by_step.iter().map(|(step, loss)| match loss {
-            StepLoss::Described(description) => description.clone(),
-            StepLoss::Counted(0) => "no running task".to_owned(),
-            StepLoss::Counted(count) => format!("{count}, found by “{step}”"),
-            StepLoss::Unknown => format!("unknown: “{step}” was not completed"),
-        });
+        let losses = self.by_step.iter().map(|(step, loss)| loss.describe(step));
         losses.joined("; ")
     }
 
@@ -622,45 +601,4 @@ impl Losses {
     pub fn happened(&self) -> Option<&TaskImpact> {
         impact::last(&self.radius, HAPPENED)
     }
-}
-
-fn step_losses(state: &State, step: &Step) -> Vec<StepLoss> {
-    let outputs = step
-        .registers()
-        .filter_map(|register| state.outputs.get(register));
-    let outputs: Vec<_> = outputs.flat_map(|hosts| hosts.values()).collect();
-    let lost = outputs.iter().filter_map(|output| output.get("lost"));
-    let described = lost.clone().filter_map(|lost| non_empty(lost.as_str()?));
-    let mut losses: Vec<_> = described
-        .map(|text| StepLoss::Described(text.to_owned()))
-        .collect();
-    let mut counts = step
-        .gates
-        .iter()
-        .filter(|gate| gate.kind.report_role() == Some(ReportRole::LossCounted));
-    let counted = counts.find_map(|gate| {
-        gate.kind.loss(
-            state
-                .outputs
-                .get(gate.register.as_ref()?)?
-                .values()
-                .next()?,
-            None,
-        )
-    });
-    let mut lists = lost.filter_map(serde_json::Value::as_array).peekable();
-    let has_list = lists.peek().is_some();
-    // Two checks of one step may report the same.
-    let ids: BTreeSet<_> = lists
-        .flatten()
-        .filter_map(serde_json::Value::as_str)
-        .collect();
-    losses.extend(match counted {
-        _ if !is_done(state, &step.id) => has_list.then_some(StepLoss::Unknown),
-        Some(loss) if loss.unknown.is_some() || !ids.is_empty() => {
-            Some(StepLoss::Described(loss.headline))
-        }
-        _ => has_list.then_some(StepLoss::Counted(ids.len())),
-    });
-    losses
 }

@@ -10,14 +10,14 @@ use crate::{
     model::{self, DONE, ms_between},
     report::{
         describe_by_job, describe_by_owner, describe_unchecked,
-        status::{ClusterStatus, Leftovers, SessionSummary, StatusReport, StepLoss},
+        status::{ClusterStatus, Leftovers, SessionSummary, StatusReport},
     },
     theme::TextRole,
 };
 use runbook::model::Danger;
 use session::{
-    Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepStatus,
-    UndoStatus,
+    Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepLoss,
+    StepStatus, UndoStatus,
 };
 use text::words::{capitalized, duration};
 
