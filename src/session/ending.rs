@@ -12,6 +12,9 @@ pub struct OutcomeParts {
     pub health: Option<String>,
     /// How the session ended, and what it left changed.
     pub result: String,
+    /// What is lost, and what is paused or can lose more.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub aftermath: Vec<String>,
     /// Excluded hosts that somebody has to repair.
     pub to_repair: Vec<HostName>,
 }
@@ -25,31 +28,34 @@ impl OutcomeParts {
     }
 
     pub fn describe(&self) -> String {
-        self.with_health(self.without_health())
+        self.whole("must be repaired")
     }
 
     /// The outcome after the repairs.
     pub fn describe_repaired(&self) -> String {
-        self.with_health(self.with_repairs("has been repaired"))
+        self.whole("has been repaired")
     }
 
-    pub fn without_health(&self) -> String {
-        self.with_repairs("must be repaired")
+    /// For pages that show the health and the losses on lines of their own.
+    pub fn result_with_repairs(&self) -> String {
+        self.result.clone() + &self.repairs("must be repaired")
     }
 
-    fn with_health(&self, rest: String) -> String {
-        match &self.health {
-            Some(health) => format!("{health}; {rest}"),
-            None => rest,
-        }
+    fn whole(&self, repair_status: &str) -> String {
+        let parts = self
+            .health
+            .iter()
+            .chain([&self.result])
+            .chain(&self.aftermath);
+        parts.map(String::as_str).collect::<Vec<_>>().join("; ") + &self.repairs(repair_status)
     }
 
-    fn with_repairs(&self, status: &str) -> String {
+    fn repairs(&self, status: &str) -> String {
         let hosts: Vec<_> = self.to_repair.iter().map(HostName::as_str).collect();
         if hosts.is_empty() {
-            return self.result.clone();
+            return String::new();
         }
-        format!("{}; {} {status}", self.result, hosts.join(" and "))
+        format!("; {} {status}", hosts.join(" and "))
     }
 }
 

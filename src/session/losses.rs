@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{State, StepState};
-use runbook::{kind::ReportRole, model::Step};
+use runbook::{
+    kind::{ReportRole, loss::Loss},
+    model::Step,
+};
 
 /// A loss in the outputs of a step.
 pub enum StepLoss {
@@ -35,6 +38,37 @@ impl State {
                 .map(|loss| (step.title.clone(), loss))
         });
         by_step.collect()
+    }
+
+    /// Says what is lost, and what is paused or can lose more. It claims nothing if no step has found a loss.
+    pub(super) fn describe_aftermath(&self) -> Vec<String> {
+        let found = self.found_losses().into_iter();
+        let mut texts: Vec<_> = found
+            .filter(|(_, loss)| !matches!(loss, StepLoss::Counted(0)))
+            .map(|(step, loss)| format!("lost: {}", loss.describe(&step)))
+            .collect();
+        if let Some(loss) = self.committed_prediction() {
+            texts.push(loss.besides.clone());
+            texts.extend(loss.ongoing(self.has_taken_offer));
+        }
+        let texts = texts.iter().map(|text| text.trim_end_matches('.'));
+        texts
+            .filter(|text| !text.is_empty())
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// The last prediction, once the step without an undo has changed something.
+    fn committed_prediction(&self) -> Option<Loss> {
+        self.passed_point_of_no_return()?;
+        let actions = self.runbook().all_steps().flat_map(|step| &step.actions);
+        actions
+            .filter(|action| action.kind.report_role() == Some(ReportRole::LossPredicted))
+            .filter_map(|action| {
+                let by_host = self.outputs.get(action.register.as_ref()?)?;
+                action.kind.loss(by_host.values().next_back()?, None)
+            })
+            .last()
     }
 }
 

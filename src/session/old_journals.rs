@@ -69,6 +69,7 @@ pub(crate) fn parts_of(outcome: &str) -> OutcomeParts {
         result: result
             .map_or(rest, |result| result.trim_start_matches("; "))
             .to_owned(),
+        aftermath: Vec::new(),
         to_repair: hosts
             .split_terminator(" and ")
             .map(HostName::from)

@@ -42,6 +42,17 @@ pub struct Loss {
     pub files: Vec<String>,
 }
 
+impl Loss {
+    /// The warning about work that goes on, or that is paused.
+    pub fn ongoing(&self, has_taken_offer: bool) -> Option<String> {
+        if has_taken_offer {
+            self.goes_on_after_offer.clone()
+        } else {
+            self.goes_on.clone()
+        }
+    }
+}
+
 /// Tasks of a job that are or will be killed, with the people to tell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct JobLoss {

@@ -163,10 +163,14 @@ impl DecisionDraft<'_> {
                 format!("completed{}{suffix}", self.state.describe_achievements())
             }
         };
+        // A runbook's own `outcome` may have the same text.
+        let mut aftermath = self.state.describe_aftermath();
+        aftermath.retain(|text| !result.contains(text));
         let follow_ups = self.state.follow_ups();
         let parts = OutcomeParts {
             health: self.state.cluster_health().map(|health| health.summary()),
             result,
+            aftermath,
             to_repair: follow_ups
                 .iter()
                 .map(|follow_up| follow_up.host.clone())

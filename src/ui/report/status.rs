@@ -103,7 +103,7 @@ pub struct SessionSummary {
     /// Time from the beginning to the end, or until now.
     #[serde(skip)]
     pub took_ms: u64,
-    /// The outcome without the state of the cluster and without `watch`.
+    /// The outcome without the state of the cluster, the losses and `watch`.
     #[serde(skip)]
     pub ending: String,
     /// The outcome's warning about updates and drains that can still kill tasks.
@@ -139,21 +139,20 @@ impl SessionSummary {
                 .outcome_parts
                 .as_ref()
                 .filter(|parts| parts.health.is_some())
-                .map(session::OutcomeParts::without_health),
+                .map(session::OutcomeParts::result_with_repairs),
             checks,
         });
-        let besides = service
+        let result = state
+            .outcome_parts
             .as_ref()
-            .and_then(|service| service.besides.as_ref());
-        let (ending, watch) = impact::split_warning(&losses.radius, besides.unwrap_or(&outcome));
+            .map(session::OutcomeParts::result_with_repairs);
+        let (ending, watch) =
+            impact::split_warning(&losses.radius, result.as_ref().unwrap_or(&outcome));
         let watch = match losses
             .predicted()
             .filter(|_| state.passed_point_of_no_return().is_some())
         {
-            Some(predicted) if state.has_taken_offer => {
-                predicted.loss.goes_on_after_offer.clone().or(watch)
-            }
-            Some(predicted) => predicted.loss.goes_on.clone(),
+            Some(predicted) => predicted.loss.ongoing(state.has_taken_offer).or(watch),
             None => watch,
         };
         let how_to_stop = losses

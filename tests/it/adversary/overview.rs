@@ -114,7 +114,8 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
         insta::assert_snapshot!("wait", wizard.screen(walk));
         walk.type_keys(&mut wizard, "P\n");
         assert!(walk.try_command(&offer).is_err());
-        walk.end_with(&text, Exit::Done);
+        let closing = walk.end_with(&text, Exit::Done);
+        assert!(closing.ends_with("; Paused: www/prod/web"), "{closing}");
         assert!(
             wizard
                 .screen(walk)

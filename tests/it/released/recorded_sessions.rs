@@ -8,7 +8,8 @@ use serde_json::Value;
 use engine::journal::{FORMAT, JournalRecord, LineHash};
 use runbook::model::ItemId;
 use session::{
-    CloseReason, Event, Outcome, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus,
+    CloseReason, Command, Event, Outcome, RowStatus, SessionLifecycle, State, StepStatus,
+    UndoStatus, decide,
 };
 use text::units::Stamp;
 use ui::report;
@@ -224,6 +225,41 @@ fn the_tasks_that_a_recovered_log_lacks_are_reported_as_lost() {
         let (_, table) = text.split_once(heading).expect(&text);
         assert!(table.contains("`web/prod/front` | 4"), "{text}");
         assert!(!text.contains("No step reported a loss"), "{text}");
+    }
+}
+
+/// Each session is ended again by today's code. Scripts read its last event.
+#[test]
+fn the_last_event_names_the_loss_and_the_updates_once() {
+    for (id, said) in [
+        (
+            "20261231-022211-practice-etcd-at33",
+            &["; lost: ", "deployment checkout"][..],
+        ),
+        ("20261231-023729-practice-744w", &["Updates paused"]),
+        // Their runbooks say it themselves.
+        ("20261227-153024-practice-etcd-wcxh", &["; lost: "]),
+        ("20261227-152935-practice-nxf2", &["aurora update resume"]),
+    ] {
+        let records = records(&fs::read(dir().join(format!("{id}.gz"))).unwrap());
+        let end = records
+            .iter()
+            .position(|record| matches!(record.event, Event::Ended { .. }));
+        let state = replayed(&records[..end.unwrap()]);
+        let resume = Command::Resume {
+            operator: "ben".to_owned(),
+            machine: "laptop".to_owned(),
+            version: "0".to_owned(),
+            pid: 1,
+        };
+        let decided = decide(&state, state.last_event_at, &resume).unwrap();
+        let Some(Event::Ended { outcome, .. }) = decided.events.last() else {
+            panic!("{id}: {:?}", decided.events);
+        };
+        for words in said {
+            assert_eq!(outcome.matches(words).count(), 1, "{id}: {outcome}");
+        }
+        assert_eq!(&report::outcome(&decided.next), outcome);
     }
 }
 

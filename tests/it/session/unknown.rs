@@ -299,6 +299,7 @@ fn an_old_outcome_is_taken_apart() {
         OutcomeParts {
             health: None,
             result: plain.to_owned(),
+            aftermath: Vec::new(),
             to_repair: Vec::new()
         }
     );
