@@ -42,6 +42,14 @@ impl Confirmations {
         state: &State,
         model: &'m Step,
     ) -> Option<&'m ConfirmedWith> {
+        let context = RenderContext::local(state);
+        if model
+            .inputs
+            .iter()
+            .any(|input| context.is_preset_excluded(input) && state.is_asked(input))
+        {
+            return None;
+        }
         model
             .with
             .iter()

@@ -262,11 +262,35 @@ impl<'a> RenderContext<'a> {
 
     /// Returns the answer that is used if a person continues without a choice: the given answer, or else the
     /// recommended one, or else the default. Returns `None` if the input has recommendations, but none applies now:
-    /// then a person has to choose.
+    /// then a person has to choose. An entry of an excluded host is never proposed.
     pub fn proposed_answer(&self, input: &Input) -> Option<RecordedAnswer> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
+        self.preset_answer(input)
+            .filter(|answer| !self.is_of_excluded_host(answer))
+    }
+
+    /// True if a person has to choose, because the entry that would be proposed belongs to an excluded host.
+    pub fn is_preset_excluded(&self, input: &Input) -> bool {
+        !self.state.excluded_hosts.is_empty()
+            && !self.state.answers.contains_key(&input.id)
+            && self
+                .preset_answer(input)
+                .is_some_and(|answer| self.is_of_excluded_host(&answer))
+    }
+
+    fn is_of_excluded_host(&self, answer: &RecordedAnswer) -> bool {
+        matches!(answer, RecordedAnswer::Picked { entry, .. } if self.excluded_host_of(entry).is_some())
+    }
+
+    /// Returns the `host` of an entry, if that is excluded.
+    pub fn excluded_host_of(&self, entry: &Value) -> Option<HostName> {
+        let host = entry["host"].as_str().map(HostName::from);
+        host.filter(|host| !self.results_count(host))
+    }
+
+    fn preset_answer(&self, input: &Input) -> Option<RecordedAnswer> {
         if let Some(agreed) = self.state.agreed_answer(input) {
             return Some(agreed);
         }
@@ -346,11 +370,7 @@ impl<'a> RenderContext<'a> {
         };
         let mut entries = self.list_entries(from, list);
         if *drop_excluded || self.is_written_by(from.as_str(), |facts| facts.lists_files_of_hosts) {
-            entries.retain(|entry| {
-                entry["host"]
-                    .as_str()
-                    .is_none_or(|host| self.results_count(&host.into()))
-            });
+            entries.retain(|entry| self.excluded_host_of(entry).is_none());
         }
         entries
     }

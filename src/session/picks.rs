@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{
-    Cause, RecordedAnswer, RenderContext, State,
+    Cause, Event, RecordedAnswer, RenderContext, State,
     context::{is_advised, is_usable, may_be_default, member_text, why_unusable},
 };
 use runbook::model::{Input, InputKind, StepId};
@@ -177,6 +177,30 @@ impl State {
                 member_text(&better, "saves")?
             ))
         })
+    }
+
+    /// Warns if a step starts with an entry of an excluded host, or if the host of an entry in use is excluded. Release
+    /// 0.4.0 dropped such entries and the others keep them, so a runbook may expect either.
+    pub fn excluded_entry_warnings(&self, event: &Event) -> Vec<String> {
+        let context = RenderContext::local(self);
+        let steps = self.steps_with_models().filter(|(step, _)| match event {
+            Event::StepStarted { step: started, .. } => step.id == *started,
+            Event::HostExcluded { .. } => step.started_at.is_some(),
+            _ => false,
+        });
+        let inputs = steps.flat_map(|(_, model)| self.questions_of(model));
+        let warnings = inputs.filter_map(|input| {
+            let RecordedAnswer::Picked { entry, .. } = context.answer(input)? else {
+                return None;
+            };
+            Some(format!(
+                "input `{}` takes an entry of {}, although that host is excluded. To leave such entries out, add \
+                 `drop_excluded: true` to this input in the runbook",
+                input.id,
+                context.excluded_host_of(&entry)?
+            ))
+        });
+        warnings.collect()
     }
 
     /// Returns why `recommended` will mean nothing, if a comparison of plans has said so.

@@ -353,12 +353,17 @@ fn answer_value(answer: RecordedAnswer) -> Option<String> {
 pub fn answers_to_send(state: &State, model: &Step) -> Vec<(InputId, Option<String>)> {
     let unanswered = state
         .questions_of(model)
-        .filter(|input| !state.answers.contains_key(&input.id) && !input.optional);
+        .filter(|input| !state.answers.contains_key(&input.id) && must_be_answered(state, input));
     let differing =
         unanswered.filter(|input| proposed_answer(state, input) != current_answer(state, input));
     differing
         .map(|input| (input.id.clone(), proposed_answer(state, input)))
         .collect()
+}
+
+/// False if the engineer may pass over a question.
+pub fn must_be_answered(state: &State, input: &Input) -> bool {
+    !input.optional || RenderContext::local(state).is_preset_excluded(input)
 }
 
 /// True if the engineer has to choose, because no answer is recommended.
@@ -368,6 +373,7 @@ pub fn is_undecided(situation: Situation<'_>, ui: &UiState) -> bool {
     question.is_some_and(|input| {
         matches!(input.kind, InputKind::Choice(_))
             && proposed_answer(situation.state, input).is_none()
+            || RenderContext::local(situation.state).is_preset_excluded(input)
     })
 }
 

@@ -17,8 +17,12 @@ use text::truncate_start;
 const COLUMN_WIDTH_MIN: usize = 12;
 /// The member that marks an entry whose data the cluster already has.
 const CHANGES_NOTHING: &str = "changes_nothing";
+/// The member that marks an entry of an excluded host, and the end of its line.
+const HOST_IS_EXCLUDED: &str = "host_is_excluded";
+const EXCLUDED_MARK: &str = "  (host EXCLUDED)";
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 10] = [
+const HIDDEN_MEMBERS: [&str; 11] = [
+    HOST_IS_EXCLUDED,
     CHANGES_NOTHING,
     "advised",
     "counts",
@@ -53,7 +57,16 @@ const DETAIL_CHARS_MAX: usize = 400;
 /// The entries of a list for a person: the recommended one is on top. `first` in an answers file keeps the list's own
 /// order.
 pub fn entries(state: &State, input: &Input) -> Vec<Value> {
-    let mut entries = RenderContext::local(state).pick_entries(input);
+    let context = RenderContext::local(state);
+    let mut entries = context.pick_entries(input);
+    for entry in &mut entries {
+        if context.excluded_host_of(entry).is_some()
+            && let Some(members) = entry.as_object_mut()
+        {
+            members.insert(HOST_IS_EXCLUDED.to_owned(), true.into());
+            members.shift_remove("advised");
+        }
+    }
     entries.sort_by_key(|entry| !is_advised(entry));
     // One is enough for a training.
     entries.dedup_by(|one, other| one[CHANGES_NOTHING] == true && other[CHANGES_NOTHING] == true);
@@ -80,8 +93,10 @@ pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -
         .iter()
         .map(|name| ListColumn::new(theme, entries, name))
         .collect();
+    let is_excluded = |entry: &Value| entry[HOST_IS_EXCLUDED] == true;
     // Two columns are for the mark of unusable entries.
-    let space = width.saturating_sub(2);
+    let space =
+        width.saturating_sub(2 + only_if(entries.iter().any(is_excluded), EXCLUDED_MARK.len()));
     fit_to(&mut columns, space);
     let headings = columns
         .iter()
@@ -102,7 +117,11 @@ pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -
             theme.symbol("✗ ", "x ")
         };
         layout.lines.push((
-            format!("{mark}{}", theme.cut(cells.joined("  ").trim_end(), space)),
+            format!(
+                "{mark}{}{}",
+                theme.cut(cells.joined("  ").trim_end(), space),
+                only_if(is_excluded(entry), EXCLUDED_MARK)
+            ),
             is_usable(entry),
         ));
     }

@@ -125,7 +125,8 @@ fn needs_attention(situation: Situation<'_>, ui: &UiState, item: &PageItem) -> b
         PageItem::Consequences => state.acknowledged.len() < state.runbook().consequences.len(),
         PageItem::ChecklistItem(id) => !step.is_closed() && !step.ticked.contains(id),
         PageItem::Question(id) => model::input(state, id).is_some_and(|input| {
-            !input.optional && RenderContext::local(state).proposed_answer(input).is_none()
+            pending_decision::must_be_answered(state, input)
+                && RenderContext::local(state).proposed_answer(input).is_none()
         }),
         // The proposed answer is selected first.
         PageItem::Offer(id, value) => {

@@ -59,14 +59,19 @@ fn run_step(situation: Situation<'_>, ui: &mut UiState, is_chosen: bool) {
     };
     let id = step.id.clone();
     let is_waiting = step.status == StepStatus::Ready;
+    let is_decision = pending_decision::pending_decision(situation, ui).is_some();
     if is_waiting
-        && pending_decision::answers_to_send(state, model)
+        && let Some((input, _)) = pending_decision::answers_to_send(state, model)
             .iter()
-            .any(|(_, answer)| answer.is_none())
+            .find(|(_, answer)| answer.is_none())
     {
+        // Only a decision has the answers on its page.
+        let is_excluded = |input| RenderContext::local(state).is_preset_excluded(input);
+        if !is_decision && model::input(state, input).is_some_and(is_excluded) {
+            return open_answer(situation, ui, input);
+        }
         return ui.show_message(messages::CHOOSE_AN_ANSWER);
     }
-    let is_decision = pending_decision::pending_decision(situation, ui).is_some();
     // A decision has already shown what will run.
     let asks_first = model::needs_confirmation(state, model)
         && !((is_decision || is_chosen && !model.is_manual()) && model.confirm == Confirm::Key);
@@ -181,6 +186,11 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
             editor: Editor::default(),
             is_secret: true,
         }),
+        InputKind::Pick { .. }
+            if RenderContext::local(situation.state).is_preset_excluded(question) =>
+        {
+            Choices::Answer(input).open_unselected(ui);
+        }
         InputKind::Choice(_)
         | InputKind::Host(_)
         | InputKind::YesNoUnsure

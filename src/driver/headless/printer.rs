@@ -53,6 +53,9 @@ impl EventPrinter {
         {
             tell!("firstlight: warning: {warning}");
         }
+        for warning in latest.excluded_entry_warnings(event) {
+            tell!("firstlight: warning: {warning}");
+        }
         drop(match self.format {
             EventFormat::Story => print(&self.story_text(*seq, *at, event, latest)),
             EventFormat::Trace => print(&trace_text(latest, event)),

@@ -29,7 +29,7 @@ pub const DETAILS_MAX: u16 = 8;
 #[derive(Clone)]
 pub struct Choose {
     choices: Choices,
-    pub selected: usize,
+    pub selected: Option<usize>,
 }
 
 /// What the entries of the list are.
@@ -57,7 +57,15 @@ impl Choices {
     pub fn open(self, ui: &mut UiState, selected: Option<usize>) {
         ui.open_dialog(Choose {
             choices: self,
-            selected: selected.unwrap_or(0),
+            selected: selected.or(Some(0)),
+        });
+    }
+
+    /// Opens the list so that Enter alone chooses nothing.
+    pub fn open_unselected(self, ui: &mut UiState) {
+        ui.open_dialog(Choose {
+            choices: self,
+            selected: None,
         });
     }
 
@@ -370,11 +378,7 @@ impl DialogContent for Choose {
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        *doc = Doc::with_selection(
-            doc.theme,
-            doc.width,
-            Some(PageItem::ListEntry(self.selected)),
-        );
+        *doc = Doc::with_selection(doc.theme, doc.width, self.selected.map(PageItem::ListEntry));
         let title = self.show_question(scene.state(), doc);
         let list = self.choices.entries(scene.situation);
         if let Some((entries, show)) = self.choices.table(scene.state()) {
@@ -411,7 +415,7 @@ impl DialogContent for Choose {
         let Some((entries, show)) = self.choices.table(scene.state()) else {
             return;
         };
-        let Some(entry) = entries.get(self.selected) else {
+        let Some(entry) = self.selected.and_then(|selected| entries.get(selected)) else {
             return;
         };
         let short = pick_list::lay_out(doc.theme, &entries, show, doc.remaining_width(2)).shortened;
@@ -426,16 +430,21 @@ impl DialogContent for Choose {
     }
 
     fn list_selection(&mut self, situation: Situation<'_>) -> Option<(&mut usize, usize)> {
-        Some((&mut self.selected, self.choices.entries(situation).len()))
+        Some((
+            self.selected.get_or_insert(0),
+            self.choices.entries(situation).len(),
+        ))
+    }
+
+    fn is_unselected(&self) -> bool {
+        self.selected.is_none()
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        let Some((_, effect)) = self
-            .choices
-            .entries(situation)
-            .into_iter()
-            .nth(self.selected)
-        else {
+        let Some(selected) = self.selected else {
+            return ui.refuse("nothing is selected: choose an entry with the arrows");
+        };
+        let Some((_, effect)) = self.choices.entries(situation).into_iter().nth(selected) else {
             return;
         };
         match effect {

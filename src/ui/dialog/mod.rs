@@ -202,6 +202,11 @@ pub trait DialogContent {
         None
     }
 
+    /// True while no entry of its list is selected.
+    fn is_unselected(&self) -> bool {
+        false
+    }
+
     /// Handles Enter.
     fn submit(&self, _: Situation<'_>, _: &mut UiState) {}
 
@@ -320,6 +325,12 @@ pub fn handle_key(
                 ui.layout.dialog_height.saturating_sub(1),
             ) =>
         {
+            let is_unselected = dialog.kind.content().is_unselected();
+            if is_unselected {
+                dialog.refusal = None;
+            }
+            let is_first_move = intent == Intent::NextItem && is_unselected;
+            let intent = if is_first_move { Intent::Top } else { intent };
             let Some((selected, count)) = dialog.kind.content_mut().list_selection(situation)
             else {
                 dialog.scroll = line;

@@ -5,6 +5,7 @@ use aurora_kinds as _;
 
 mod by_hand;
 mod decisions;
+mod excluded_entries;
 mod fixture;
 mod instructions;
 mod keys;

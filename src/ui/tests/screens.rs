@@ -348,7 +348,7 @@ fn paging_through_a_list_moves_the_selection() {
         let DialogKind::Choose(list) = &fixture.ui.dialog.as_ref().unwrap().kind else {
             panic!("{screen}")
         };
-        let selected = list.selected;
+        let selected = list.selected.unwrap();
         assert!(
             screen
                 .lines()

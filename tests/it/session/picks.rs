@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::sim::{Healthy, Sim};
 use runbook::Mode;
-use session::{Command, GivenAnswer, RenderContext, State, decide, last_resort_warning};
+use session::{Command, Event, GivenAnswer, RenderContext, State, decide, last_resort_warning};
 
 /// A session whose first step has listed these outputs, and that asks for one of the `files`.
 fn listed(keys: &str, outputs: Value) -> State {
@@ -63,6 +63,30 @@ fn an_entry_of_an_excluded_host_disappears_only_if_the_runbook_says_so() {
         let state = listed(keys, json!({ "files": files }));
         assert_eq!(chosen(&state).unwrap(), "s1");
         assert_eq!(chosen(&without_s1(&state)).unwrap(), expected);
+    }
+}
+
+#[test]
+fn a_kept_entry_of_an_excluded_host_is_not_proposed_and_is_taken_with_a_warning() {
+    let files = ["s1", "s2"].map(|host| json!({ "id": host, "host": host }));
+    let started = Event::StepStarted {
+        step: "pick".into(),
+        hosts: Vec::new(),
+    };
+    let before = listed("", json!({ "files": files }));
+    let (_, input) = before.runbook().input(&"file".into()).unwrap();
+    let state = without_s1(&before);
+    assert_eq!(RenderContext::local(&state).proposed_answer(input), None);
+    for state in [&state, &answered(&state, "first").unwrap()] {
+        let said = state.excluded_entry_warnings(&started).concat();
+        assert!(
+            said.contains("of s1") && said.contains("drop_excluded"),
+            "{said}"
+        );
+    }
+    for state in [&before, &answered(&state, "s2").unwrap()] {
+        assert!(RenderContext::local(state).proposed_answer(input).is_some());
+        assert_eq!(state.excluded_entry_warnings(&started), [""; 0]);
     }
 }
 
