@@ -1,6 +1,6 @@
 //! Traits of actions and checks.
 
-use async_trait::async_trait;
+use futures_util::future::BoxFuture;
 
 use super::{
     context::{ActionError, ActionResult, CheckResult, Context, failed},
@@ -20,11 +20,10 @@ pub fn not_an_action() -> ActionResult {
 }
 
 /// Implements a kind that can change something. The `Kind` knows whether it is read-only.
-#[async_trait]
 pub trait ActionImpl: Sync {
     /// Checks once.
-    async fn check(&self, _: &Context<'_>) -> CheckResult {
-        not_a_check()
+    fn check(&self, _: &Context<'_>) -> impl Future<Output = CheckResult> + Send {
+        async { not_a_check() }
     }
 
     /// `Some` if `possible` can run this check ahead of its step.
@@ -33,12 +32,14 @@ pub trait ActionImpl: Sync {
     }
 
     /// Makes the change.
-    async fn act(&self, context: &Context<'_>) -> ActionResult;
+    fn act(&self, context: &Context<'_>) -> impl Future<Output = ActionResult> + Send;
 
     /// Predicts what it would do, without changing anything. `None` for kinds that only check: a preview runs the
     /// check itself.
-    async fn predict(&self, context: &Context<'_>)
-    -> Result<Option<ActionPrediction>, ActionError>;
+    fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> impl Future<Output = Result<Option<ActionPrediction>, ActionError>> + Send;
 
     /// After this passed as a safety check: conditions that the host tests again in the command that changes
     /// something. Empty if a short shell command cannot test them, for example who leads or what a log contains.
@@ -48,21 +49,20 @@ pub trait ActionImpl: Sync {
 
     /// Reports who owns the data at `to`, from which something was moved to `from`. For actions that know what they create
     /// there.
-    async fn data_owner(
+    fn data_owner(
         &self,
         _: &Context<'_>,
         _from: &str,
         _to: &str,
-    ) -> Result<DataOwner, ActionError> {
-        Ok(DataOwner::Unknown)
+    ) -> impl Future<Output = Result<DataOwner, ActionError>> + Send {
+        async { Ok(DataOwner::Unknown) }
     }
 }
 
 /// Implements a kind that only checks.
-#[async_trait]
 pub trait Probe: Sync {
     /// See [`ActionImpl::check`].
-    async fn check(&self, context: &Context<'_>) -> CheckResult;
+    fn check(&self, context: &Context<'_>) -> impl Future<Output = CheckResult> + Send;
 
     /// See [`ActionImpl::preconditions`].
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
@@ -80,7 +80,6 @@ pub trait Probe: Sync {
     }
 }
 
-#[async_trait]
 impl<P: Probe> ActionImpl for P {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         Probe::check(self, context).await
@@ -100,6 +99,58 @@ impl<P: Probe> ActionImpl for P {
 
     fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition> {
         Probe::preconditions(self, context, report)
+    }
+}
+
+/// [`ActionImpl`] as a trait object. With `async_trait` on each kind, the compiler needs much longer to prove `Send`.
+pub trait DynAction: Sync {
+    fn check<'a>(&'a self, context: &'a Context<'_>) -> BoxFuture<'a, CheckResult>;
+    fn early_check(&self) -> Option<EarlyCheck>;
+    fn act<'a>(&'a self, context: &'a Context<'_>) -> BoxFuture<'a, ActionResult>;
+    fn predict<'a>(
+        &'a self,
+        context: &'a Context<'_>,
+    ) -> BoxFuture<'a, Result<Option<ActionPrediction>, ActionError>>;
+    fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition>;
+    fn data_owner<'a>(
+        &'a self,
+        context: &'a Context<'_>,
+        from: &'a str,
+        to: &'a str,
+    ) -> BoxFuture<'a, Result<DataOwner, ActionError>>;
+}
+
+impl<A: ActionImpl> DynAction for A {
+    fn check<'a>(&'a self, context: &'a Context<'_>) -> BoxFuture<'a, CheckResult> {
+        Box::pin(ActionImpl::check(self, context))
+    }
+
+    fn early_check(&self) -> Option<EarlyCheck> {
+        ActionImpl::early_check(self)
+    }
+
+    fn act<'a>(&'a self, context: &'a Context<'_>) -> BoxFuture<'a, ActionResult> {
+        Box::pin(ActionImpl::act(self, context))
+    }
+
+    fn predict<'a>(
+        &'a self,
+        context: &'a Context<'_>,
+    ) -> BoxFuture<'a, Result<Option<ActionPrediction>, ActionError>> {
+        Box::pin(ActionImpl::predict(self, context))
+    }
+
+    fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition> {
+        ActionImpl::preconditions(self, context, report)
+    }
+
+    fn data_owner<'a>(
+        &'a self,
+        context: &'a Context<'_>,
+        from: &'a str,
+        to: &'a str,
+    ) -> BoxFuture<'a, Result<DataOwner, ActionError>> {
+        Box::pin(ActionImpl::data_owner(self, context, from, to))
     }
 }
 

@@ -1,5 +1,4 @@
 //! The names that nearly every kind needs. Its file begins with `use actions::prelude::*;`.
-pub use async_trait::async_trait;
 pub use serde_json::{Map, Value, json};
 
 pub use crate::{

@@ -26,7 +26,6 @@ exec sudo -n -H -E -u "$0" -- "$@""#;
 /// The longest printed value in the result of a check, in characters.
 const VALUE_CHARS_MAX: usize = 200;
 
-#[async_trait]
 impl ActionImpl for Command {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let run = build_run(context, self)?;

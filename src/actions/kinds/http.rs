@@ -135,7 +135,6 @@ impl Spec for Http {
 /// Maximum number of lines of a body in a report's details.
 const DETAIL_LINES: usize = 20;
 
-#[async_trait]
 impl ActionImpl for Http {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match send(context, self).await {

@@ -23,7 +23,7 @@ pub mod zookeeper;
 pub use http::Method;
 
 use crate::{
-    action::ActionImpl,
+    action::DynAction,
     context::Context,
     inventory_values::{InvalidValue, StepOnHost},
 };
@@ -36,7 +36,7 @@ use session::Report;
 
 /// The code behind the kinds of one package.
 pub struct KindList {
-    pub action_of: fn(&Kind) -> Option<&dyn ActionImpl>,
+    pub action_of: fn(&Kind) -> Option<&dyn DynAction>,
     /// Finds values of an inventory that these kinds could not use, beyond their formats.
     pub invalid_values: fn(&Runbook, &Inventory, &[StepOnHost<'_>]) -> Vec<InvalidValue>,
 }
@@ -99,7 +99,7 @@ kinds! {
 }
 
 /// Returns the implementation of a kind.
-pub fn action_of(kind: &Kind) -> &dyn ActionImpl {
+pub fn action_of(kind: &Kind) -> &dyn DynAction {
     let found = kind_lists().find_map(|list| (list.action_of)(kind));
     found.unwrap_or_else(|| unreachable!("every kind is made from an entry of a list"))
 }

@@ -65,7 +65,6 @@ impl Spec for OneOf {
     }
 }
 
-#[async_trait]
 impl Probe for OneOf {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (mut summaries, mut finding) = (Vec::new(), Finding::Fails);

@@ -119,7 +119,6 @@ const ADDRESS_BYTES_MAX: u64 = 64 << 10;
 /// Maximum number of files on the way to a master address: one file can name the next.
 const ADDRESS_FILES_MAX: usize = 4;
 
-#[async_trait]
 impl Probe for Port {
     fn early_check(&self) -> Option<EarlyCheck> {
         matches!(self, Self::NoMasterAt(_)).then_some(EarlyCheck::MustPass)

@@ -23,7 +23,6 @@ use runbook::kind::{LaterAction, LaterCheck, NeededProgram, PlannedAction, Possi
 /// Longest time to check the programs of one host.
 const PROGRAMS_MAX: Duration = Duration::from_secs(5);
 
-#[async_trait]
 impl Probe for Possible {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let predicted = self

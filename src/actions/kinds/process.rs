@@ -72,7 +72,6 @@ const EXCLUDED_HOST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of shown characters of a command line.
 const SHOWN_CHARS: usize = 160;
 
-#[async_trait]
 impl Probe for Process {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {

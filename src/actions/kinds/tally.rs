@@ -80,7 +80,6 @@ impl Spec for Tally {
     }
 }
 
-#[async_trait]
 impl Probe for Tally {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some(by_host) = context.register(&self.found) else {

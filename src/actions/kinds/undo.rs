@@ -3,7 +3,6 @@
 use crate::prelude::*;
 use runbook::kind::Undo;
 
-#[async_trait]
 impl ActionImpl for Undo {
     async fn act(&self, _: &Context<'_>) -> ActionResult {
         failed("undo is not an action itself: the session undoes its changes one after another")

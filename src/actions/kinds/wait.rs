@@ -21,7 +21,6 @@ impl Spec for Wait {
     }
 }
 
-#[async_trait]
 impl Probe for Wait {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let time = duration::parse(self.r#for.as_str())?;

@@ -48,7 +48,6 @@ const DATA_LINES: usize = 20;
 /// The endpoint name that schedulers use by default.
 pub const DEFAULT_ENDPOINT: &str = "http";
 
-#[async_trait]
 impl Probe for Zookeeper {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();

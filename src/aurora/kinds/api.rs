@@ -318,7 +318,6 @@ const NONEXISTENT_TASK: &str = "firstlight-no-such-task";
 /// Longest wait for data: a scheduler needs some seconds to stage a large backup.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
-#[async_trait]
 impl ActionImpl for Aurora {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {

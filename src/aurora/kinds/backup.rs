@@ -28,7 +28,6 @@ impl Spec for Backup {
     }
 }
 
-#[async_trait]
 impl Probe for Backup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let report = check_on_host(context, self).await?;

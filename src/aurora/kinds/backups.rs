@@ -81,7 +81,6 @@ const CHUNK_BYTES: usize = 256 << 10;
 const QUEUED_CHUNKS_MAX: usize = 4;
 const STALL_MAX: Duration = Duration::from_mins(2);
 
-#[async_trait]
 impl Probe for Backups {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         // All hosts begin together, so they share one reading of the master.

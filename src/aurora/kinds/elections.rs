@@ -58,7 +58,6 @@ impl Spec for Elections {
 /// Maximum number of listed leaderships.
 const TIMELINE_MAX: usize = 40;
 
-#[async_trait]
 impl Probe for Elections {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some(results) = context.register(&self.logs) else {

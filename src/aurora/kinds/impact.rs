@@ -207,7 +207,6 @@ const LISTED_BACKUPS_MAX: usize = 6;
 /// Their size together. The others are only compared once they are chosen.
 const LISTED_BACKUP_BYTES_MAX: u64 = 256 << 20;
 
-#[async_trait]
 impl Probe for Impact {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.backup.as_str();

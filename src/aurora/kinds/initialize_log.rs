@@ -132,7 +132,6 @@ const NAMES_MAX: usize = 1_000;
 const FILE_MODE: u32 = 0o644;
 const DIR_MODE: u32 = 0o755;
 
-#[async_trait]
 impl ActionImpl for InitializeLog {
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let path = self.path.as_str().trim_end_matches('/');

@@ -118,7 +118,6 @@ impl Spec for Isolation {
     }
 }
 
-#[async_trait]
 impl ActionImpl for Isolation {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {

@@ -95,7 +95,6 @@ impl Spec for Leader {
 /// Number of bytes at the end of a log to search for the newest election.
 const LOG_TAIL_BYTES: u64 = 8 * 1024 * 1024;
 
-#[async_trait]
 impl Probe for Leader {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let hosts = context.hosts_of(&self.among);

@@ -87,7 +87,6 @@ const FLAPPING_ELECTIONS_MIN: u32 = 2;
 
 type Observations = UnboundedReceiver<(ServersetReading, Stamp)>;
 
-#[async_trait]
 impl Probe for Leadership {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let access = access_to_ensemble(context, self.connect.as_str())?;

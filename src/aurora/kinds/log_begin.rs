@@ -65,7 +65,6 @@ const POSITION_PREFIX: &str = " position ";
 /// Host variable with a scheduler's address.
 const URL_VAR: &str = "api_url";
 
-#[async_trait]
 impl Probe for LogBegin {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let hosts = sorted_hosts(context, &self.replicas);

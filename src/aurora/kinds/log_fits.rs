@@ -89,7 +89,6 @@ const NOT_ASKED: TriageAnswers = TriageAnswers {
 /// Share of the time that may be used for reading; the rest is for the comparison.
 const READ_TIME_SHARE: f64 = 0.8;
 
-#[async_trait]
 impl Probe for LogFits {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;

@@ -78,7 +78,6 @@ impl Spec for LogGroup {
 /// Maximum number of members in one line.
 const ADDRESSES_SHOWN_MAX: usize = 9;
 
-#[async_trait]
 impl Probe for LogGroup {
     fn early_check(&self) -> Option<EarlyCheck> {
         Some(EarlyCheck::MustAnswer)

@@ -95,7 +95,6 @@ const SAMPLES_MAX: usize = 3;
 const ELECTIONS_MAX: usize = 50;
 /// Maximum number of kept lines that contain the text.
 const MATCHES_MAX: usize = 20;
-#[async_trait]
 impl Probe for LogLines {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         Ok(remote_check::check(context, FileProbe::LogLines(self.clone())).await)

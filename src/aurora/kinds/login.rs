@@ -108,7 +108,6 @@ impl AuroraLogin {
     }
 }
 
-#[async_trait]
 impl Probe for AuroraLogin {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let report = self.try_login(context).await?;

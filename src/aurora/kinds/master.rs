@@ -130,7 +130,6 @@ const LOST_SHOWN_MAX: usize = 20;
 /// Maximum number of ids in outputs; the evidence file has all of them.
 const IDS_MAX: usize = 200;
 
-#[async_trait]
 impl Probe for Master {
     fn early_check(&self) -> Option<EarlyCheck> {
         Some(EarlyCheck::MustAnswer)

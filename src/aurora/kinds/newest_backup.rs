@@ -75,7 +75,6 @@ impl Spec for NewestBackup {
     }
 }
 
-#[async_trait]
 impl Probe for NewestBackup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let limit = text::units::duration::parse(self.max_age.as_str())?;

@@ -159,7 +159,6 @@ impl OtherRestore {
     }
 }
 
-#[async_trait]
 impl Probe for OtherRestore {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (quorum, hosts) = (parse_quorum(&self.quorum)?, context.hosts_of(&self.among));

@@ -106,7 +106,6 @@ const IDS_MAX: usize = 200;
 /// Maximum number of jobs with missing tasks in outputs, those with the most first.
 const JOBS_MAX: usize = 200;
 
-#[async_trait]
 impl Probe for Outcome {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some((_, predicted)) = context

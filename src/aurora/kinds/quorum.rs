@@ -76,7 +76,6 @@ impl Spec for Quorum {
     }
 }
 
-#[async_trait]
 impl Probe for Quorum {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum: usize = super::verdict::parse_quorum(&self.quorum)?;

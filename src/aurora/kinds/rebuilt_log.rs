@@ -93,7 +93,6 @@ const SAVED_LOG_NAME: &str = "rebuilt-log.bin";
 /// Value for "keep the positions of the old log".
 const IN_PLACE: &str = "none";
 
-#[async_trait]
 impl Probe for RebuiltLog {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let begin = parse_begin(&self.begin)?.map(FirstPosition::new);

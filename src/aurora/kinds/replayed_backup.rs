@@ -52,7 +52,6 @@ impl Spec for ReplayedBackup {
     }
 }
 
-#[async_trait]
 impl Probe for ReplayedBackup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Self {

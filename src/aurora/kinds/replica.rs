@@ -148,7 +148,6 @@ const REREAD_TIME_LEFT_MIN: Duration = Duration::from_secs(20);
 /// Maximum number of names in a replica's directory.
 const NAMES_MAX: usize = 100_000;
 
-#[async_trait]
 impl Probe for Replica {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         Ok(remote_check::check(context, FileProbe::Replica(self.clone())).await)

@@ -35,7 +35,6 @@ impl Spec for SameState {
     }
 }
 
-#[async_trait]
 impl Probe for SameState {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (same, text, differences) = match self.read(context).await {

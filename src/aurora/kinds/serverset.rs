@@ -68,7 +68,6 @@ fn describe_member(member: &ServersetMember) -> String {
     }
 }
 
-#[async_trait]
 impl Probe for Serverset {
     fn early_check(&self) -> Option<EarlyCheck> {
         Some(EarlyCheck::MustAnswer)

@@ -52,7 +52,6 @@ impl Spec for ServingLeader {
     }
 }
 
-#[async_trait]
 impl Probe for ServingLeader {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let before = self

@@ -76,7 +76,6 @@ const GC_EXECUTOR_FLAG: &str = "gc_executor_path";
 /// Inventory variable with the speed of a practice cluster.
 const SPEED_VAR: &str = "speed";
 
-#[async_trait]
 impl Probe for Sweep {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some(flags) = vars::fetch(context, &self.url).await?.flags() else {

@@ -87,7 +87,6 @@ impl Spec for UnknownTasks {
     }
 }
 
-#[async_trait]
 impl Probe for UnknownTasks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let mut report = match fetch_log_tasks(context, &self.replicas).await {

@@ -68,7 +68,6 @@ fn describe_pairs(pairs: &BTreeMap<String, Text>, between: &str) -> String {
     pairs.joined(between)
 }
 
-#[async_trait]
 impl Probe for Vars {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let actual = fetch(context, &self.url).await?;

@@ -165,7 +165,6 @@ fn hosts_with_lost_logs(judged: &verdict::LogVerdict, evidence: &VerdictInput) -
         .collect()
 }
 
-#[async_trait]
 impl Probe for Verdict {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;

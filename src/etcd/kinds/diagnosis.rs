@@ -89,7 +89,6 @@ impl Spec for EtcdDiagnosis {
     }
 }
 
-#[async_trait]
 impl Probe for EtcdDiagnosis {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let mut members = observe::recorded(context, &self.members, &self.among);

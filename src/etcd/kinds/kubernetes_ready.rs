@@ -24,7 +24,6 @@ impl Spec for KubernetesReady {
     }
 }
 
-#[async_trait]
 impl Probe for KubernetesReady {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let answer = ask(&MemberHost::own(context)?).await?;

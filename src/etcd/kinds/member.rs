@@ -100,7 +100,6 @@ impl Spec for EtcdMember {
     }
 }
 
-#[async_trait]
 impl Probe for EtcdMember {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = MemberHost::own(context)?;

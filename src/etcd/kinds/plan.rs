@@ -104,7 +104,6 @@ impl Spec for EtcdPlan {
     }
 }
 
-#[async_trait]
 impl Probe for EtcdPlan {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let returned = |back: &Text| {

@@ -94,7 +94,6 @@ impl Spec for EtcdReplace {
     }
 }
 
-#[async_trait]
 impl ActionImpl for EtcdReplace {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {

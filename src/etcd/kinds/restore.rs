@@ -215,7 +215,6 @@ impl Spec for EtcdRestore {
     }
 }
 
-#[async_trait]
 impl ActionImpl for EtcdRestore {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {

@@ -103,7 +103,6 @@ impl Spec for EtcdSources {
     }
 }
 
-#[async_trait]
 impl Probe for EtcdSources {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let mut members = observe::recorded(context, &self.members, &self.among);

@@ -298,7 +298,6 @@ const DIFF_LINES: usize = 60;
 
 type LineEdits = BTreeMap<String, Text>;
 
-#[async_trait]
 impl ActionImpl for Edit {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         if self.change().is_some() {

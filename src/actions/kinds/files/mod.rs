@@ -349,7 +349,6 @@ const DETAIL_LINES: usize = 30;
 /// Maximum size of a configuration file; usual ones have a few kilobytes.
 pub const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
-#[async_trait]
 impl ActionImpl for Files {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = &*context.host;

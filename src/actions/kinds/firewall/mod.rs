@@ -230,7 +230,6 @@ impl Spec for Firewall {
     }
 }
 
-#[async_trait]
 impl ActionImpl for Firewall {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.block_name()?;

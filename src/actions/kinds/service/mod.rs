@@ -361,7 +361,6 @@ const MARGIN_MIN: Duration = Duration::from_millis(500);
 /// Maximum number of shown lines of a failed command. systemd explains a refused start in four.
 const MESSAGE_LINES_MAX: usize = 6;
 
-#[async_trait]
 impl ActionImpl for Service {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.service();

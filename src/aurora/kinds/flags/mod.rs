@@ -407,7 +407,6 @@ fn describe_flags(requested: &RequestedFlags<'_>, without: &str) -> String {
 /// The flag that keeps an isolated scheduler away from the real master.
 const MASTER_FLAG: &str = "mesos_master_address";
 
-#[async_trait]
 impl ActionImpl for Flags {
     fn early_check(&self) -> Option<EarlyCheck> {
         // An earlier step may still write the flags that another check requires.

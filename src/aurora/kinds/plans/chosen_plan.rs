@@ -58,7 +58,6 @@ impl Spec for ChosenPlan {
     }
 }
 
-#[async_trait]
 impl Probe for ChosenPlan {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let plans = context.first_result(&self.plans).unwrap_or(&Value::Null);

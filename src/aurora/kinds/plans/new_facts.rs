@@ -29,7 +29,6 @@ impl Spec for NoNewFacts {
     }
 }
 
-#[async_trait]
 impl Probe for NoNewFacts {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let then = context

@@ -123,7 +123,6 @@ fn outputs_of<'a>(context: &Context<'a>, register: Option<&String>) -> &'a Value
         .unwrap_or(&Value::Null)
 }
 
-#[async_trait]
 impl Probe for RecoveryPlans {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let chosen = Chosen::deserialize(outputs_of(context, self.chosen.as_ref())).ok();

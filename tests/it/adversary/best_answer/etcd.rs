@@ -15,9 +15,9 @@ use crate::{
 };
 use actions::{
     Environment, Secrets,
+    action::DynAction,
     context::Context,
     kinds::{Files, Process, Service, Tally},
-    prelude::ActionImpl,
 };
 use etcd_formats::{
     database::{Database, KeyVersion},
