@@ -64,7 +64,8 @@ pub struct ClusterArgs {
     /// of memory. It runs without `ZooKeeper`.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(100..=500_000))]
     pub tasks: Option<u32>,
-    /// How many times faster than a real cluster this one waits. Without it, 60.
+    /// How many times faster than a real cluster this one waits. Without it, 60, or 300 if Firstlight answers its own
+    /// questions.
     #[arg(long)]
     pub speed: Option<f64>,
     /// The cluster's directory. Without it, one below `$XDG_STATE_HOME/firstlight/practice`.

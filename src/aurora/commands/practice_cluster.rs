@@ -31,11 +31,17 @@ use practice::{
 };
 use runbook::shipped::DEFAULT_RUNBOOK;
 
+/// Nobody reads the page that waits for the reconciliation.
+const UNATTENDED_SPEED: f64 = 300.0;
+
 /// Without a person, the answers come from the file of the scenario.
 pub fn run(args: &PracticeArgs) -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let options = args.cluster.options()?;
+    let mut options = args.cluster.options()?;
     let has_person = !args.headless && plain::has_person();
+    if !has_person {
+        options.speed = args.cluster.speed.unwrap_or(UNATTENDED_SPEED);
+    }
     if !args.headless && !has_person {
         tell!("firstlight: there is no terminal, so Firstlight answers its own questions.");
     }

@@ -628,7 +628,12 @@ fn a_stale_backup_is_named_before_the_stop() {
 #[test]
 #[ignore = "long"]
 fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
-    let ran = Rig::bare().run(&["practice", "--speed", "300"]).expect(0);
+    let rig = Rig::bare();
+    let ran = rig.run(&["practice"]).expect(0);
+    let session::Event::Opened(opened) = &rig.events()[0] else {
+        panic!("the first event is missing");
+    };
+    assert_eq!(opened.inventory.vars["speed"], 300.0);
     let mut rest = ran.out.as_str();
     for part in [
         "Prepare\n  [x] Look at the cluster\n",
