@@ -114,3 +114,8 @@ fn all() -> Result<(), Box<dyn Error>> {
         Err(format!("not met: {}", missed.join(", ")).into())
     }
 }
+
+/// The program, for the helpers that are shared with the tests.
+fn binary() -> &'static str {
+    env!("CARGO_BIN_EXE_firstlight")
+}

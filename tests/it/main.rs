@@ -24,3 +24,10 @@ mod screen;
 mod session;
 mod typed;
 mod ui;
+
+/// The program under test. `tests/run` names a build of it that starts faster.
+fn binary() -> &'static str {
+    static NAMED: std::sync::LazyLock<Option<String>> =
+        std::sync::LazyLock::new(|| std::env::var("FIRSTLIGHT_TEST_PROGRAM").ok());
+    NAMED.as_deref().unwrap_or(env!("CARGO_BIN_EXE_firstlight"))
+}

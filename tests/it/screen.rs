@@ -10,7 +10,6 @@ use std::{
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 use rustix::process::{Pid, Signal, kill_process};
 
-pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
 /// Longest wait for a text to appear on the screen.
 const WAIT: Duration = Duration::from_secs(90);
 /// Time limit for running a session.
@@ -72,7 +71,7 @@ fn size((rows, cols): (u16, u16)) -> PtySize {
 
 /// Returns the command for the program, with these arguments and this state directory.
 pub fn program(args: &[&str], state: &Path) -> CommandBuilder {
-    let mut command = CommandBuilder::new(PROGRAM);
+    let mut command = CommandBuilder::new(crate::binary());
     command.args(args);
     command.env("XDG_STATE_HOME", state);
     command.env("TERM", "xterm-256color");

@@ -68,7 +68,7 @@ impl Bench {
         }))
         .unwrap();
         let secrets = Secrets::default();
-        let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+        let stub = Path::new(crate::binary());
         let world = Environment::with_stub(Arc::new(inventory), secrets.clone(), Some(stub));
         Self {
             dir,

@@ -43,7 +43,7 @@ fn check(dir: &Path, api: &str, kind: Value) -> Report {
         "format: 1\ncluster: {{ name: west, api: {api} }}\ngroups: {{ all: {{ hosts: [{{ name: s1, reach: local }}] }} }}\n"
     );
     let inventory = load_inventory("west.yaml", yaml.as_bytes()).unwrap();
-    let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+    let stub = Path::new(crate::binary());
     let mut report = None;
     zk::run(async {
         let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
@@ -173,7 +173,7 @@ fn doctor_says_where_a_missing_password_belongs() {
     let with_login = format!("{extra}-http_authentication_mechanism=BASIC ");
     let text = fs::read_to_string(&flags).unwrap();
     fs::write(&flags, text.replace(extra, &with_login)).unwrap();
-    let ran = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let ran = Command::new(crate::binary())
         .args(["doctor", &rig.inventory(), "--json"])
         .env("NETRC", rig.path("no-netrc"))
         .env("XDG_STATE_HOME", rig.state())

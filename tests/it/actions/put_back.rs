@@ -32,7 +32,7 @@ fn world() -> Environment {
     Environment::with_stub(
         Arc::new(inventory),
         Secrets::default(),
-        Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))),
+        Some(Path::new(crate::binary())),
     )
 }
 
@@ -216,7 +216,7 @@ impl Moved {
             "cluster": "west", "vars": {}, "services": {}, "groups": { "schedulers": { "vars": {}, "hosts": hosts } },
         }))
         .unwrap();
-        let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+        let stub = Path::new(crate::binary());
         let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
         let mut back = Vec::new();
         for (at, log) in logs.iter().enumerate() {

@@ -43,7 +43,7 @@ impl Bench {
         );
         let inventory = load_inventory("west.yaml", yaml.as_bytes())
             .unwrap_or_else(|problems| panic!("{problems}"));
-        let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+        let stub = Path::new(crate::binary());
         let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
         Self { dir, world }
     }

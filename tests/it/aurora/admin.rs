@@ -255,10 +255,7 @@ fn stub(dir: &Path, recording: &str, code: i32) -> String {
 }
 
 fn client(server: &Server, program: &str) -> SchedulerClient {
-    let hosts = Hosts::new(
-        &Inventory::default(),
-        Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))),
-    );
+    let hosts = Hosts::new(&Inventory::default(), Some(Path::new(crate::binary())));
     let command = admin_tool(
         vec![program.to_owned()],
         Some("KERBEROS".to_owned()),

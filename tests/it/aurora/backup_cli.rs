@@ -25,7 +25,7 @@ use testing::aurora::data;
 const POPULATED: &str = "scheduler-backup-2026-11-22-16-04";
 
 fn run(args: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    Command::new(crate::binary())
         .arg("backup")
         .args(args)
         .stdin(Stdio::null())
@@ -264,7 +264,7 @@ fn inspect_reports_all_details_of_the_populated_backup() {
 
 #[test]
 fn inspect_reads_a_backup_from_stdin() {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let mut child = Command::new(crate::binary())
         .args(["backup", "inspect", "--json", "-"])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -318,7 +318,7 @@ fn special_files_are_reported_without_blocking() {
 fn replicated_log_file_gets_a_hint_to_use_log_inspect() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
-    let made = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let made = Command::new(crate::binary())
         .args(["log", "init", &at("db")])
         .output()
         .unwrap();

@@ -641,7 +641,7 @@ const BAD_FILES: &[BadFile] = &[
 /// Runs `backup verify` with a time limit, and with less memory than any of these files claims to need.
 fn verify(path: &std::path::Path) -> (Option<i32>, String) {
     const SCRIPT: &str = r#"ulimit -v 1000000; exec timeout 120 "$0" backup verify "$1""#;
-    let program = env!("CARGO_BIN_EXE_firstlight");
+    let program = crate::binary();
     let out = std::process::Command::new("sh")
         .args(["-c", SCRIPT, program])
         .arg(path)

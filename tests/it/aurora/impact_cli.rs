@@ -63,7 +63,7 @@ impl Drop for FakeMaster {
 }
 
 fn command(args: &[&str]) -> (i32, String) {
-    let ran = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let ran = std::process::Command::new(crate::binary())
         .args(["backup", "impact"])
         .args(args)
         .stdin(std::process::Stdio::null())

@@ -202,7 +202,7 @@ pub fn world(hosts: &Value) -> Environment {
     Environment::with_stub(
         Arc::new(inventory),
         Secrets::default(),
-        Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))),
+        Some(Path::new(crate::binary())),
     )
 }
 

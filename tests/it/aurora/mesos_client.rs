@@ -262,7 +262,7 @@ fn the_login_for_a_master_can_come_from_netrc() {
     let dir = tempfile::tempdir().unwrap();
     let backup = testing::aurora::data("backups/scheduler-backup-2026-11-22-16-04");
     let impact = |master: &Server, netrc: &str| {
-        let ran = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
+        let ran = std::process::Command::new(crate::binary())
             .args(["backup", "impact", "--json", "--master", &master.url])
             .arg(&backup)
             .env("NETRC", private_file(dir.path(), "netrc", netrc))

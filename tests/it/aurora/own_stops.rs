@@ -98,7 +98,7 @@ async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2]
         "cluster": "west", "vars": { "timezone": "UTC" }, "services": {}, "groups": { "all": { "hosts": hosts } },
     }))
     .unwrap();
-    let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+    let stub = Path::new(crate::binary());
     let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub));
     let mut logs = BTreeMap::new();
     for (name, bytes) in LOGS {

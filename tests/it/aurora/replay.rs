@@ -22,7 +22,7 @@ fn the_command_writes_only_a_new_file_and_verify_finds_inconsistencies() {
     }
     fs::write(path("old"), file("backup")).unwrap();
     let run = |line: &str| {
-        Command::new(crate::screen::PROGRAM)
+        Command::new(crate::binary())
             .args(line.split(' '))
             .current_dir(&dir)
             .output()
@@ -103,7 +103,7 @@ async fn the_diagnosis_and_the_commands_name_the_same_hole() {
     let verdict = json!({ "verdict": { "replicas": "replicas", "quorum": "2", "flapping": "", "messages": "", "damaged": "" } });
     let judged = run_check(&world, verdict, &known).await.outputs;
     let run = |line: &str| {
-        let ran = Command::new(crate::screen::PROGRAM)
+        let ran = Command::new(crate::binary())
             .args(line.split(' '))
             .current_dir(&dir)
             .output();

@@ -9,8 +9,6 @@ use std::{
     process::{Command, Stdio},
 };
 
-use crate::screen::PROGRAM;
-
 /// A home directory with its runbooks and sessions.
 struct Home(tempfile::TempDir);
 
@@ -28,7 +26,7 @@ impl Home {
     }
 
     fn program(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(args)
             .current_dir(self.path())

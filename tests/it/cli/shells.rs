@@ -2,7 +2,6 @@
 
 use std::process::{Command, Stdio};
 
-use crate::screen::PROGRAM;
 use testing::needs;
 
 #[test]
@@ -15,7 +14,7 @@ fn completions_are_valid_in_their_shells() {
         if shell != "bash" && !needs::programs(&[shell]) {
             continue;
         }
-        let out = Command::new(PROGRAM)
+        let out = Command::new(crate::binary())
             .args(["completions", shell])
             .output()
             .unwrap();
@@ -36,7 +35,7 @@ fn every_command_has_a_manual_page() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().join("man1");
     assert!(
-        Command::new(PROGRAM)
+        Command::new(crate::binary())
             .arg("man")
             .arg(&dir)
             .status()

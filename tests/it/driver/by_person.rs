@@ -9,7 +9,7 @@ use std::{
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::{driver::plain::answered, screen::PROGRAM, ui::terminal::WorkDir};
+use crate::{driver::plain::answered, ui::terminal::WorkDir};
 
 /// Longest wait for anything.
 const BOUND: Duration = Duration::from_mins(1);
@@ -100,7 +100,7 @@ fn plain_mode_shows_choices_and_instructions_before_asking() {
     fs::write(place.path("go"), "").unwrap();
     fs::write(place.path("up"), "").unwrap();
     let args = ["start", "keep.yaml", "--cluster", "./attic.yaml", "--plain"];
-    let (code, said) = answered(&mut program(&place, PROGRAM, &args));
+    let (code, said) = answered(&mut program(&place, crate::binary(), &args));
     assert_eq!(code, Some(0), "{said}");
     let at = |words: &str| {
         said.find(words)
@@ -125,7 +125,7 @@ fn plain_mode_shows_choices_and_instructions_before_asking() {
 fn run_under_nohup_survives_sighup_and_its_advice_works() {
     let place = place();
     let args = [
-        PROGRAM,
+        crate::binary(),
         "run",
         "keep.yaml",
         "--cluster",
@@ -155,7 +155,7 @@ fn run_under_nohup_survives_sighup_and_its_advice_works() {
         "{code:?}: {said}"
     );
     // The cluster is down, so the advice is a new session with the same runbook, given by its path.
-    let brief = program(&place, PROGRAM, &["brief", "last"])
+    let brief = program(&place, crate::binary(), &["brief", "last"])
         .output()
         .unwrap();
     let brief = String::from_utf8(brief.stdout).unwrap();
@@ -166,7 +166,7 @@ fn run_under_nohup_survives_sighup_and_its_advice_works() {
         .unwrap_or_else(|| panic!("{brief}"))
         .split_whitespace()
         .collect();
-    let plan = program(&place, PROGRAM, &["plan"])
+    let plan = program(&place, crate::binary(), &["plan"])
         .args(&words)
         .output()
         .unwrap();

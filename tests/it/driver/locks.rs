@@ -7,7 +7,6 @@ use std::{
     process::Command,
 };
 
-use crate::screen::PROGRAM;
 use testing::needs;
 
 /// It stops at its second step, and then keeps its lock.
@@ -61,7 +60,7 @@ impl Site {
 
     /// Runs the program on an engineer's machine, and returns its output in one line.
     fn firstlight(&self, machine: &str, args: &str) -> String {
-        let ran = Command::new(PROGRAM)
+        let ran = Command::new(crate::binary())
             .args(args.split(' '))
             .current_dir(self.0.path())
             .env("XDG_STATE_HOME", self.path(machine))

@@ -12,7 +12,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::{
     engine::mirror::{RUNBOOK, World},
-    screen::{PROGRAM, Terminal, program},
+    screen::{Terminal, program},
     session::sim::opened,
     ui::wizard::{Home, assert_restored, begin, shows_decision},
 };
@@ -144,7 +144,7 @@ fn plain_mode_completes_a_recovery() {
         &dir,
     ];
     let (code, said) = answered(
-        Command::new(PROGRAM)
+        Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", home.state()),
     );
@@ -180,7 +180,7 @@ fn plain_mode_asks_only_once_to_confirm_an_abort() {
         _ => None,
     };
     let (code, said) = answered_with(
-        Command::new(PROGRAM)
+        Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", home.state()),
         gives_up,
@@ -211,7 +211,7 @@ fn plain_mode_resumes_a_session_that_the_wizard_started() {
     terminal.signal(Signal::KILL);
     terminal.code();
     let (code, said) = answered(
-        Command::new(PROGRAM)
+        Command::new(crate::binary())
             .args(["resume", "last", "--plain"])
             .env("XDG_STATE_HOME", home.state()),
     );

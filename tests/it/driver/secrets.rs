@@ -11,7 +11,7 @@ use std::{
 use rustix::process::{Pid, Signal};
 use tempfile::TempDir;
 
-use crate::{driver::plain::answered_with, screen::PROGRAM};
+use crate::driver::plain::answered_with;
 
 const PASSWORD: &str = "open@sesame/4711";
 /// Prints the password on separate lines, in the forms that programs use.
@@ -44,7 +44,7 @@ fn shop(inputs: &str, own: &str, script: &str) -> TempDir {
 }
 
 fn firstlight(home: &Path, args: &[&str]) -> Command {
-    let mut command = Command::new(PROGRAM);
+    let mut command = Command::new(crate::binary());
     command
         .args(args)
         .current_dir(home)
@@ -160,7 +160,8 @@ fn a_process_that_knows_a_password_dumps_no_core() {
         "touch begun; sleep 30",
     );
     let args = "run ./export.yaml --cluster ./shop.yaml --answers answers.yaml";
-    let line = format!("ulimit -Sc $(ulimit -Hc); exec {PROGRAM} {args}");
+    let binary = crate::binary();
+    let line = format!("ulimit -Sc $(ulimit -Hc); exec {binary} {args}");
     let mut walk = Command::new("sh");
     walk.args(["-c", &line])
         .current_dir(&home)

@@ -4,8 +4,6 @@ use std::{fs, process::Command};
 
 use tempfile::TempDir;
 
-use crate::screen::PROGRAM;
-
 /// Changes each host, and then fails, so that the session keeps its lock.
 const RUNBOOK: &str = "format: 1\nid: own\ntitle: Own\nsummary: s\nneeds: { groups: { all: {} } }\nphases:\n\
     - { id: work, title: Work, steps: [{ id: fail, title: Fail, why: w, expect: e, by_hand: b, on: all, danger: changes, \
@@ -34,7 +32,7 @@ fn unmark_fails_and_names_the_host_that_keeps_the_lock() {
         fs::write(home.path().join(name), text).unwrap();
     }
     let run = |line: &str, path: &str| {
-        let ended = Command::new(PROGRAM)
+        let ended = Command::new(crate::binary())
             .args(line.split(' '))
             .current_dir(&home)
             .env("HOME", home.path())

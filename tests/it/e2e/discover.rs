@@ -11,7 +11,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::rig::{PROGRAM, Ran, Rig, answers_text, get, wait_for};
+use super::rig::{Ran, Rig, answers_text, get, wait_for};
 use crate::{
     hosts::ssh::rig::{Rig as SshRig, signal},
     ui::terminal::WorkDir,
@@ -738,8 +738,9 @@ fn discover_reads_the_files_of_a_scheduler_that_is_down() {
     );
     // Replace the machine's own files, for this process only.
     let at = |name: &str| rig.path(name).display().to_string();
+    let binary = crate::binary();
     let script = format!(
-        "mount --bind {} /etc/default && mount --bind {} /etc/init.d && mount --bind {} /var/lib && exec {PROGRAM} \
+        "mount --bind {} /etc/default && mount --bind {} /etc/init.d && mount --bind {} /var/lib && exec {binary} \
          discover west --scheduler localhost --out -",
         at("default"),
         at("init.d"),

@@ -7,7 +7,6 @@ use super::{
     rig::{RECOVERY_TIMEOUT, Rig, answers_text},
     scenarios::outputs,
 };
-use crate::screen::PROGRAM;
 use practice::Scenario;
 
 #[test]
@@ -15,8 +14,9 @@ use practice::Scenario;
 fn aurora_admin_needs_no_override_even_if_the_answer_to_the_commit_is_lost() {
     let rig = Rig::up(Scenario::WipedLog, 3);
     let before = Before::of(&rig);
+    let binary = crate::binary();
     let tool = rig.file("aurora_admin", &format!(
-        "tool() {{ {PROGRAM} practice __aurora-admin \"$@\"; }}\nif [ $1 = scheduler_commit_recovery ]; then tool \"$@\" 2>/dev/null; exit 1; fi\ntool \"$@\"\n"
+        "tool() {{ {binary} practice __aurora-admin \"$@\"; }}\nif [ $1 = scheduler_commit_recovery ]; then tool \"$@\" 2>/dev/null; exit 1; fi\ntool \"$@\"\n"
     ));
     let inventory = fs::read_to_string(rig.inventory()).unwrap();
     let api = format!("  practice: true\n  api: {{ via: aurora_admin, command: [sh, {tool}] }}");

@@ -6,7 +6,6 @@ use super::{
     cluster_checks::Before,
     rig::{RECOVERY_TIMEOUT, Rig, get, wait_for},
 };
-use crate::screen::PROGRAM;
 use practice::Scenario;
 
 struct Reader<'a> {
@@ -38,12 +37,13 @@ impl Reader<'_> {
             .iter()
             .fold(commands, |text, (name, value)| text.replace(name, value));
         // All hosts are this machine, and belong to this user.
+        let binary = crate::binary();
         let tools = format!(
             r#"exec 2>&1
 sudo() {{ [ "$1" != -u ] || shift 2; "$@"; }}
 scp() {{ cp "${{1#*:}}" "${{2#*:}}"; }}
-mesos-log() {{ {PROGRAM} practice __mesos-log "$@"; }}
-aurora_admin() {{ {PROGRAM} practice __aurora-admin "$@"; }}
+mesos-log() {{ {binary} practice __mesos-log "$@"; }}
+aurora_admin() {{ {binary} practice __aurora-admin "$@"; }}
 "#
         );
         let ran = Command::new("bash")

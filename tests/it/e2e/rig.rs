@@ -18,8 +18,6 @@ use practice::{Cluster, Options, Scenario};
 use session::Event;
 use testing::needs;
 
-/// The program.
-pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
 /// The runbook under test.
 pub const RUNBOOK: &str = "aurora-restore-from-backup";
 /// Time limit for one recovery on a loaded machine. An idle machine takes half a minute.
@@ -194,7 +192,7 @@ impl Rig {
 
     fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Self {
         let mut rig = Self::bare();
-        let mut options = Options::new(PROGRAM);
+        let mut options = Options::new(crate::binary());
         options.dir = Some(rig.path("cluster"));
         options.scenario = scenario;
         options.schedulers = schedulers;
@@ -289,7 +287,7 @@ impl Rig {
             self.path(&format!("{n:016x}.out")),
             self.path(&format!("{n:016x}.err")),
         );
-        let child = Command::new(PROGRAM)
+        let child = Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", &self.state)
             .env("XDG_CONFIG_HOME", self.path("config"))

@@ -340,7 +340,7 @@ fn readable_entries(rig: &Rig) -> String {
 
 /// Follows the recommended answers in line mode, except for those that `other` gives.
 fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) {
-    let mut command = std::process::Command::new(crate::screen::PROGRAM);
+    let mut command = std::process::Command::new(crate::binary());
     command
         .args([
             "start",

@@ -118,7 +118,7 @@ async fn no_action_starts_after_the_journal_was_removed() {
     let temp = tempfile::tempdir().unwrap();
     let (_, journal) = start_session(&temp.path().join("state"));
     let inventory = Arc::new(opened(ID).inventory);
-    let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+    let stub = Path::new(crate::binary());
     let world = Environment::with_stub(inventory, Secrets::default(), Some(stub))
         .with_journal(journal.file());
     let log = temp.path().join("log");

@@ -341,7 +341,7 @@ fn a_data_directory_on_a_small_disk_of_its_own_is_found_before_the_stop() {
     let script = r#"mkdir -p m2/data && mount -t tmpfs -o size=20m disk m2/data &&
         exec "$0" run etcd-restore --cluster ./practice.yaml --answers answers.yaml"#;
     let ran = Command::new("unshare")
-        .args(["--mount", "sh", "-c", script, crate::screen::PROGRAM])
+        .args(["--mount", "sh", "-c", script, crate::binary()])
         .current_dir(drill.cluster())
         .env("XDG_STATE_HOME", drill.state())
         .output()

@@ -3,7 +3,6 @@
 use std::{fs, process::Command};
 
 use super::{Drill, KEYS, etcdctl, installed};
-use crate::screen::PROGRAM;
 use testing::needs;
 
 /// The answers for a restore, and for replacing m1.
@@ -82,7 +81,7 @@ impl Drill {
     }
 
     pub(super) fn run_program(&self, args: &[&str]) -> (Option<i32>, String) {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         // The etcdctl that Firstlight runs must not inherit these.
         command
             .env("ETCDCTL_ENDPOINTS", "http://127.0.0.1:1")
@@ -368,7 +367,7 @@ fn a_member_is_not_stopped_if_another_one_fails_before_the_phrase() {
         return;
     }
     let drill = Drill::up("healthy");
-    let mut command = Command::new(PROGRAM);
+    let mut command = Command::new(crate::binary());
     command
         .args([
             "start",

@@ -20,7 +20,7 @@ use rustix::process::Signal;
 use crate::{
     driver::plain::answered,
     e2e::rig::print_end,
-    screen::{PROGRAM, Terminal, program},
+    screen::{Terminal, program},
     ui::wizard::shows_decision,
 };
 use testing::needs;
@@ -58,7 +58,7 @@ impl Drill {
 
     fn run(&self, more: &[&str]) -> Output {
         let dir = self.cluster().display().to_string();
-        Command::new(PROGRAM)
+        Command::new(crate::binary())
             .args(self.args(&dir, more))
             .env("XDG_STATE_HOME", self.state())
             .output()
@@ -66,7 +66,7 @@ impl Drill {
     }
 
     fn firstlight(&self, args: &[&str]) -> String {
-        let out = Command::new(PROGRAM)
+        let out = Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", self.state())
             .output()
@@ -240,7 +240,7 @@ fn training_on_a_healthy_cluster_works_in_plain_mode() {
     }
     let drill = Drill::new();
     let dir = drill.cluster().display().to_string();
-    let mut command = Command::new(PROGRAM);
+    let mut command = Command::new(crate::binary());
     command
         .args(drill.args(&dir, &["--plain", "--scenario", "healthy"]))
         .env("XDG_STATE_HOME", drill.state());
@@ -362,7 +362,7 @@ fn members_are_restarted_one_at_a_time_while_clients_write() {
         "--answers",
         &answers.display().to_string(),
     ];
-    let mut walk = Command::new(PROGRAM)
+    let mut walk = Command::new(crate::binary())
         .args(args)
         .env("XDG_STATE_HOME", drill.state())
         .spawn()
@@ -443,7 +443,7 @@ fn a_mistake_is_found_before_anything_is_stopped() {
             inventory.display().to_string(),
             answers.display().to_string(),
         );
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command.args([
             "run",
             "etcd-replace-member",
@@ -511,7 +511,7 @@ fn a_member_that_starts_during_the_copy_is_named_as_the_cause() {
     );
     std::fs::write(&cp, format!("#!/bin/sh\ncase $PWD in *.replay) cd /; {dir}/member start \"${{MEMBER%%=*}}\"; sleep 1; exit 1 ;; esac\nexec /bin/cp \"$@\"\n")).unwrap();
     std::fs::set_permissions(&cp, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let out = Command::new(PROGRAM)
+    let out = Command::new(crate::binary())
         .args(drill.args(&dir, &["--headless"]))
         .env("XDG_STATE_HOME", drill.state())
         .env(

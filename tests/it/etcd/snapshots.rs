@@ -166,7 +166,7 @@ fn pieces_of_any_size_and_the_helper_give_the_same() {
     assert_eq!(hourly(3).sha256, text::digest::sha256_hex(&bytes));
     let rig = Rig::bare();
     let request = serde_json::json!({ "version": env!("CARGO_PKG_VERSION"), "etcd_database": hourly_file(&rig, 3) });
-    let answer = std::process::Command::new(crate::screen::PROGRAM)
+    let answer = std::process::Command::new(crate::binary())
         .arg(hosts::helper::HELPER_COMMAND)
         .stdin(fs::File::open(rig.file("request", &request.to_string())).unwrap())
         .output()

@@ -23,7 +23,7 @@ use session::Stream;
 pub const WITHIN: Duration = Duration::from_secs(20);
 
 pub fn stub() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_firstlight"))
+    Path::new(crate::binary())
 }
 
 fn name() -> HostName {

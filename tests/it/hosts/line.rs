@@ -85,7 +85,7 @@ pub async fn check_scripts(line: &dyn Transport) {
 
 #[tokio::test]
 async fn the_local_connection_runs_scripts() {
-    let line = LocalTransport::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
+    let line = LocalTransport::new(Some(Path::new(crate::binary())));
     check_scripts(&line).await;
     assert_eq!(
         run_script(&line, "kill -9 $$", "").await.2,
@@ -95,7 +95,7 @@ async fn the_local_connection_runs_scripts() {
 
 #[tokio::test]
 async fn dropping_a_script_kills_its_children() {
-    let line = LocalTransport::new(Some(Path::new(env!("CARGO_BIN_EXE_firstlight"))));
+    let line = LocalTransport::new(Some(Path::new(crate::binary())));
     let mut open = line.start("sleep 600 & echo $!; wait").await.unwrap();
     let mut pid = [0; 32];
     let count = open.stdout.read(&mut pid).await.unwrap();

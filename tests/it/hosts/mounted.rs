@@ -147,14 +147,7 @@ fn a_session_moves_a_mounted_log_aside_and_back() {
     fs::write(path("answers.yaml"), answers).unwrap();
     let script = "mount --bind $1/db $1/db && cd $1 && exec $0 run ./aside.yaml --cluster ./west.yaml --answers answers.yaml";
     let ran = Command::new("unshare")
-        .args([
-            "--mount",
-            "sh",
-            "-c",
-            script,
-            env!("CARGO_BIN_EXE_firstlight"),
-            &path(""),
-        ])
+        .args(["--mount", "sh", "-c", script, crate::binary(), &path("")])
         .env("XDG_STATE_HOME", path("state"))
         .output()
         .unwrap();

@@ -17,7 +17,7 @@ use super::init::Init;
 use crate::{
     actions::firewall::net,
     aurora::zk::ensemble,
-    e2e::rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, SPEED, wait_for},
+    e2e::rig::{RECOVERY_TIMEOUT, Rig, SPEED, wait_for},
     hosts::ssh::rig::keygen,
 };
 use hosts::EXEC_STUB;
@@ -85,7 +85,7 @@ impl Site {
             .iter()
             .map(|one| format!("{}:{}", one.address, ZOOKEEPER_PORTS.0))
             .collect();
-        let mut options = Options::new(PROGRAM);
+        let mut options = Options::new(crate::binary());
         options.dir = Some(rig.path("cluster"));
         options.scenario = scenario;
         options.schedulers = schedulers;
@@ -398,7 +398,7 @@ impl Machine {
             .append(true)
             .open(self.dir.join("boot.log"))
             .unwrap();
-        let child = Command::new(PROGRAM)
+        let child = Command::new(crate::binary())
             .args([
                 EXEC_STUB,
                 &std::process::id().to_string(),

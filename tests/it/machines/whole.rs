@@ -10,7 +10,7 @@ use crate::{
     e2e::{
         cluster_checks::Before,
         discover,
-        rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, wait_for},
+        rig::{RECOVERY_TIMEOUT, Rig, wait_for},
     },
     screen::{Terminal, program},
     ui::wizard::{begin, shows_decision},
@@ -199,7 +199,7 @@ fn flags_edited_in_a_unit_apply_at_the_next_start() {
     inventory["services"]["queue"] =
         json!({ "manager": "systemd", "unit": "queue", "matches": "queue-run" });
     let inventory = load_inventory("practice", &serde_json::to_vec(&inventory).unwrap()).unwrap();
-    let hosts = Hosts::new(&inventory, Some(PROGRAM.as_ref()));
+    let hosts = Hosts::new(&inventory, Some(crate::binary().as_ref()));
     let world = Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts.clone());
     let flags = |delay: &str| {
         json!({
@@ -282,7 +282,7 @@ fn a_reboot_leaves_a_running_command_in_doubt() {
         return;
     };
     let inventory = load_inventory("practice", &std::fs::read(rig.inventory()).unwrap()).unwrap();
-    let hosts = Hosts::new(&inventory, Some(PROGRAM.as_ref()));
+    let hosts = Hosts::new(&inventory, Some(crate::binary().as_ref()));
     let (begun, session) = (rig.path("begun"), format!("reboot-{}", std::process::id()));
     let line = format!("echo begun; touch {}; exec sleep 300", begun.display());
     let mut run = Run::new(

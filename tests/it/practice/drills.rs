@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use crate::{
     driver::plain::answered_seeing,
     e2e::rig::{RECOVERY_TIMEOUT, Rig},
-    screen::{PROGRAM, Terminal, program},
+    screen::{Terminal, program},
 };
 use driver::exit::Exit;
 
@@ -156,7 +156,7 @@ fn drill_continues_when_a_colleague_takes_over() {
         "Ada",
     ];
     let (code, said) = answered_seeing(
-        Command::new(PROGRAM)
+        Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", first.state()),
         |said| match said.lines().last()? {

@@ -45,7 +45,7 @@ impl Drop for TestCluster {
 
 pub fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> TestCluster {
     let dir = tempfile::tempdir().unwrap();
-    let mut options = Options::new(env!("CARGO_BIN_EXE_firstlight"));
+    let mut options = Options::new(crate::binary());
     options.dir = Some(dir.path().join("cluster"));
     options.scenario = scenario;
     options.schedulers = schedulers;

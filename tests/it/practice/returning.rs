@@ -199,7 +199,7 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
 
 /// The result of `doctor` for this host's log.
 fn doctor(up: &TestCluster, host: &str) -> String {
-    let program = std::process::Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let program = std::process::Command::new(crate::binary())
         .args(["doctor", "--json"])
         .arg(up.cluster.inventory_path())
         .output()

@@ -2,8 +2,6 @@
 
 use std::{fs, path::Path, process::Command};
 
-use crate::screen::PROGRAM;
-
 const GUIDE: &str = include_str!("../../../assets/manual/runbooks.md");
 /// The section that develops one runbook from an empty file to its run.
 const EXAMPLE: &str = "## A complete example";
@@ -40,7 +38,7 @@ fn the_first_runbook_has_ten_lines_and_grows() {
                 .unwrap() = text.clone();
         } else {
             fs::write(home.path().join("sale.yaml"), pieces.concat()).unwrap();
-            let script = text.replace("firstlight", PROGRAM);
+            let script = text.replace("firstlight", crate::binary());
             let ended = Command::new("sh")
                 .args(["-e", "-c", &script])
                 .current_dir(&home)
@@ -65,7 +63,11 @@ fn the_example_runs_as_the_page_prints_it() {
         .split("\n## ")
         .next()
         .unwrap();
-    let programs = Path::new(PROGRAM).parent().unwrap().display().to_string();
+    let programs = Path::new(crate::binary())
+        .parent()
+        .unwrap()
+        .display()
+        .to_string();
     let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
     let mut runbook = String::new();
     for (language, text) in blocks(section) {
@@ -109,7 +111,11 @@ fn the_practice_system_runs_as_the_page_prints_it() {
     let home = tempfile::tempdir().unwrap();
     let section = GUIDE.split("## How do I rehearse it?").nth(1).unwrap();
     let section = section.split("\n## ").next().unwrap();
-    let programs = Path::new(PROGRAM).parent().unwrap().display().to_string();
+    let programs = Path::new(crate::binary())
+        .parent()
+        .unwrap()
+        .display()
+        .to_string();
     let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
     let (commands, files): (Vec<_>, Vec<_>) = blocks(section)
         .into_iter()
@@ -146,7 +152,7 @@ fn new_runbook_passes_lint_and_is_found_by_name() {
     let team = home.path().join("team");
     fs::create_dir(&team).unwrap();
     let run = |args: &[&str]| {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(args)
             .env("HOME", home.path())
@@ -216,7 +222,7 @@ fn headless_run_reads_a_secret_and_never_records_it() {
          shell: 'test ${#WORD} = 8 && echo $WORD', env: { WORD: '{{ inputs.word }}' }, reads: true }\n",
     );
     let run = |args: &[&str]| {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(args)
             .current_dir(&home)

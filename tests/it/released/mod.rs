@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::e2e::{
     cluster_checks::Before,
-    rig::{PROGRAM, RECOVERY_TIMEOUT, Rig, wait_for},
+    rig::{RECOVERY_TIMEOUT, Rig, wait_for},
 };
 use engine::journal::{JournalRecord, SessionStore, read};
 use practice::Scenario;
@@ -192,7 +192,7 @@ fn replacements(old: &Inventory, new: &Inventory, dir: &str) -> Vec<(String, Str
     let text = |value: Option<Value>| value.unwrap().to_string().trim_matches('"').to_owned();
     let mut pairs = vec![
         (OLD_PATHS[0].to_owned(), dir.to_owned()),
-        (OLD_PATHS[1].to_owned(), PROGRAM.to_owned()),
+        (OLD_PATHS[1].to_owned(), crate::binary().to_owned()),
     ];
     // The first value contains the second one, so the order matters.
     for var in ["master_url", "mesos_master_address"] {

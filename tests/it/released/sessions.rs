@@ -4,7 +4,6 @@
 
 use std::process::Command;
 
-use crate::screen::PROGRAM;
 use testing::needs;
 
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/released");
@@ -40,7 +39,14 @@ fn resume(release: &str, id: &str, answers: &str, check: &str) -> Option<String>
     let ran = Command::new(unshare.next().unwrap())
         .args(unshare)
         .args([
-            "timeout", "400", "bash", "-ec", &script, "bash", &files, PROGRAM,
+            "timeout",
+            "400",
+            "bash",
+            "-ec",
+            &script,
+            "bash",
+            &files,
+            crate::binary(),
         ])
         .current_dir(dir.path())
         .output()

@@ -26,7 +26,7 @@ impl Folder {
 
     /// Returns the output, and as an error also the messages.
     fn run(&self, line: &str) -> Result<String, String> {
-        let mut command = Command::new(crate::screen::PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(line.split(' '))
             .current_dir(&self.0)

@@ -4,10 +4,7 @@ use std::{
     fmt::Write as _, fs, os::unix::fs::PermissionsExt as _, path::PathBuf, process::Command,
 };
 
-use crate::{
-    screen::PROGRAM,
-    session::sim::{Healthy, Sim},
-};
+use crate::session::sim::{Healthy, Sim};
 use runbook::Mode;
 use ui::{abandon_text, report, undo_text};
 
@@ -61,7 +58,7 @@ impl Shop {
     }
 
     fn firstlight(&self, args: &[&str]) -> (Option<i32>, String) {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(args)
             .current_dir(&self.home)
@@ -213,7 +210,7 @@ fn a_long_command_shows_its_output_its_limit_and_its_lines() {
         shell.args([
             "-c",
             &format!("\"$0\" {args} --cluster ./shop.yaml | tee data/said"),
-            PROGRAM,
+            crate::binary(),
         ]);
         shell
             .current_dir(&shop.home)

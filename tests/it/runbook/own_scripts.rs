@@ -9,7 +9,6 @@ use std::{
     time::Duration,
 };
 
-use crate::screen::PROGRAM;
 use testing::needs;
 
 const RUNBOOK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/runbooks/drain");
@@ -51,7 +50,7 @@ fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
     );
     fs::write(home.path().join("shop.yaml"), inventory).unwrap();
     let run = |args: &[&str]| {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(args)
             .current_dir(&home)
@@ -166,7 +165,7 @@ fn a_script_that_failed_halfway_is_undone() {
         )
     };
     let run = |args: &[&str]| {
-        let mut command = Command::new(PROGRAM);
+        let mut command = Command::new(crate::binary());
         command
             .args(args)
             .current_dir(&home)
@@ -210,7 +209,7 @@ fn a_script_that_failed_halfway_is_undone() {
     );
     let (code, said) = walk();
     assert!(code != Some(0) && key() == "new\n", "{said}");
-    let mut plain = Command::new(PROGRAM);
+    let mut plain = Command::new(crate::binary());
     plain
         .args(["resume", "last", "--plain"])
         .current_dir(&home)

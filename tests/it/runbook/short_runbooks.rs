@@ -8,7 +8,6 @@ use std::{
 
 use proptest::prelude::*;
 
-use crate::screen::PROGRAM;
 use runbook::{
     lint::lint_source,
     load_runbook,
@@ -52,7 +51,7 @@ impl Home {
 
     /// Checks the exit code, and returns all output.
     pub fn run(&self, line: &str, input: &str, code: i32) -> String {
-        let mut child = Command::new(PROGRAM)
+        let mut child = Command::new(crate::binary())
             .args(line.split(' '))
             .current_dir(&self.0)
             .env("HOME", self.0.path())

@@ -10,7 +10,7 @@ use std::{
 use rustix::process::Signal;
 
 use crate::e2e::rig::{SHORT, wait_for};
-use crate::screen::{PROGRAM, Terminal, program};
+use crate::screen::{Terminal, program};
 
 /// One host, and four steps that need nothing but files below ROOT.
 const RUNBOOK: &str = r#"
@@ -103,7 +103,7 @@ impl WorkDir {
     }
 
     fn firstlight(&self, args: &[&str]) -> String {
-        let out = Command::new(PROGRAM)
+        let out = Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", self.path("state"))
             .output()

@@ -8,7 +8,7 @@ use std::{
 
 use rustix::process::Signal;
 
-use crate::screen::{PROGRAM, Terminal, decision_hint, in_page, program};
+use crate::screen::{Terminal, decision_hint, in_page, program};
 use practice::Cluster;
 
 pub struct Home(tempfile::TempDir);
@@ -102,7 +102,7 @@ impl Home {
     }
 
     pub fn firstlight(&self, args: &[&str]) -> String {
-        let out = Command::new(PROGRAM)
+        let out = Command::new(crate::binary())
             .args(args)
             .env("XDG_STATE_HOME", self.state())
             .output()

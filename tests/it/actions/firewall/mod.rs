@@ -80,7 +80,7 @@ impl Bench {
         net.shell(FOREIGN);
         net.listen(HTTP);
         net.listen(LIBPROCESS);
-        let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+        let stub = Path::new(crate::binary());
         let mut world = Environment::with_stub(
             Arc::new(inventory(firewall)),
             Secrets::default(),

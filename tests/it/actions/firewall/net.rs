@@ -246,7 +246,7 @@ impl Net {
                  exec firewalld --nofork --nopid --system-config={dir} --log-file={dir}/log"
             ),
         ] {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_firstlight"));
+            let mut command = Command::new(crate::binary());
             command.args([EXEC_STUB, &std::process::id().to_string(), "--"]);
             command.args(["ip", "netns", "exec", &self.host, "sh", "-c", &daemon]);
             command
@@ -325,7 +325,7 @@ pub struct NamespaceHost {
 
 impl NamespaceHost {
     fn new(host: &str, name: &str) -> Self {
-        let stub = Path::new(env!("CARGO_BIN_EXE_firstlight"));
+        let stub = Path::new(crate::binary());
         let inner = LocalHost::new(HostName::from(host), Some(stub));
         Self {
             inner,

@@ -22,7 +22,7 @@ use logs::replog::{
 use testing::replicas::{directory, names};
 
 fn run(args: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    Command::new(crate::binary())
         .args(args)
         .stdin(Stdio::null())
         .output()
@@ -683,7 +683,7 @@ fn the_recommended_copy_command_uses_the_canonical_path() {
         (link.to_str().unwrap(), below.path()),
         (".", path.as_path()),
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_firstlight"));
+        let mut command = Command::new(crate::binary());
         let output = command
             .args(["log", "inspect", dir])
             .current_dir(from)

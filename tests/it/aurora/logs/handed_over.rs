@@ -47,7 +47,7 @@ fn log(host: &str) -> String {
 
 fn scan(args: &[&str]) -> (Option<i32>, Value) {
     let args = [&["log", "scan", "--zone", "UTC", "--json"], args].concat();
-    let output = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let output = Command::new(crate::binary())
         .args(args)
         .stdin(Stdio::null())
         .output()
@@ -361,7 +361,7 @@ fn unreadable_scheduler_lines_are_reported() {
             (Some(13), &json!(1)),
             "{more}: {value}"
         );
-        let page = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+        let page = Command::new(crate::binary())
             .args(["log", "scan", &path])
             .output()
             .unwrap();

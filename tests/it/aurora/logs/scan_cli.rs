@@ -18,7 +18,7 @@ use testing::scheduler_logs::LOGS;
 
 fn scan(args: &[&str]) -> Output {
     let args = [&["log", "scan", "--zone", "UTC"], args].concat();
-    Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    Command::new(crate::binary())
         .args(args)
         .stdin(Stdio::null())
         .output()
@@ -94,7 +94,7 @@ fn exit_codes_and_output_formats_are_right_for_recorded_logs() {
             &committed, &committed, &value, "log-scan",
         );
     }
-    let printed = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let printed = Command::new(crate::binary())
         .args(["schema", "log-scan"])
         .output()
         .unwrap();
@@ -466,7 +466,7 @@ fn a_log_that_cannot_be_decompressed_is_reported() {
     let path = dir.path().join("s.log.1.xz");
     fs::write(&path, b"\xfd7zXZ\0 and the rest").unwrap();
     let run = |arg: &Path, input: Stdio| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_firstlight"));
+        let mut command = Command::new(crate::binary());
         command
             .args(["log", "scan"])
             .arg(arg)
@@ -524,7 +524,7 @@ fn scan_accepts_custom_patterns_stdin_and_the_systemd_journal() {
         child.wait().unwrap();
         serde_json::from_str::<Value>(&text).unwrap()
     };
-    let program = || Command::new(env!("CARGO_BIN_EXE_firstlight"));
+    let program = || Command::new(crate::binary());
     let mut piped = program();
     piped
         .args(["log", "scan", "h1=-", "--json", "--patterns"])
@@ -597,7 +597,7 @@ fn a_real_systemd_journal_gives_the_same_counts_as_a_file() {
         std::os::unix::fs::PermissionsExt::from_mode(0o755),
     )
     .unwrap();
-    let ran = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let ran = Command::new(crate::binary())
         .args([
             "log",
             "scan",
@@ -633,7 +633,7 @@ fn follow_survives_rotation_and_truncation_and_stops_at_its_limit() {
     let path = dir.path().join("s.log");
     let line = |text: &str| format!("I1122 15:35:34.175 [main, L] {text}\n");
     fs::write(&path, line("Elected as leading scheduler!")).unwrap();
-    let mut child = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let mut child = Command::new(crate::binary())
         .args([
             "log", "scan", "--zone", "UTC", "--follow", "--for", "60s", "--lines", "4",
         ])

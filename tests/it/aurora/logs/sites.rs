@@ -15,7 +15,7 @@ use std::{
 use serde_json::{Value, json};
 
 fn run(args: &[&str], zone: &str) -> (Option<i32>, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_firstlight"));
+    let mut command = Command::new(crate::binary());
     let output = command
         .args(["log", "scan"])
         .args(args)
@@ -316,7 +316,7 @@ fn dangling_links_are_reported_as_not_read() {
 fn scan_refuses_replicas_and_backups() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
-    let made = Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    let made = Command::new(crate::binary())
         .args(["log", "init", &at("db")])
         .output()
         .unwrap();

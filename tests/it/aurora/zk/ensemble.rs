@@ -152,7 +152,7 @@ fn spawn(config: &Path, log: PathBuf) -> Child {
         .open(log)
         .unwrap();
     // One compiler tier and the serial collector: three small servers on a small machine.
-    Command::new(env!("CARGO_BIN_EXE_firstlight"))
+    Command::new(crate::binary())
         .args([EXEC_STUB, &std::process::id().to_string(), "--", "java"])
         .args([
             "-Xmx64m",

@@ -36,7 +36,7 @@ fn an_old_ssh_client_works_without_remote_command() {
         rig.dir.path().display(),
         std::env::var("PATH").unwrap()
     );
-    let ran = Command::new(program::PROGRAM)
+    let ran = Command::new(crate::binary())
         .args([
             "run",
             "./say.yaml",

@@ -186,7 +186,7 @@ fn own_address() -> String {
 }
 
 pub fn stub() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_firstlight"))
+    Path::new(crate::binary())
 }
 
 pub fn keygen(path: &Path) {

@@ -220,7 +220,7 @@ fn a_session_is_taken_over_with_only_an_ssh_destination() {
         setting.rig.dir.path().display(),
         std::env::var("PATH").unwrap()
     );
-    let taken = Command::new(program::PROGRAM)
+    let taken = Command::new(crate::binary())
         .args([
             "resume",
             "--from",
