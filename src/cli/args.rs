@@ -7,7 +7,7 @@ use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
     brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, practice, report,
-    resume, run, runbooks, schema, sessions, settle, start, static_binary, unused_options,
+    resume, run, runbooks, schema, sessions, settle, start, unused_options,
 };
 use crate::{
     aurora_commands::{cluster, log},
@@ -204,15 +204,6 @@ fn dispatch(cli: Cli) -> Result<u8> {
     let Some(command) = cli.command else {
         return Ok(start::offer_unfinished()?.code());
     };
-    // These commands look up host names.
-    if let Command::Start(_)
-    | Command::Resume(_)
-    | Command::Run(_)
-    | Command::Doctor { .. }
-    | Command::Discover(_) = command
-    {
-        static_binary::warn();
-    }
     // Other commands have a screen, or report their waits themselves.
     if let Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_) = command {
         enable_wait_messages(|text| tell!("firstlight: {text}"));

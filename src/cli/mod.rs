@@ -30,7 +30,6 @@ mod cluster_arg;
 mod help;
 mod pasted_args;
 mod remote_helper;
-mod static_binary;
 mod unused_options;
 
 pub use args::main;

@@ -18,6 +18,7 @@ mod host_set;
 mod identity;
 mod local;
 mod local_dir;
+pub mod names;
 mod precondition;
 mod processes;
 pub mod shell;

@@ -14,11 +14,7 @@ use std::{
 use async_trait::async_trait;
 use runbook::model::HostName;
 use text::directory::{DirError, DirSource, FileEntry};
-use tokio::{
-    io::AsyncRead,
-    net::{TcpStream, lookup_host},
-    time::timeout,
-};
+use tokio::{io::AsyncRead, net::lookup_host, time::timeout};
 
 use crate::{
     AsidePlan, Attributes, FileContent, Host, HostError, HostIdentity, LocalDirectory, LockDir,
@@ -290,7 +286,7 @@ impl Host for LocalHost {
         };
         match timeout(
             time_limit,
-            TcpStream::connect(fallback.as_deref().unwrap_or(address)),
+            crate::names::connect(fallback.as_deref().unwrap_or(address)),
         )
         .await
         {

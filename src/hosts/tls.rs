@@ -110,7 +110,7 @@ impl ServerCertVerifier for PinningVerifier {
 }
 
 /// Returns the TLS configuration. Without TLS, no certificates are loaded and none would be accepted.
-pub fn tls(
+fn tls(
     https: bool,
     trust: &Trust,
     identity: Option<&ClientCertificate>,
@@ -181,7 +181,7 @@ pub fn tls(
 
 /// Creates a client without TLS. reqwest still needs a TLS configuration and would panic without one.
 pub fn http_builder() -> Result<reqwest::ClientBuilder, String> {
-    Ok(reqwest::Client::builder().tls_backend_preconfigured(tls(false, &Trust::Machine, None)?))
+    client_builder(false, &Trust::Machine, None)
 }
 
 /// Creates a client with TLS and, optionally, a client certificate.
@@ -189,5 +189,16 @@ pub fn https_builder(
     trust: &Trust,
     identity: Option<&ClientCertificate>,
 ) -> Result<reqwest::ClientBuilder, String> {
-    Ok(reqwest::Client::builder().tls_backend_preconfigured(tls(true, trust, identity)?))
+    client_builder(true, trust, identity)
+}
+
+/// The beginning of every HTTP client.
+pub fn client_builder(
+    https: bool,
+    trust: &Trust,
+    identity: Option<&ClientCertificate>,
+) -> Result<reqwest::ClientBuilder, String> {
+    Ok(reqwest::Client::builder()
+        .dns_resolver(crate::names::HttpResolver)
+        .tls_backend_preconfigured(tls(https, trust, identity)?))
 }

@@ -8,7 +8,6 @@ use std::{collections::VecDeque, time::Duration};
 use futures_util::future::join_all;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::TcpStream,
     task::JoinSet,
     time::{Instant, timeout_at},
 };
@@ -125,8 +124,7 @@ async fn diagnose_servers(ensemble: &Ensemble, within: Duration) -> (ServerState
 
 async fn diagnose_server(server: &HostPort, deadline: Instant) -> (ServerState, String) {
     let unknown = |why: String| (ServerState::Unknown, why);
-    let connect = TcpStream::connect((server.host.as_str(), server.port));
-    let mut stream = match timeout_at(deadline, connect).await {
+    let mut stream = match timeout_at(deadline, hosts::names::connect(&server.to_string())).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return unknown(format!("cannot be reached ({error})")),
         Err(_) => return unknown("does not answer".to_owned()),

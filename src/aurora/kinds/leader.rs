@@ -370,7 +370,8 @@ async fn advertised_member(roster: &mut Roster, nodes: &[Znode]) -> LeaderObserv
             if unresolved.iter().any(|host| is_same_host(&name, host)) =>
         {
             LeaderObservation::Unknown(format!(
-                "{name} is advertised, but this machine cannot resolve that name"
+                "{name} is advertised, but {}",
+                hosts::names::describe_unresolved(&name)
             ))
         }
         observation => observation,

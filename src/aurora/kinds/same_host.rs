@@ -34,9 +34,10 @@ pub(super) async fn is_member_at(member: &ServersetMember, expected: &str) -> Re
         // Two different names are two hosts, unless their addresses are equal.
         Some(_) if !is_ip_address(&expected.host) && !is_ip_address(&member.host) => Ok(false),
         Some((name, _)) => Err(format!(
-            "{}:{} is advertised, but it is unknown whether that is {expected}, because this machine cannot resolve \
-             {name}",
-            member.host, member.port
+            "{}:{} is advertised, but it is unknown whether that is {expected}, because {}",
+            member.host,
+            member.port,
+            hosts::names::describe_unresolved(name)
         )),
         None => Ok(expected_ips
             .iter()

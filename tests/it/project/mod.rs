@@ -4,4 +4,5 @@ pub mod fuzz_corpus;
 pub mod guide;
 pub mod runbook_reference;
 pub mod schemas;
+pub mod static_names;
 pub mod tidy;

@@ -12,7 +12,7 @@ use super::{
     options::{BasicLogin, ClientOptions},
 };
 use actions::{wait_message::with_wait_message, wording::JoinExt as _};
-use hosts::tls::{ClientCertificate, Trust, tls};
+use hosts::tls::{ClientCertificate, Trust, client_builder};
 
 /// Maximum length of an unexpected body in an error.
 const QUOTED_BYTES_MAX: usize = 200;
@@ -137,8 +137,7 @@ pub(super) fn direct_builder(
     trust: &Trust,
     identity: Option<&ClientCertificate>,
 ) -> Result<ClientBuilder, String> {
-    Ok(reqwest::Client::builder()
-        .tls_backend_preconfigured(tls(https, trust, identity)?)
+    Ok(client_builder(https, trust, identity)?
         .redirect(reqwest::redirect::Policy::none())
         .retry(reqwest::retry::never())
         .no_proxy()
