@@ -13,7 +13,7 @@ pub const NEEDED_KEYWORD: &str = "x-needed";
 /// The schema of a runbook, format 1, after its files are joined.
 pub fn runbook_schema() -> &'static Value {
     static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
-        let mut schema = parse(include_str!("../../assets/runbook.schema.json"));
+        let mut schema = parse(include_str!("assets/runbook.schema.json"));
         // The other form of an entry is `include`.
         if let Some(entry) = schema.pointer_mut("/$defs/Phase/properties/steps/items") {
             *entry = serde_json::json!({ "$ref": "#/$defs/Step" });
@@ -26,7 +26,7 @@ pub fn runbook_schema() -> &'static Value {
 /// The schema of an inventory, format 1.
 pub fn inventory_schema() -> &'static Value {
     static SCHEMA: LazyLock<Value> =
-        LazyLock::new(|| parse(include_str!("../../assets/inventory.schema.json")));
+        LazyLock::new(|| parse(include_str!("assets/inventory.schema.json")));
     &SCHEMA
 }
 

@@ -24,13 +24,13 @@ pub struct SystemRunbooks(pub Files);
 
 inventory_registry::collect!(SystemRunbooks);
 
-/// Registers files of the folder `runbooks`, from a package in `src/SYSTEM`. The system's usual runbook comes first.
+/// Registers files of the folder `runbooks`, from a package that has a link to it. The system's usual runbook comes first.
 #[macro_export]
 macro_rules! ship {
     ($($path:literal,)*) => {
         $crate::kind::register! {
             $crate::shipped::SystemRunbooks(&[$(
-                ($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../runbooks/", $path))),
+                ($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/runbooks/", $path))),
             )*])
         }
     };

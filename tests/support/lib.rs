@@ -12,3 +12,8 @@ pub mod needs;
 pub mod replicas;
 pub mod roll_forward;
 pub mod scheduler_logs;
+
+/// Reads a file below `tests`. Cargo could not pack this package if it included the file.
+fn read(path: &str) -> Vec<u8> {
+    std::fs::read(format!("{}/../{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}

@@ -9,10 +9,12 @@ use std::{
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
+    sync::LazyLock,
 };
 
 /// Lines with a Debian package, the run that installs it, and its programs.
-const PACKAGES: &str = include_str!("../packages");
+static PACKAGES: LazyLock<String> =
+    LazyLock::new(|| String::from_utf8(crate::read("packages")).unwrap());
 
 /// Makes programs or files of `tests/packages` available. Returns false if the test has to be skipped.
 #[must_use]

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, io::Read, sync::LazyLock};
 /// Each log: a line `@ name length`, then its bytes.
 pub static LOGS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let mut bytes = Vec::new();
-    let packed: &[u8] = include_bytes!("../data/logscan/logs.pack.gz");
-    flate2::read::GzDecoder::new(packed)
+    let packed = crate::read("data/logscan/logs.pack.gz");
+    flate2::read::GzDecoder::new(packed.as_slice())
         .read_to_end(&mut bytes)
         .unwrap();
     let mut rest = bytes.as_slice();

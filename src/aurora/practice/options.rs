@@ -67,7 +67,7 @@ macro_rules! scenarios {
                 match self {
                     $(Self::$Scenario => (
                         concat!($name, ".answers.yaml"),
-                        include_str!(concat!("../../../assets/practice/", $name, ".answers.yaml")),
+                        include_str!(concat!("assets/practice/", $name, ".answers.yaml")),
                     ),)*
                 }
             }

@@ -48,7 +48,7 @@ pub const PRACTICE_PLAN: &str = "practice";
 /// How the schema sees a map from ids to texts.
 type Texts = BTreeMap<String, String>;
 
-pub const ANSWERS_SCHEMA: &str = include_str!("../../../assets/answers.schema.json");
+pub const ANSWERS_SCHEMA: &str = include_str!("../assets/answers.schema.json");
 
 /// Everything that a person would type, prepared in a file.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]

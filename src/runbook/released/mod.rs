@@ -63,7 +63,7 @@ macro_rules! packed {
             Release::$release,
             $name,
             include_bytes!(concat!(
-                "../../../assets/released/",
+                "../assets/released/",
                 $commit,
                 "/",
                 $name,

@@ -20,7 +20,7 @@ use crate::{
     text::Text,
 };
 
-const WORDING: &str = include_str!("../../../assets/released/wording.tsv");
+const WORDING: &str = include_str!("../assets/released/wording.tsv");
 
 /// Kinds whose only member names what they do.
 const KINDS_WITH_VERB: [&str; 8] = [

@@ -379,6 +379,38 @@ fn packages_with_test_false_have_no_unit_tests() {
     report(wrong);
 }
 
+/// A packed crate has only its own folder.
+#[test]
+fn no_package_includes_a_file_from_outside() {
+    let mut wrong = Vec::new();
+    for source in src()
+        .iter()
+        .filter(|source| !source.path.ends_with("_tests.rs"))
+    {
+        let path = root().join("src").join(&source.path);
+        let depth = path
+            .ancestors()
+            .position(|dir| dir.join("Cargo.toml").exists());
+        let outside = format!("\"{}", "../".repeat(depth.unwrap()));
+        let code = source
+            .text
+            .split("#[cfg(test)]\nmod tests {")
+            .next()
+            .unwrap();
+        let mut includes = code
+            .split("include_")
+            .skip(1)
+            .filter_map(|rest| rest.split(';').next());
+        if includes.any(|include| include.contains(&outside) || include.contains("\"/../")) {
+            wrong.push(format!(
+                "src/{} includes a file from outside: link it into the package",
+                source.path
+            ));
+        }
+    }
+    report(wrong);
+}
+
 #[test]
 fn lints_are_expected_never_allowed() {
     let mut wrong = Vec::new();

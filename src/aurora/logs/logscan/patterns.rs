@@ -497,7 +497,7 @@ impl PatternTable {
     }
 }
 
-const BUILT_IN_TSV: &str = include_str!("../../../../assets/log-patterns.tsv");
+const BUILT_IN_TSV: &str = include_str!("../assets/log-patterns.tsv");
 
 /// Returns the rows with their numbers, without comments.
 fn rows(text: &str) -> impl Iterator<Item = (usize, &str)> {
