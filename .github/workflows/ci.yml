@@ -4,6 +4,10 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
+  # An advisory can appear without a commit.
+  schedule:
+    - cron: "17 5 * * 1"
 
 permissions:
   contents: read
@@ -21,6 +25,22 @@ jobs:
       - run: rustup component add clippy rustfmt
       - uses: taiki-e/install-action@v2
         with:
-          tool: cargo-deny,cargo-nextest
-      - run: cargo deny check licenses sources
+          tool: cargo-nextest
       - run: bash .ci/run
+
+  dependencies:
+    runs-on: ubuntu-latest
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-deny
+      - run: cargo deny check advisories licenses sources
+
+  crates:
+    runs-on: ubuntu-latest
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: cargo package --workspace --locked
