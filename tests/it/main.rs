@@ -31,3 +31,8 @@ fn binary() -> &'static str {
         std::sync::LazyLock::new(|| std::env::var("FIRSTLIGHT_TEST_PROGRAM").ok());
     NAMED.as_deref().unwrap_or(env!("CARGO_BIN_EXE_firstlight"))
 }
+
+/// The cases of a simulation that tries every one. The quick run takes only a sample.
+fn sample<T>(cases: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
+    cases.step_by(std::env::var("FIRSTLIGHT_EVERY").map_or(1, |text| text.parse().unwrap()))
+}

@@ -90,6 +90,7 @@ async fn owners_are_kept_or_their_change_is_reported() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn a_damaged_or_stopped_stream_leaves_no_file() {
     let Some(rig) = Rig::start(2, "") else { return };
     let mut bench = with_source();

@@ -283,6 +283,7 @@ async fn command_stdout_is_captured_as_outputs() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn timeout_kills_the_process_group_and_is_in_doubt() {
     let bench = Bench::new();
     // The shell ignores TERM, and so does what it starts: both are killed.
@@ -381,6 +382,7 @@ async fn hostile_output_is_sanitized_for_display_and_saved_raw() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn endless_output_times_out_and_its_file_is_bounded() {
     let bench = Bench::new();
     let order = bench.order(run("yes"), Vec::new(), 400);

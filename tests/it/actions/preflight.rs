@@ -166,6 +166,7 @@ fn a_scheduler_that_is_down_fails_the_login_check_only_by_its_flags() {
 }
 
 #[test]
+#[ignore = "long"]
 fn doctor_says_where_a_missing_password_belongs() {
     let rig = Rig::created(Scenario::Healthy, 1);
     let flags = rig.cluster().layout().home("s1").flags_file();

@@ -347,6 +347,7 @@ impl UndoFixture {
 
 /// The content is not read to decide who created a file, because a directory may contain anything, of any size.
 #[tokio::test]
+#[ignore = "long"]
 async fn undo_replaces_the_sessions_files_and_keeps_those_of_others() {
     // The session's command after the move, someone else's command after that, and whether the result stays.
     for (own, others, stays) in [

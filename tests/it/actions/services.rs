@@ -651,6 +651,7 @@ async fn a_masked_unit_stays_masked_after_unblocking() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn upstart_gets_the_right_commands_and_override() {
     let dir = TempDir::new().unwrap();
     script(
@@ -875,6 +876,7 @@ fn the_inventory_validates_service_managers() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn sigkill_ends_only_the_service_that_ignores_its_stop() {
     let dir = tempfile::tempdir().unwrap();
     let loops =

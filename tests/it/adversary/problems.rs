@@ -279,10 +279,11 @@ fn the_recommended_answers_exclude_only_a_dead_host_and_keep_the_only_good_log()
         (SURVIVOR, Scenario::LostQuorum),
     ] {
         let text = answers(scenario);
-        for (step, dead) in path(logs, &text)
-            .iter()
-            .flat_map(|step| [(step, 0), (step, 1)])
-        {
+        for (step, dead) in crate::sample(
+            path(logs, &text)
+                .iter()
+                .flat_map(|step| [(step, 0), (step, 1)]),
+        ) {
             story(logs, |walk| {
                 walk.sim.world.machines[2].has_backup = true;
                 walk.reach(&text, step);

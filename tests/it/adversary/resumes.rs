@@ -62,7 +62,7 @@ fn every_prefix_of_a_recovery_resumes_on_a_page_of_the_wizard() {
     story([Some(Damaged); 3], |walk| {
         let opened = walk.sim.state.clone();
         walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
-        for cut in 1..=walk.sim.events.len() {
+        for cut in crate::sample(1..=walk.sim.events.len()) {
             let mut sim = walk.sim.resumed_after_crash(&opened, cut, Healthy);
             let mut wizard = ScriptedWizard::resumed();
             wizard.size = Some((120, 30));

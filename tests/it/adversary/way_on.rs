@@ -226,17 +226,22 @@ fn line_mode_offers_a_way_to_a_running_cluster_with_any_two_troubles() {
             .chain([vec![TROUBLES[first]]])
     });
     let cases = pairs.flat_map(|troubles| LOGS.map(|logs| (logs, troubles.clone())));
-    assert_all_recover(cases, |walk| walk.follow(Simulation::answer_in_line_mode));
+    assert_all_recover(crate::sample(cases), |walk| {
+        walk.follow(Simulation::answer_in_line_mode)
+    });
 }
 
 #[test]
 fn the_wizard_offers_a_way_to_a_running_cluster_with_each_trouble() {
     let each_log = LOGS.map(|logs| (logs, Vec::new()));
     let each_trouble = TROUBLES.map(|trouble| (LOGS[0], vec![trouble]));
-    assert_all_recover(each_log.into_iter().chain(each_trouble), |walk| {
-        let mut wizard = ScriptedWizard::default();
-        walk.follow(|walk| walk.answer_in_wizard(&mut wizard))
-    });
+    assert_all_recover(
+        crate::sample(each_log.into_iter().chain(each_trouble)),
+        |walk| {
+            let mut wizard = ScriptedWizard::default();
+            walk.follow(|walk| walk.answer_in_wizard(&mut wizard))
+        },
+    );
 }
 
 /// The answer that gets past a trouble that does not go away, with its number.

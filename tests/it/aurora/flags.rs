@@ -150,6 +150,7 @@ fn data(name: &str) -> Vec<u8> {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn every_form_is_edited_and_restored_byte_for_byte() {
     for name in FORMS {
         let bench = Bench::new();

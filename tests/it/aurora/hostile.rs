@@ -422,6 +422,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
+#[ignore = "long"]
 fn bad_responses_fail_within_the_time_and_size_limits() {
     std::thread::scope(|scope| {
         // The cases run in parallel, because most of them only wait.

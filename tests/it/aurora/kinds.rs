@@ -898,6 +898,7 @@ async fn replicas_are_read_and_get_a_verdict() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn new_log_begins_after_every_old_log_that_may_remain() {
     let host = |n: u8| json!({ "name": format!("s{n}"), "reach": "local", "vars": { "api_url": format!("http://127.0.0.{n}:1/api") } });
     let world = world(&json!([host(1), host(2), host(3)]));

@@ -143,6 +143,7 @@ fn a_backup_beyond_a_limit_has_a_warning() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn aurora_admin_is_not_left_waiting_at_a_closed_port() {
     let closed = practice::listen_on_free_port("127.0.0.1")
         .unwrap()

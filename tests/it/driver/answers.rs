@@ -188,6 +188,7 @@ fn the_printed_answers_can_be_filled_in() {
 
 /// The action may not be repeated blindly. A check finds that it did not happen.
 #[test]
+#[ignore = "long"]
 fn the_first_resume_runs_an_interrupted_action_without_retries() {
     let rig = Rig::bare();
     let dir = rig.path("").display().to_string();

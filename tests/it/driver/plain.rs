@@ -130,6 +130,7 @@ async fn an_immediate_answer_is_accepted() {
 }
 
 #[test]
+#[ignore = "long"]
 fn plain_mode_completes_a_recovery() {
     let home = Home::new();
     let dir = home.cluster().display().to_string();

@@ -134,6 +134,7 @@ fn torn_journal_end_is_set_aside_and_damage_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn answers_for_another_plan_are_refused() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let bound = |digest: &str| {
@@ -190,6 +191,7 @@ fn answers_for_another_plan_are_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn incomplete_answers_start_no_session() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let (inventory, text) = (rig.inventory(), answers_text(Scenario::WipedLog));

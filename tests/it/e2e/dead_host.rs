@@ -106,6 +106,7 @@ pub fn apply_command(rig: &Rig, command: &Command) {
 
 /// `settle` reads the same rows. A blank replica votes and is not damaged, but the diagnosis does not call it good.
 #[test]
+#[ignore = "long"]
 fn doctor_judges_a_replica_as_the_diagnosis_does() {
     let rig = Rig::up(Scenario::Healthy, 3);
     rig.cluster()

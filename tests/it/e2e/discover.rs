@@ -434,6 +434,7 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
 }
 
 #[test]
+#[ignore = "long"]
 fn discover_works_over_ssh() {
     let Some(ssh) = SshRig::start(3, "") else {
         return;
@@ -642,6 +643,7 @@ impl Drop for Manager {
 }
 
 #[test]
+#[ignore = "long"]
 fn discover_detects_runit_and_supervisor() {
     if !needs::programs(
         &[

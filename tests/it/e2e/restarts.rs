@@ -42,6 +42,7 @@ fn is_as_the_cluster_says(rig: &Rig, file: &Path) {
 }
 
 #[test]
+#[ignore = "long"]
 fn schedulers_that_crash_are_found_with_their_own_values() {
     if !needs::zookeeper() {
         return;

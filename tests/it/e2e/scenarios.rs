@@ -526,6 +526,7 @@ fn lost_quorum_is_restored_despite_a_wrong_answer() {
 /// Nothing is changed, but the cluster's status is still reported. If the cluster is down, that
 /// comes from the first check.
 #[test]
+#[ignore = "long"]
 fn declining_the_restore_reports_whether_the_cluster_is_up() {
     for (scenario, code, says) in [
         (Scenario::Healthy, 9, "practice is UP"),
@@ -543,6 +544,7 @@ fn declining_the_restore_reports_whether_the_cluster_is_up() {
 
 /// The shortest exercise predicts the losses of a restore, and leaves the cluster alone.
 #[test]
+#[ignore = "long"]
 fn a_simulated_loss_changes_nothing() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);

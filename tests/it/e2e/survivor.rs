@@ -71,6 +71,7 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
 
 /// The recommended way: the session copies the log of the last good replica, and no task is lost.
 #[test]
+#[ignore = "long"]
 fn a_surviving_log_is_copied_to_the_others() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);

@@ -108,6 +108,7 @@ impl Drill {
 
 /// The old write-ahead log contains the deletion, so it would undo the restore.
 #[test]
+#[ignore = "long"]
 fn a_write_ahead_log_elsewhere_is_restored_too() {
     if !installed() {
         return;
@@ -186,6 +187,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
 
 /// Three members are up, but etcd counts four and so needs all three.
 #[test]
+#[ignore = "long"]
 fn no_member_is_replaced_while_one_that_etcd_counts_is_missing() {
     if !installed() {
         return;
@@ -424,6 +426,7 @@ fn programs_are_copied_only_from_a_container_and_removed_at_the_end() {
 
 /// No snapshot contains v2 keys.
 #[test]
+#[ignore = "long"]
 fn v2_keys_are_reported_and_count_as_data() {
     if !installed() {
         return;
@@ -456,6 +459,7 @@ fn v2_keys_are_reported_and_count_as_data() {
 
 /// `discover` only sees the certificate that a member shows to its clients. etcd closes the connection without a reason.
 #[test]
+#[ignore = "long"]
 fn a_certificate_that_is_only_valid_for_servers_is_named() {
     const CERTIFICATES: &str = "openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.pem -subj /CN=ca &&
         openssl req -newkey rsa:2048 -nodes -keyout server.key -out server.csr -subj /CN=server &&

@@ -188,6 +188,7 @@ fn headless_recovery_restores_every_key_from_the_survivor() {
 }
 
 #[test]
+#[ignore = "long"]
 fn snapshot_is_restored_if_no_member_survived() {
     if !installed() {
         return;
@@ -325,6 +326,7 @@ fn abandon_restores_the_old_data() {
 
 /// This runbook was written using only the guide. A client writes during the whole run.
 #[test]
+#[ignore = "long"]
 fn members_are_restarted_one_at_a_time_while_clients_write() {
     if !installed() {
         return;

@@ -1219,6 +1219,7 @@ async fn local_host_meets_the_host_contract() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn shell_host_meets_the_host_contract() {
     check_contract(&ShellHost::new(
         name(),

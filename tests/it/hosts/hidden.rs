@@ -76,6 +76,7 @@ async fn process_checks_fail_if_processes_are_hidden() {
 
 /// With sudo, the program belongs to another user than the script.
 #[tokio::test]
+#[ignore = "long"]
 async fn exec_waits_for_a_hidden_program() {
     if !needs::mounts() {
         return;

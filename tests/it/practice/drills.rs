@@ -210,6 +210,7 @@ fn drill_continues_when_a_colleague_takes_over() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_newest_drill_is_not_passed_over_if_its_record_is_damaged() {
     let rig = Rig::bare();
     let dir = rig.path("clocks").display().to_string();
@@ -234,6 +235,7 @@ fn the_newest_drill_is_not_passed_over_if_its_record_is_damaged() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_fault_of_the_same_name_in_another_system_is_no_earlier_drill() {
     let rig = Rig::bare();
     let [first, second] = ["clocks", "watches"].map(|name| {

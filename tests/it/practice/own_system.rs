@@ -46,6 +46,7 @@ fn runs(pid: Pid) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failed_script_is_explained_and_leaves_nothing_running() {
     let system = System::new();
     // `down` does not know this process, which also ignores SIGTERM.
@@ -140,6 +141,7 @@ fn mistakes_are_found_before_anything_starts() {
 
 /// The session is killed after the repair began, the next person continues it, and another clock stops meanwhile.
 #[test]
+#[ignore = "long"]
 fn a_drill_applies_custom_surprises() {
     let system = System::new();
     let surprises = system.rig.file(
@@ -199,6 +201,7 @@ fn a_new_cluster_closes_the_session_of_the_old_one() {
 
 /// The system was stopped meanwhile. Its damage is still there when it starts again.
 #[test]
+#[ignore = "long"]
 fn resume_restarts_the_system_and_continues_the_session() {
     let system = System::new();
     let path = PathBuf::from(&system.dir).join("answers.yaml");

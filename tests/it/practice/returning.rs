@@ -213,6 +213,7 @@ fn doctor(up: &TestCluster, host: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_old_replica_undoes_a_restore_into_a_blank_log() {
     let [now, old, backup] = returning(false);
     assert_eq!(now, old);
@@ -220,6 +221,7 @@ fn an_old_replica_undoes_a_restore_into_a_blank_log() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_old_replica_cannot_undo_a_restore_that_begins_beyond_its_log() {
     let [now, old, backup] = returning(true);
     assert_eq!(now, backup);

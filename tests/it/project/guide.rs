@@ -107,6 +107,7 @@ fn the_example_runs_as_the_page_prints_it() {
 
 /// The practice system of the page is the one that `new --practice` writes, and it runs without any change.
 #[test]
+#[ignore = "long"]
 fn the_practice_system_runs_as_the_page_prints_it() {
     let home = tempfile::tempdir().unwrap();
     let section = GUIDE.split("## How do I rehearse it?").nth(1).unwrap();

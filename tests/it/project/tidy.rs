@@ -358,7 +358,7 @@ fn files_are_short_and_start_with_a_module_comment() {
 /// Nothing builds the unit tests of a package whose manifest says `test = false`.
 #[test]
 fn packages_with_test_false_have_no_unit_tests() {
-    let folders = ["src", "src/aurora"].map(|dir| fs::read_dir(dir).unwrap());
+    let folders = ["src", "src/aurora", "src/etcd"].map(|dir| fs::read_dir(dir).unwrap());
     let packages = folders.into_iter().flatten().map(|dir| dir.unwrap().path());
     let mut wrong = Vec::new();
     for package in packages {

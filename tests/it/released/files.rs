@@ -133,16 +133,23 @@ fn with_lists(text: &str, runbook: &Runbook) -> String {
 
 /// A new step that needs a key must only read, or be confirmed `with` an older one. A new question needs a default.
 #[test]
+#[ignore = "long"]
 fn released_answers_are_enough_for_the_shipped_runbooks() {
     let mut problems = Vec::new();
     for release in Release::ALL {
+        let mut loaded = BTreeMap::new();
         for (name, text) in Files::of(release).below("answers/") {
-            let Some(source) = release.shipped_runbook(&answers(text).runbook) else {
+            let AnswersFile {
+                runbook: id, mode, ..
+            } = answers(text);
+            let Some(source) = release.shipped_runbook(&id) else {
                 continue;
             };
-            let listed = with_lists(text, &load_runbook(name, &source).unwrap());
-            let mut found = [gaps(text), gaps(&listed)].concat();
-            let today = new_session(&answers(text).runbook, Mode::Recovery);
+            let (released, today) = &*loaded
+                .entry((id.clone(), mode.as_str()))
+                .or_insert_with(|| (load_runbook(name, &source).unwrap(), new_session(&id, mode)));
+            let gaps = |text: &str| validate_answers(today, &answers(text)).certain;
+            let mut found = [gaps(text), gaps(&with_lists(text, released))].concat();
             // A template leaves these to a person.
             let is_left_empty = |gap: &String| {
                 let id = gap.split('`').nth(1).unwrap_or_default();
@@ -313,6 +320,7 @@ fn own_runbooks_of_the_fifth_release_keep_their_digests() {
 
 /// The answers lack something else, so that nothing runs.
 #[test]
+#[ignore = "long"]
 fn released_digests_count_for_the_same_runbook_and_inventory_only() {
     let (second, third) = (Release::Second, Release::Third);
     for (release, runbook, inventory, answers) in [

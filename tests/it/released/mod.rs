@@ -88,6 +88,7 @@ fn old_sessions_are_verified_reported_and_listed() {
 const OPTIONS: &str = include_str!("../../data/released/options.txt");
 
 #[test]
+#[ignore = "long"]
 fn old_options_are_still_accepted() {
     let rig = Rig::bare();
     // An unknown option is refused before the help is printed.
@@ -228,6 +229,7 @@ fn attempt_names(session: &str, events: &[Event]) -> Vec<((StepId, HostName, usi
 /// The old session stopped after its prepared schedulers were started with new logs. A new session brings the cluster
 /// to the same point, and its journal is then replaced with the old one.
 #[test]
+#[ignore = "long"]
 fn an_old_unfinished_session_can_be_resumed() {
     let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);

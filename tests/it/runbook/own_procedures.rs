@@ -197,6 +197,7 @@ fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
 
 /// The command ends only when its first line has reached the file that gets Firstlight's output.
 #[test]
+#[ignore = "long"]
 fn a_long_command_shows_its_output_its_limit_and_its_lines() {
     let shop = Shop::new();
     let command = r#"{ command: { strict: true, shell: "echo early\nuntil grep -q '1 [|] early' DIR/said; do sleep 0.1; done\necho late" } }"#;

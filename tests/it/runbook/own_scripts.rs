@@ -146,6 +146,7 @@ fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
 
 /// A script that changes something and then fails is undone like one that succeeded.
 #[test]
+#[ignore = "long"]
 fn a_script_that_failed_halfway_is_undone() {
     let home = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| fs::write(home.path().join(name), text).unwrap();

@@ -200,7 +200,7 @@ fn resume_succeeds_whatever_happened_to_the_schedulers() {
     ];
     let fresh = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
     for (at, (what, change)) in meanwhile.iter().enumerate() {
-        for effects in (at..).step_by(17) {
+        for effects in crate::sample((at..).step_by(17)) {
             let Some(mut sim) = killed_after(&fresh, effects) else {
                 break;
             };

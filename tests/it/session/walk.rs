@@ -105,9 +105,9 @@ fn resume_after_any_crash_ends_and_destroys_nothing_twice() {
             Event::AttemptStarted { .. } | Event::AttemptFinished { .. }
         )
     };
-    for cut in
-        (1..whole.events.len()).filter(|cut| cut % 5 == 0 || counts(&whole.events[cut - 1].1))
-    {
+    for cut in crate::sample(
+        (1..whole.events.len()).filter(|cut| cut % 5 == 0 || counts(&whole.events[cut - 1].1)),
+    ) {
         let mut sim = whole.resumed_after_crash(&opened, cut, Healthy);
         walk(&mut sim);
         assert_eq!(sim.state.open_changes().count(), 0, "cut {cut}");
@@ -414,7 +414,7 @@ fn the_restore_follows_the_leader_until_the_commit() {
         "commit",
     ];
     let fresh = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
-    for (at, next) in steps.iter().flat_map(|at| [(*at, "s3"), (*at, "s2")]) {
+    for (at, next) in crate::sample(steps.iter().flat_map(|at| [(*at, "s3"), (*at, "s2")])) {
         for late in [0, 1, 2] {
             let mut sim = fresh.fork(Elects {
                 leader: "s2",

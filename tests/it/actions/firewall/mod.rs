@@ -614,6 +614,7 @@ async fn a_block_is_refused_only_if_the_operator_address_is_seen_to_change() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn nftables_blocks_only_outsiders() {
     if possible() {
         check_block_and_unblock("nftables").await;

@@ -41,6 +41,7 @@ fn by_zookeeper(seen: &Report) -> String {
 type Case<'a> = (&'a str, &'a [(&'a str, &'a str)], String, Finding);
 
 #[test]
+#[ignore = "long"]
 fn the_leader_is_found_for_every_library_and_form_of_name() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.lock_shared();
@@ -150,6 +151,7 @@ fn the_leader_is_found_for_every_library_and_form_of_name() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_leader_check_compares_vars_logs_and_zookeeper() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.lock_shared();
@@ -264,6 +266,7 @@ fn the_leader_check_compares_vars_logs_and_zookeeper() {
 }
 
 #[test]
+#[ignore = "long"]
 fn checks_find_serverset_members_and_nodes() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.lock_shared();

@@ -55,6 +55,7 @@ async fn candidates(
 }
 
 #[test]
+#[ignore = "long"]
 fn the_reader_handles_chroots_bad_paths_and_large_nodes() {
     let Some(zk) = ensemble::shared() else { return };
     let _guard = zk.lock_shared();

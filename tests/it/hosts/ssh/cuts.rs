@@ -323,6 +323,7 @@ async fn interrupted_runit_actions_report_the_true_result() {
 
 /// The host's commands run in a separate network namespace with nftables.
 #[tokio::test]
+#[ignore = "long"]
 async fn interrupted_nftables_changes_report_the_true_result() {
     if !possible() {
         return;
@@ -379,6 +380,7 @@ async fn interrupted_nftables_changes_report_the_true_result() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn an_interrupted_firewall_block_reports_the_true_result() {
     let kind = |_: &Path| json!({ "firewall": { "block": { "port": "8081", "peers_var": "at", "session": "s-1" } } });
     check_cuts(Case {
@@ -461,6 +463,7 @@ async fn an_interrupted_copy_or_removal_reports_the_true_result() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn an_interrupted_flags_edit_or_undo_reports_the_true_result() {
     let Some(rig) = start() else { return };
     let original = fs::read_to_string(format!(
@@ -535,6 +538,7 @@ async fn an_interrupted_flags_edit_or_undo_reports_the_true_result() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn an_interrupted_log_initialization_reports_the_true_result() {
     let seen = |dir: &Path| {
         progress_of(

@@ -122,6 +122,7 @@ fn write_recorded(rig: &Rig, log: &str) -> PathBuf {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn the_helper_returns_the_same_results_as_the_shell() {
     let Some(rig) = Rig::start(1, "") else { return };
     // Every directory that is created on a host is recorded here.
@@ -287,6 +288,7 @@ async fn a_cancelled_check_ends_its_processes_on_the_host() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn the_shell_reads_and_says_why_if_the_helper_cannot_run() {
     let Some(rig) = Rig::start(1, "") else { return };
     let kind =

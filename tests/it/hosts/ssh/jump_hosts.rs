@@ -64,6 +64,7 @@ fn logged<const N: usize>(rig: &Rig, host: &str, since: usize, texts: [&str; N])
 }
 
 #[test]
+#[ignore = "long"]
 fn a_jump_host_asks_once_for_all_hosts_behind_it() {
     for way in [
         "ProxyJump a",
@@ -146,6 +147,7 @@ fn a_host_behind_a_jump_host_asks_for_its_own_password() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_refused_password_is_not_sent_again_for_other_hosts() {
     let Some(mut rig) = Rig::start(4, "") else {
         return;
@@ -243,6 +245,7 @@ async fn a_host_that_is_down_behind_a_jump_host_is_named() {
 
 /// `discover` has no inventory yet, and connects several times.
 #[test]
+#[ignore = "long"]
 fn discover_asks_once_for_all_hosts_behind_a_jump_host() {
     for (way, what) in [
         ("ProxyCommand ssh -F CONFIG -W %h:%p a", "--scheduler"),

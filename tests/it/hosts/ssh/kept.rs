@@ -184,6 +184,7 @@ fn done(outcome: Outcome) -> Report {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn an_action_survives_a_lost_connection() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));
@@ -405,6 +406,7 @@ async fn reattach_does_not_finish_an_interrupted_restart() {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn a_reboot_or_kill_leaves_a_program_in_doubt_with_a_reason() {
     let Some(rig) = Rig::start(1, "") else { return };
     let (hosts, session, waiting) = (rig.reached(), Session::new(&rig), Waiting::new(&rig));

@@ -43,6 +43,7 @@ pub fn line_to(rig: &Rig, to: &str) -> SshTransport {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn an_ssh_host_meets_the_contract_despite_login_noise() {
     let Some(rig) = Rig::start(1, "Banner /etc/passwd") else {
         return;
@@ -266,6 +267,7 @@ impl Transport for Counted {
 }
 
 #[tokio::test]
+#[ignore = "long"]
 async fn each_call_is_one_script_however_far_away_the_host_is() {
     let Some(rig) = Rig::start(1, "") else { return };
     let host = rig.host("a");
@@ -415,6 +417,7 @@ async fn close_leaves_no_connection_open() {
 
 /// Many hosts on one server, each with its own connection.
 #[tokio::test]
+#[ignore = "long"]
 async fn commands_on_many_hosts_start_a_few_at_a_time() {
     const MANY: usize = 24;
     const AT_ONCE: i32 = 3;

@@ -119,6 +119,7 @@ fn copy(mark: &Path) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_old_process_changes_nothing_after_a_takeover() {
     let Some(setting) = Setting::new(2, "") else {
         return;
@@ -291,6 +292,7 @@ fn a_session_is_taken_over_with_the_logins_of_the_new_account() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_session_of_a_lost_machine_is_resumed_on_another() {
     let Some(mut setting) = Setting::new(2, "") else {
         return;
