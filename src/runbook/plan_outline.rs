@@ -3,7 +3,7 @@
 
 use super::{
     inventory::Inventory,
-    model::{Danger, Runbook, Step},
+    model::{ConfirmedWith, Danger, Runbook, Step},
     plan::{KnownValues, RowContext},
 };
 use text::{clean, wrap_hanging};
@@ -12,7 +12,7 @@ use text::{clean, wrap_hanging};
 const WIDTH: usize = 78;
 /// The column of the steps, next to the items of the checklist.
 const STEP_COLUMN: usize = 26;
-const LEGEND: &str = "- reads   ? you decide   * changes   ! replaces or deletes data\n(…) only if needed   [exit] the procedure can end here";
+const LEGEND: &str = "- reads   ? you decide   * changes   ! replaces or deletes data\n(…) only if needed   [exit] the procedure can end here\n~ normally asks nothing: a default or your earlier choice answers it";
 
 /// Returns the outline. It leaves out the steps that cannot run with this inventory and in this mode.
 pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> String {
@@ -88,8 +88,17 @@ fn mark(step: &Step) -> char {
         {
             '-'
         }
+        Danger::Reads if is_normally_answered(step) => '~',
         Danger::Reads => '?',
     }
+}
+
+/// True if the step is confirmed with an earlier one, and has an answer to each of its questions.
+fn is_normally_answered(step: &Step) -> bool {
+    let mut inputs = step.inputs.iter();
+    step.with.iter().any(|with| *with != ConfirmedWith::Abandon)
+        && step.checklist.is_empty()
+        && inputs.all(|input| input.optional || input.default.is_some() || input.agreed.is_some())
 }
 
 fn describe(step: &Step, applies: Option<bool>) -> String {
