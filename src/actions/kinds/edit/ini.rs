@@ -30,14 +30,23 @@ pub(super) fn check_unambiguous(
         .zip(text.lines())
         .filter(|(_, line)| has_content(line))
     {
-        let continues = open
-            .filter(|first| is_continued || indent(line) > indent(first) && !is_assignment(line));
+        let continues = open.filter(|first| {
+            is_continued
+                || indent(line) > indent(first)
+                    && !is_assignment(line)
+                    && !is_header_after(first, line)
+        });
+        let advice = if is_continued {
+            "Remove the backslash and join these lines"
+        } else {
+            "Join these lines, indent them equally"
+        };
         is_continued = line.ends_with('\\');
         if is_inside
             && let Some(name) = continues.and_then(|first| wanted(first).or_else(|| wanted(line)))
         {
             return Err(format!(
-                "line {number} may continue the setting above it, so it is unclear what belongs to {name}. Join these lines, indent them equally, or use `edit: write`"
+                "line {number} may continue the setting above it, so it is unclear what belongs to {name}. {advice}, or use `edit: write`"
             ));
         }
         if let Some(found) = section_name(line) {
@@ -80,6 +89,14 @@ fn is_assignment(line: &str) -> bool {
     line.split_once('=').is_some_and(|(name, value)| {
         !name.trim().is_empty() && name.chars().all(is_in_name) && !value.starts_with('=')
     })
+}
+
+/// True for `[name]` below a complete setting. Below `name =`, it may be the value.
+fn is_header_after(setting: &str, line: &str) -> bool {
+    let is_name = |name: &str| !name.contains([',', ':', '"', '\'']);
+    section_name(line).is_some_and(is_name)
+        && line.trim_end().ends_with(']')
+        && !setting.trim_end().ends_with(['=', ':', ',', '['])
 }
 
 fn has_content(line: &str) -> bool {
@@ -227,6 +244,7 @@ mod tests {
             "port = 1\n\n# c\n  3",
             "a =\n  b\n  port",
             "port = 1\n  db2:5432",
+            "port = 1\n  [::1]",
             "port = 1\n  http://db2/?a=b",
             "port =\n  package==1",
             "port = 1 \\\n  a = 3",
@@ -245,6 +263,8 @@ mod tests {
                 "{unclear}"
             );
         }
+        let continued = set("[db]\nport = 1 \\\n3\n", "port", "2");
+        assert!(continued.unwrap_err().contains("backslash"));
         assert!(set("", "port", "2\n[a]").is_err());
     }
 
@@ -254,6 +274,7 @@ mod tests {
         for text in [
             "[db]\nread only = yes\n\n  # Tuning\n  max_connections = 500\n  quick\n",
             "[db]\r\n read only = yes\r\n\t\tidmap config * : range = 1-9\r\n",
+            "[global]\na = 1\n   [db]\nread only = yes\n   [share]\n",
             "[db]\nvalid users =\n   read only = yes\n      path=/srv\n",
             "[db]\nuser = mysql\n  skip-networking\n  read only = yes\n",
         ] {
