@@ -169,7 +169,7 @@ async fn a_lost_connection_makes_action_and_check_results_unknown() {
         "{outcome:?}"
     );
     let mut rig = rig;
-    rig.hosts[0].stop();
+    rig.hosts[0].stop_noticed();
     let down = attempted(&world, shell("exit 0")).await;
     assert!(
         matches!(&down, Outcome::Failed { why, .. } if why.contains("nothing was done there")),

@@ -315,6 +315,16 @@ impl Host {
         true
     }
 
+    /// Ends the server, and waits until the client has noticed. Until then, a command goes into the old connection, and its
+    /// result is unknown.
+    pub fn stop_noticed(&mut self) {
+        let master = self.master().unwrap();
+        self.stop();
+        until("the client has closed its connection", || {
+            !fs::read_dir(format!("/proc/{master}/fd")).is_ok_and(|mut open| open.next().is_some())
+        });
+    }
+
     /// Ends the server and all sessions, as if the machine had failed.
     pub fn stop(&mut self) {
         for pid in self.sessions() {
