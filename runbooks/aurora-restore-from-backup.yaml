@@ -148,6 +148,8 @@ conditions:
   starts_anyway: { text: "{{ inputs.start_anyway }}", is: [start them all the same] }
   log_needs_copy:
     any: [{ text: "{{ outputs.last.start_loses }}", is: ["yes"] }, { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }]
+  has_committed: { text: "{{ session.no_way_back }}", is: ["yes"] }
+  can_write_backup: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }
   has_leader: { text: "{{ outputs.leads.name }}", known: true }
 
 # Every action and check of a kind has these keys. `firstlight plan` shows each one in full.
@@ -281,7 +283,7 @@ branches:
   - { when: writes_backup_first, say: you chose to write a backup first }
   - { when: ends_recovered, say: the cluster was recovered without a commit }
   - { when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }, say: a scheduler leads }
-  - { when: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }, say: a scheduler leads after such a recovery }
+  - { when: can_write_backup, say: a scheduler is active }
   - { when: { not: { text: "{{ outputs.fresh.scheduler_backup_success }}", is: [""] } }, say: a new backup was written }
   - { when: { not: repairs_log }, say: you did not choose to repair it }
   - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
@@ -294,7 +296,7 @@ branches:
   - { when: { text: "{{ outputs.meant.contrary }}", is: [one] }, say: one log conflicts with the others }
   - { when: { text: "{{ outputs.last.start_loses }}", is: ["yes"] }, say: a start would delete data }
   - { when: { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }, say: Aurora has reconciled }
-  - { when: { text: "{{ session.no_way_back }}", is: ["yes"] }, say: a backup was committed }
+  - { when: has_committed, say: a backup was committed }
   - { when: { text: "{{ outputs.unknown.kills }}", known: true }, say: the kills were predicted }
 
 host_columns:

@@ -497,7 +497,8 @@
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
   timeout: 300s
   undo: { none: "the log is overwritten. To go back, restore another backup, or the old log by hand" }
-  settles: [set-lost-aside, move-aside, stage]
+  # The copy stays until Aurora deletes it with its older backups: no other file may have the restored state.
+  settles: [set-lost-aside, move-aside, copy-backup, stage]
   outcome: restored from {{ inputs.backup.name }}
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }

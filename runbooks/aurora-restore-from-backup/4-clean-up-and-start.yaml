@@ -358,6 +358,38 @@
     - sweep: {}
       register: sweep
 
+- id: recovered-leader
+  title: Wait for a leader that can write a backup
+  why: The newest backup is from before this recovery. The next one should not have to go back to it.
+  expect: One scheduler is active. If none is, the last page says what to do.
+  by_hand: aurora_admin get_scheduler {{ cluster.name }}
+  when: { all: [{ any: [ends_recovered, has_committed] }, quorum_has_state, { not: logs_conflict }] }
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - { serving_leader: {}, register: recovered }
+
+- id: first-backup
+  title: Write a backup of the restored state
+  why: If the log is lost again during the wait, the newest backup must not be one from before the restore.
+  expect: The counter of successful backups goes up.
+  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
+  on: { host: "{{ outputs.recovered.name }}" }
+  when: { all: [has_committed, can_write_backup] }
+  danger: changes
+  confirm: key
+  with: start-normal
+  may_skip: true
+  idempotent: true
+  timeout: 300s
+  undo: { unneeded: "another backup does no harm" }
+  do:
+    - aurora: { backup: {} }
+  gates:
+    - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
+      say: a backup was written
+
 - id: reconciled
   title: Wait for the first implicit reconciliation
   why: It kills the tasks that are not in the backup. Only afterwards is it clear what was lost.
@@ -413,7 +445,7 @@
 
 - id: fresh-backup
   title: Write a new backup
-  why: The newest backup is the one that you restored. The next recovery should not have to go back to it.
+  why: The newest backup lacks the tasks that Aurora has started since the restore. The next recovery would kill them.
   expect: The counter of successful backups goes up. The answer to the call itself proves nothing.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
   on: { host: "{{ outputs.final.name }}" }
@@ -425,11 +457,15 @@
   idempotent: true
   undo: { unneeded: "another backup does no harm" }
   do:
+    - { serving_leader: {}, register: counted }
     - aurora: { backup: {} }
   gates:
     - vars: { at_least: { scheduler_backup_success: 1 } }
       register: fresh
       say: a backup was written
+    - serving_leader: { more_backups_than: "{{ outputs.counted.backups }}" }
+      say: it is a new one
+      when: { text: "{{ outputs.counted.backups }}", known: true }
 
 - id: as-before
   title: Compare the cluster with how it was
@@ -446,25 +482,13 @@
     - { backups: {}, register: latest }
     - { same_state: { before: replayed, backups: latest }, register: trained }
 
-- id: recovered-leader
-  title: Wait for a leader that can write a backup
-  why: The newest backup is from before this recovery. The next one should not have to go back to it.
-  expect: One scheduler is active. If none is, the last page says what to do.
-  by_hand: aurora_admin get_scheduler {{ cluster.name }}
-  when: { all: [ends_recovered, quorum_has_state, { not: logs_conflict }] }
-  danger: reads
-  may_skip: true
-  timeout: 120s
-  do:
-    - { serving_leader: {}, register: recovered }
-
 - id: recovered-backup
   title: Write a backup of the recovered state
   why: The next recovery then starts from here.
   expect: The counter of successful backups goes up.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
   on: { host: "{{ outputs.recovered.name }}" }
-  when: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }
+  when: { all: [ends_recovered, can_write_backup] }
   danger: changes
   confirm: key
   with: start-normal

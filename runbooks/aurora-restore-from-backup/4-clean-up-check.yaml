@@ -56,7 +56,7 @@
   when:
     all:
       - { not: runs_to_the_end }
-      - { any: [{ text: "{{ session.no_way_back }}", is: ["yes"] }, { text: "{{ outputs.unknown.kills }}", known: true }] }
+      - { any: [has_committed, { text: "{{ outputs.unknown.kills }}", known: true }] }
       - has_leader
   danger: reads
   may_skip: true

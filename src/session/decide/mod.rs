@@ -128,7 +128,7 @@ pub(super) type DecideResult = Result<(), Refusal>;
 
 /// The future state, and the events and effects that lead to it.
 pub(super) struct DecisionDraft<'a> {
-    /// The state before the command. Only its runbook is used, which never changes.
+    /// The state before the command.
     before: &'a State,
     pub(super) state: State,
     pub(super) now: Stamp,

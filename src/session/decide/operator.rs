@@ -18,7 +18,7 @@ use crate::{
     },
 };
 use runbook::model::{
-    Confirm, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target,
+    Confirm, Danger, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target,
 };
 use text::words::count;
 
@@ -610,10 +610,30 @@ impl DecisionDraft<'_> {
         self.emit(Event::Abandoned {
             reason: reason.to_owned(),
         })?;
+        self.end_needless_waits()?;
         for attempt in interrupted {
             self.push_effect(crate::Effect::Interrupt(attempt));
         }
         // Without this, nothing could be undone.
         self.emit_unless(!self.state.is_paused, Event::Continued)
+    }
+
+    /// The clean-up goes on after an abort, but without the checks whose condition the abort has made false.
+    fn end_needless_waits(&mut self) -> DecideResult {
+        for (step, phase, model) in self.before.steps_with_phases() {
+            let context = RenderContext::local(&self.state);
+            if let Some(when) = &model.when
+                && phase.always
+                && model.danger == Danger::Reads
+                && matches!(step.status, StepStatus::Ready | StepStatus::Active)
+                && !step.rows.iter().any(|row| row.status.has_open_attempt())
+                && RenderContext::local(self.before).is_true(when)
+                && context.applies_if_known(Some(when)) == Some(false)
+            {
+                let (step, why) = (step.id.clone(), context.why_false(when));
+                self.emit(Event::StepNotNeeded { step, why })?;
+            }
+        }
+        Ok(())
     }
 }

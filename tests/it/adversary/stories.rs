@@ -289,3 +289,21 @@ fn the_backup_is_staged_again_if_the_leader_dies_before_the_commit() {
         assert_eq!(walk.sim.events.iter().filter(staged).count(), 2);
     });
 }
+
+#[test]
+fn the_restored_state_has_a_backup_during_the_wait_and_an_abort_ends_that_wait() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        let leader = walk.sim.world.leader.unwrap();
+        walk.reach(&text, "reconciled");
+        assert!(walk.has_started("first-backup"));
+        assert!(
+            leader != 0 && walk.sim.world.machines[leader].has_backup,
+            "the copy stays"
+        );
+        walk.abandon();
+        assert_eq!(walk.sim.current().as_deref(), Some("all-run"));
+        walk.end_with(&text, Exit::Abandoned);
+    });
+}

@@ -61,7 +61,10 @@ fn a_successful_run_leaves_nothing_to_undo() {
         .iter()
         .filter(|entry| matches!(entry.status, UndoStatus::Settled { .. }))
         .count();
-    assert_eq!(settled, 7, "three holds, three logs and what was staged");
+    assert_eq!(
+        settled, 8,
+        "three holds, three logs, the copied backup and what was staged"
+    );
     let restored = sim
         .done
         .iter()
