@@ -125,7 +125,15 @@
     # Puppet or Chef may initialize a blank log there at once.
     - replica: { blank: true }
       say: no old data is left in the log's directory
-  watch: { isolation: { running: {} }, stops: scheduler, until: commit }
+  watch:
+    isolation: { running: {} }
+    stops: scheduler
+    until: commit
+    on_leave:
+      block: hold
+      risk: >-
+        The logs are empty. If Puppet or a colleague starts the schedulers with their usual flags, Aurora forgets every job,
+        and all running tasks are orphaned.
   on_return: >-
     Its scheduler must not run with its old log. Stop it if it runs, and rename that log;
     do not initialize a new one. Without a log, the scheduler copies it from the others:

@@ -9,6 +9,7 @@ macro_rules! tell {
     };
 }
 
+mod absence;
 pub mod appearance;
 pub mod cluster_identity;
 pub mod cluster_locks;

@@ -444,6 +444,11 @@ async fn run_engine(
         print_notices(hosts.remove_session_files(&id).await);
     }
     let final_state = running.state();
+    if is_driver && exit.is_some() {
+        print_notices(Vec::from_iter(
+            final_state.describe_absence().map(text::clean::line),
+        ));
+    }
     drop(running.handle);
     // The engine ends when the session was left. Actions that it still waits for have an unknown result.
     drop(timeout(Duration::from_secs(1), engine).await);

@@ -57,6 +57,14 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
             Some(final_exit(&state))
         }
         TuiExit::InventoryChanged => None,
+        TuiExit::SecureAndLeave => {
+            drop(
+                running
+                    .until_signal(crate::absence::secure(&running.handle))
+                    .await,
+            );
+            Some(running.leave("the engineer left").await)
+        }
         TuiExit::Over | TuiExit::Left => {
             if let Some(changes) = crate::sessions::remaining_changes(&state) {
                 tell!("{changes}");

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     kind::{Command, Kind},
-    overview::{Branch, HostColumn, OfferedAction, OutlineSection},
+    overview::{Branch, HostColumn, OfferedAction, OnLeave, OutlineSection},
     raw,
     text::Text,
 };
@@ -568,6 +568,8 @@ pub struct Watch {
     pub when: Option<Condition>,
     /// The id of a later step. The watch ends when that step is over, or after an abort.
     pub until: StepId,
+    /// With `stops`: what replaces the watch if the engineer leaves.
+    pub on_leave: Option<OnLeave>,
 }
 
 /// How a step is undone.

@@ -347,6 +347,8 @@ impl<'a> NameChecker<'a, '_> {
                 self.check_service(service, &path.key("stops"));
             }
             self.later_step(position, &watch.until.0, &path.key("until"));
+            let risk = watch.on_leave.as_ref().map(|on_leave| &on_leave.risk);
+            self.check_texts(risk, &path.key("on_leave").key("risk"), &scope);
         }
         for (path, action) in path.list("undo", step.undo.actions()) {
             self.check_kind(&action.kind, &path, &scope);

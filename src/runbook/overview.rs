@@ -15,6 +15,17 @@ use crate::{
     text::Text,
 };
 
+/// Leaving then recommends stopping the service and blocking its start. The block lasts until the session starts the
+/// service again, or undoes its changes.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OnLeave {
+    /// The id of a step with `service: { hold: … }`. That action blocks the start.
+    pub block: StepId,
+    /// What can happen while nobody watches.
+    pub risk: Text,
+}
+
 /// A phase as people see it, with its items in the wizard's checklist.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -151,6 +162,17 @@ impl Checker<'_> {
         let root = DocPath::root();
         for (path, branch) in root.list("branches", &runbook.branches) {
             self.require_literal(&branch.say, &path.key("say"));
+        }
+        for (path, step) in steps_with_paths(runbook) {
+            if let Some(watch) = &step.watch
+                && let Some(OnLeave { block, .. }) = &watch.on_leave
+                && !(watch.stops.is_some()
+                    && runbook
+                        .step(block)
+                        .is_some_and(|block| block.action_kinds().any(Kind::blocks_start)))
+            {
+                self.error(&path.key("watch").key("on_leave"), "`on_leave` needs `stops`, and in `block` the id of a step with `service: { hold: … }`");
+            }
         }
         let sections = root.list("outline", &runbook.outline);
         let items: Vec<_> = sections

@@ -20,7 +20,8 @@ use crate::{
 const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches host_columns consequences/*/text checks/*/*/say phases/*/title";
 /// The same for a step.
 const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_hand_when decision on_return abandon outcome ends/outcome \
-                             checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded";
+                             checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded \
+                             watch/on_leave/risk";
 /// The same for a question.
 const SHOWN_IN_INPUT: &str =
     "title help show preview_from choices/*/shown choices/*/means choices/*/details";

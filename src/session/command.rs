@@ -131,6 +131,8 @@ pub enum Command {
     Pause,
     /// Continue after a pause.
     Continue,
+    /// Before leaving: pause, block the start of the watched service, and stop it.
+    Secure,
     /// The process ends, and the session can be resumed.
     Leave { why: String },
     /// Another process resumes the session.

@@ -15,6 +15,7 @@
 //! An event that does not fit the state is an [`ApplyError`], for example after someone has edited the journal. No
 //! event is ever skipped.
 
+mod absence;
 mod agreed;
 mod answer;
 mod apply;

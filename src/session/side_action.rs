@@ -1,5 +1,5 @@
 //! Actions beside the steps, one at a time on each host. One is the offer of a waiting step. The other stops a service
-//! that must not run: somebody has started it, its excluded host is back, or a watch has failed.
+//! that must not run: somebody has started it, its excluded host is back, a watch has failed, or the engineer leaves.
 //!
 //! The cleanup starts the services of included hosts, and the repairs of an excluded host end with its start. So this
 //! stop has no undo. If its result is lost, the checks that asked for it still tell whether the service runs.
@@ -102,6 +102,7 @@ impl State {
         if let Some(step) = step.as_ref().filter(|_| kind.stopped_service().is_some()) {
             self.count_answer(step, Some(Failure::ServiceRuns(host.clone())));
         }
+        self.absence_block_started(host, kind);
         self.side_actions.retain(|action| &action.host != host);
         self.side_actions.push(SideAction {
             attempt,
@@ -122,6 +123,8 @@ impl State {
                 .and_then(|step| self.session.runbook.step(step)?.offer.as_ref());
             self.has_taken_offer |=
                 succeeded && offer.is_some_and(|offer| offer.kind.name() == action.kind.name());
+            self.blocked_hosts
+                .extend((succeeded && action.kind.blocks_start()).then(|| host.clone()));
             let seen = seen.to_owned();
             action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
         }
@@ -195,6 +198,9 @@ impl DecisionDraft<'_> {
             succeeded,
             seen: seen.clone(),
         })?;
+        if kind.blocks_start() {
+            return self.stop_after_block(&host);
+        }
         if succeeded && self.state.favours().any(|favour| favour.kind == kind) {
             let doubts = self
                 .state

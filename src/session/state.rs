@@ -78,6 +78,8 @@ pub struct State {
     pub has_taken_offer: bool,
     /// Hosts whose service manager could not block a start, each with the step that tried it.
     pub unenforced_blocks: Vec<(HostName, StepId)>,
+    /// Hosts on which this session has blocked a start, and has not begun to unblock it.
+    pub(super) blocked_hosts: BTreeSet<HostName>,
     pub step_times: crate::step_times::StepTimes,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
@@ -399,6 +401,8 @@ pub struct UndoEntry {
     pub is_partial: bool,
     /// True if no step makes it final.
     pub is_temporary: bool,
+    /// True for the block of an engineer who left. The next step that starts the service undoes it.
+    pub ends_at_start: bool,
     /// True once someone has started to undo it. It is then unknown how much of the change is left.
     pub undo_started: bool,
     /// True if its action has failed, so that there may be nothing to undo.

@@ -89,6 +89,7 @@ impl State {
             kind,
             is_partial: false,
             is_temporary: false,
+            ends_at_start: false,
             undo_started: false,
             has_failed: false,
             status: UndoStatus::Open,

@@ -61,6 +61,8 @@ pub enum TuiExit {
     Left,
     /// The caller has to resume the session at once, with the corrected inventory.
     InventoryChanged,
+    /// The caller has to send [`Command::Secure`], and then leave.
+    SecureAndLeave,
     /// The session is over.
     Over,
     /// The terminal is gone. The process should exit without waiting for the threads that read it.
@@ -558,6 +560,7 @@ impl App {
         self.exit = Some(match (over, self.ui.has_new_inventory) {
             (true, _) => TuiExit::Over,
             (false, true) => TuiExit::InventoryChanged,
+            (false, false) if self.ui.secures_first => TuiExit::SecureAndLeave,
             (false, false) => TuiExit::Left,
         });
     }

@@ -285,7 +285,7 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::Copy => crate::instructions::copy(situation, ui),
         Intent::SkipSection => dialog::SkipSection::open(situation, ui),
         Intent::Leave if state.is_over() => ui.requests.push(UiRequest::Exit),
-        Intent::Leave => ui.open_dialog(dialog::Leave),
+        Intent::Leave => ui.open_dialog(dialog::Leave::new(situation)),
         Intent::Run | Intent::Activate if crate::instructions::read_on(situation, ui) => {}
         Intent::Run => step_keys::run(situation, ui),
         Intent::Activate => step_keys::activate(situation, ui),
@@ -337,7 +337,7 @@ pub fn leave_when_idle(situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
         ui.show_message(messages::LEAVING);
         ui.send(Command::Pause);
-    } else if situation.state.is_over() || !situation.is_writing() {
+    } else if situation.state.is_over() || !situation.is_writing() || ui.secures_first {
         ui.requests.push(UiRequest::Exit);
     } else {
         let why = "the engineer left".to_owned();
@@ -356,7 +356,7 @@ fn handle_interrupt(situation: Situation<'_>, ui: &mut UiState, read_at: Duratio
         }
         _ => {
             ui.output = None;
-            ui.open_dialog(dialog::Leave);
+            ui.open_dialog(dialog::Leave::new(situation));
         }
     }
 }

@@ -65,6 +65,8 @@ pub struct UiState {
     pub message: Option<String>,
     /// True once the engineer has asked to leave when no action runs.
     pub is_leaving: bool,
+    /// True if the caller has to stop and block the service after the wizard has ended.
+    pub secures_first: bool,
     /// True once a corrected inventory is accepted: the caller resumes the session with it after the wizard has ended.
     pub has_new_inventory: bool,
 

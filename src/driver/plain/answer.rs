@@ -65,6 +65,7 @@ pub enum ParsedInput {
     /// The engineer does not confirm; the question stays open.
     Declined,
     Leave,
+    SecureAndLeave,
 }
 
 /// Interprets a line.
@@ -204,7 +205,14 @@ fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
     let reason = rest.trim().to_owned();
     match word {
         "help" | "?" => ParsedInput::Help(Activity::Keys, HELP.to_owned()),
-        "leave" | "q" | "quit" => ParsedInput::Leave,
+        "leave" | "q" | "quit" => match (state.securing(), reason.as_str()) {
+            (None, _) | (_, "now") => ParsedInput::Leave,
+            (_, "stopped") => ParsedInput::SecureAndLeave,
+            (Some(securing), _) => print(format!(
+                "{}\n:leave stopped   first {securing} (recommended)\n:leave now       leave everything as it is",
+                state.describe_absence().unwrap_or_default()
+            )),
+        },
         "u" | "undo" | "changes" => print(undo_text(state)),
         "B" | "brief" => print(question::brief(state, now).trim_end()),
         "t" | "table" => ParsedInput::Help(Activity::Table, tables_text(state)),

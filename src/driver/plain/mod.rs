@@ -341,6 +341,10 @@ impl Dialogue {
                 );
             }
             ParsedInput::Leave => return Some("the engineer left"),
+            ParsedInput::SecureAndLeave => {
+                crate::absence::secure(&self.handle).await;
+                return Some("the engineer left");
+            }
             _ if is_early => {
                 self.print("! that line came before the question: read it, then answer again");
                 return None;

@@ -221,6 +221,16 @@ impl Kind {
         matches!(self.role(), Some(Role::Starts(_)))
     }
 
+    pub fn blocks_start(&self) -> bool {
+        matches!(
+            self.role(),
+            Some(Role::Blocks {
+                is_release: false,
+                ..
+            })
+        )
+    }
+
     /// Returns the service that it stops.
     pub fn stopped_service(&self) -> Option<&Text> {
         match self.role()? {

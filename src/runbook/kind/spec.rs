@@ -218,6 +218,7 @@ pub enum Role<'a> {
     /// Blocks or unblocks the start of a service.
     Blocks {
         service: &'a Text,
+        is_release: bool,
         outlasts_session: bool,
     },
     /// Passes only if a process of the service runs.

@@ -12,7 +12,7 @@ use crate::{
     old_journals::{cause_in, replaced_path_in},
     state::{Attempt, RowStatus, State, UndoStatus},
 };
-use runbook::model::{HostName, Register, StepId};
+use runbook::model::{HostName, Register, Step, StepId};
 
 impl State {
     pub(super) fn attempt_started(&mut self, event: &Event, at: Stamp) -> ApplyResult {
@@ -34,9 +34,12 @@ impl State {
             return Err(ApplyError::Attempt(*attempt));
         }
         let row_host = match undoes {
-            Some(_) => self.first_row_host(step)?,
-            None => host.clone(),
+            Some(_) if self.runbook_step(step).is_none_or(Step::runs_undo) => {
+                self.first_row_host(step)?
+            }
+            _ => host.clone(),
         };
+        self.block_may_end(host, kind);
         self.count_retry(step, &row_host);
         let row = self.row_mut(step, &row_host)?;
         if !matches!(row.status, RowStatus::Waiting | RowStatus::Stopped { .. }) {
@@ -183,6 +186,8 @@ impl State {
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
         }
+        self.blocked_hosts
+            .extend(attempt.kind.blocks_start().then(|| attempt.host.clone()));
         // A later block does not clear this, because its result may be lost.
         if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role()
             && (report.outputs.get(crate::ENFORCED_OUTPUT) == Some(&Value::Bool(false))

@@ -81,6 +81,7 @@ impl State {
             side_actions: Vec::new(),
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),
+            blocked_hosts: std::collections::BTreeSet::new(),
             step_times: crate::step_times::StepTimes::default(),
             resumed_at: None,
             // Numbers are those of the journal.

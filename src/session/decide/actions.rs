@@ -51,6 +51,17 @@ impl DecisionDraft<'_> {
         if !action.kind.is_read_only() && self.state.waits_for_returned_host(id) {
             return Ok(());
         }
+        if let Some(block) = self
+            .state
+            .absence_block(host)
+            .filter(|_| model.starts_service())
+        {
+            // The step's guards expect that the block is gone.
+            let request = self.new_request(model, host, block.kind.clone());
+            self.record_start(&request, next, Some(block.id), None, None)?;
+            self.push_effect(Effect::Attempt(request));
+            return Ok(());
+        }
         if action.kind.is_undo() {
             let newest = self.state.open_changes().next().cloned();
             return match newest {
@@ -301,7 +312,7 @@ impl DecisionDraft<'_> {
     }
 
     /// Renders an action or a check for a host. A missing value is a refusal that names the step.
-    pub(super) fn render_kind(
+    pub(crate) fn render_kind(
         &self,
         step: &StepId,
         host: &HostName,

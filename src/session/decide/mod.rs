@@ -255,6 +255,7 @@ impl<'a> DecisionDraft<'a> {
             Command::Abandon { reason } => self.abandon(reason),
             Command::Pause => self.emit_unless(self.state.is_paused, Event::Paused),
             Command::Continue => self.emit_unless(!self.state.is_paused, Event::Continued),
+            Command::Secure => self.secure(),
             Command::Leave { why } => self.emit(Event::Left { why: why.clone() }),
             Command::ExcludeHost { host, reason } => self.exclude_host(host, reason),
             Command::IncludeHost { host, reason } => self.include_host(host, reason),

@@ -17,7 +17,7 @@ const WATCH_EVERY_MS: u64 = 2_000;
 
 impl State {
     /// The watch of a step, from its first end until the step that the watch names is over.
-    fn open_watch<'a>(&self, model: &'a Step) -> Option<&'a Watch> {
+    pub(crate) fn open_watch<'a>(&self, model: &'a Step) -> Option<&'a Watch> {
         let (watch, step) = (model.watch.as_ref()?, self.step(&model.id)?);
         let has_begun = step.is_done() || step.reopen_reason.is_some();
         (has_begun

@@ -4,7 +4,9 @@ use super::{DialogContent, DialogOptions};
 use crate::{
     doc::Doc,
     handlers::{self, Situation},
+    keymap::KeyContext,
     messages,
+    model::PageItem,
     theme::TextRole,
     ui_state::UiState,
     view::Scene,
@@ -15,17 +17,43 @@ use runbook::plan;
 use session::State;
 
 #[derive(Clone)]
-pub struct Leave;
+pub struct Leave {
+    /// What to do first, if leaving is not safe.
+    securing: Option<String>,
+    selected: usize,
+}
+
+impl Leave {
+    pub fn new(situation: Situation<'_>) -> Self {
+        Self {
+            securing: situation
+                .state
+                .securing()
+                .filter(|_| situation.is_writing()),
+            selected: 0,
+        }
+    }
+}
 
 impl DialogContent for Leave {
     fn options(&self) -> DialogOptions {
+        let options = DialogOptions::confirm("leave");
         DialogOptions {
-            delays_steps: false,
-            ..DialogOptions::confirm("leave")
+            delays_steps: self.securing.is_some(),
+            context: self
+                .securing
+                .as_ref()
+                .map_or(options.context, |_| KeyContext::Choose),
+            ..options
         }
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
+        *doc = Doc::with_selection(
+            doc.theme,
+            doc.width,
+            Some(PageItem::ListEntry(self.selected)),
+        );
         let text = if scene.situation.is_writing() {
             &consequences(scene.state())
         } else {
@@ -34,10 +62,32 @@ impl DialogContent for Leave {
         for line in wrap(text, usize::from(u16::MAX)) {
             doc.text(TextRole::Plain, &line);
         }
+        if let Some(securing) = &self.securing {
+            doc.gap();
+            let answers = [
+                format!("First {securing} (recommended)"),
+                "Leave everything as it is".to_owned(),
+            ];
+            for (index, answer) in answers.iter().enumerate() {
+                let number = format!("{}  ", index + 1);
+                doc.item(
+                    PageItem::ListEntry(index),
+                    TextRole::Plain,
+                    &number,
+                    TextRole::Strong,
+                    answer,
+                );
+            }
+        }
         "Leave?".to_owned()
     }
 
+    fn list_selection(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
+        self.securing.as_ref().map(|_| (&mut self.selected, 2))
+    }
+
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        ui.secures_first = self.securing.is_some() && self.selected == 0;
         handlers::leave_when_idle(situation, ui);
     }
 }
@@ -45,10 +95,8 @@ impl DialogContent for Leave {
 /// Describes what happens to the running actions and to the cluster if you leave now.
 fn consequences(state: &State) -> String {
     let down = state.describe_downtime();
-    let mut lines = Vec::from_iter(
-        down.as_ref()
-            .map(|down| format!("{down}. It stays down until you resume this session.")),
-    );
+    let mut lines = Vec::from_iter(down.as_ref().map(|down| format!("{down}.")));
+    lines.extend(state.describe_absence());
     let running = state
         .attempts
         .values()

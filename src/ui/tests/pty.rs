@@ -114,7 +114,7 @@ fn child() {
     }
     let end = run(handle, options);
     let code = match end {
-        Ok(TuiExit::Left | TuiExit::InventoryChanged) => 40,
+        Ok(TuiExit::Left | TuiExit::InventoryChanged | TuiExit::SecureAndLeave) => 40,
         Ok(TuiExit::Over) => 41,
         Ok(TuiExit::TerminalLost) => 42,
         Err(_) => 43,

@@ -25,7 +25,7 @@ impl Simulation<'_> {
         })
     }
 
-    fn wait_for_the_watch(&mut self) {
+    pub(super) fn wait_for_the_watch(&mut self) {
         let end = self.sim.now.mono_ms + WATCH_MS;
         while self.sim.now.mono_ms < end && self.run_next() {}
     }

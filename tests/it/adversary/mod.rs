@@ -10,6 +10,7 @@
 //!
 //! A new kind, or a new use of one, fails these tests and is named: add it to `looks` or `acts`.
 
+mod absence;
 mod acts;
 mod best_answer;
 mod by_hand;

@@ -86,7 +86,7 @@ impl Simulation<'_> {
         lines[lines.len().saturating_sub(5)..].join("\n")
     }
 
-    fn abandon(&mut self) {
+    pub fn abandon(&mut self) {
         let reason = "not today".to_owned();
         self.try_command(&Command::Abandon { reason }).unwrap();
     }

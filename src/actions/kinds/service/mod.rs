@@ -283,10 +283,12 @@ impl Spec for Service {
             Self::Stop(_) | Self::StopUnwatched(_) | Self::Kill { .. } => Role::Stops(service),
             Self::Hold { stays, .. } => Role::Blocks {
                 service,
+                is_release: false,
                 outlasts_session: *stays,
             },
             Self::Release { .. } => Role::Blocks {
                 service,
+                is_release: true,
                 outlasts_session: false,
             },
             _ => return None,

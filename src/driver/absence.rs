@@ -1,0 +1,41 @@
+//! Stops and blocks a watched service before the engineer leaves.
+
+use engine::{EngineHandle, WriteAccess};
+use session::Command;
+
+/// A watch can start an action of its own just before the command arrives.
+const TRIES_MAX: usize = 3;
+
+pub async fn secure(handle: &EngineHandle) {
+    let Some(what) = handle.snapshots.borrow().state.securing() else {
+        return;
+    };
+    tell!("Before you leave, Firstlight will {what} …");
+    drop(handle.send(Command::Pause).await);
+    for _ in 0..TRIES_MAX {
+        wait_until_idle(handle).await;
+        match handle.send(Command::Secure).await {
+            Ok(_) => return print_results(handle).await,
+            Err(refusal) => tell!("{refusal}"),
+        }
+    }
+}
+
+async fn print_results(handle: &EngineHandle) {
+    wait_until_idle(handle).await;
+    for action in &handle.snapshots.borrow().state.side_actions {
+        match &action.result {
+            Some(Ok(_)) => tell!("  {}: stopped", action.host),
+            Some(Err(why)) => tell!("  {}: NOT STOPPED: {}", action.host, text::clean::line(why)),
+            None => {}
+        }
+    }
+}
+
+/// Every action has a time limit.
+async fn wait_until_idle(handle: &EngineHandle) {
+    let mut snapshots = handle.snapshots.clone();
+    let idle = snapshots
+        .wait_for(|snapshot| !snapshot.state.is_busy() || snapshot.access != WriteAccess::Writable);
+    drop(idle.await);
+}

@@ -1,0 +1,128 @@
+//! The engineer leaves while the empty logs can vote.
+
+use ratatui::crossterm::event::KeyCode;
+
+use super::{
+    cluster::TASKS_IN_BACKUP,
+    log::ModelContent::Damaged,
+    stories::{answers, power_off},
+    walk::Simulation,
+};
+use crate::session::{
+    aurora_runbook,
+    sim::{Healthy, INVENTORY, Sim},
+};
+use driver::{
+    exit::Exit,
+    plain::{ParsedInput, parse_line},
+};
+use practice::Scenario;
+use runbook::Mode;
+use session::Command;
+use ui::ScriptedWizard;
+
+const COMMANDS: &str = "start: [start], stop: [stop], status: [status]";
+const SYSTEMD: &str = "manager: systemd, unit: aurora";
+
+fn at_the_commit(service: &str, tell: impl FnOnce(&mut Simulation, &str)) {
+    let start = Sim::over(
+        &INVENTORY.replace(COMMANDS, service),
+        aurora_runbook(),
+        Mode::Recovery,
+        Healthy,
+    );
+    let mut walk = Simulation::over(
+        [Some(Damaged); 3],
+        &start,
+        fastrand::Rng::with_seed(1),
+        true,
+    );
+    walk.steady = true;
+    let text = answers(Scenario::CorruptLog);
+    walk.reach(&text, "commit");
+    tell(&mut walk, &text);
+}
+
+impl Simulation<'_> {
+    /// Returns what the engineer reads at the end.
+    pub(super) fn secure(&mut self) -> String {
+        self.send_command(&Command::Secure);
+        while self.sim.state.is_busy() && self.run_next() {}
+        self.sim.state.describe_absence().unwrap_or_default()
+    }
+
+    fn blocked_schedulers(&self) -> usize {
+        let machines = self.sim.world.machines.iter();
+        machines
+            .filter(|one| one.start_blocked_by.is_some() && one.process.is_none())
+            .count()
+    }
+}
+
+#[test]
+fn both_front_ends_recommend_stopping_the_schedulers_first() {
+    at_the_commit(SYSTEMD, |walk, _| {
+        let mut wizard = ScriptedWizard::default();
+        wizard.press(walk, &[KeyCode::Esc, KeyCode::Char('q')]);
+        let ParsedInput::Print(lines) = parse_line(&walk.sim.state, None, ":leave", walk.sim.now)
+        else {
+            panic!("line mode leaves without a warning");
+        };
+        for shown in [wizard.screen(walk), lines] {
+            assert!(
+                shown.contains("stop every scheduler, and block its start (recommended)"),
+                "{shown}"
+            );
+            assert!(
+                shown.contains("NOT SAFE") && !shown.contains("stays down"),
+                "{shown}"
+            );
+        }
+    });
+}
+
+#[test]
+fn only_a_block_that_holds_is_a_promise() {
+    for (service, holds) in [
+        (SYSTEMD, true),
+        ("manager: runit, unit: /etc/service/aurora", false),
+        (COMMANDS, false),
+    ] {
+        at_the_commit(service, |walk, _| {
+            let said = walk.secure();
+            assert_eq!(
+                (said.contains("stays down"), said.contains("NOT SAFE")),
+                (holds, !holds),
+                "{service}: {said}"
+            );
+        });
+    }
+    at_the_commit(SYSTEMD, |walk, _| {
+        power_off(&mut walk.sim.world, 1);
+        assert!(walk.secure().contains("nothing prevents a start on s2."));
+    });
+}
+
+#[test]
+fn the_block_lasts_until_the_resumed_session_starts_the_schedulers() {
+    at_the_commit(SYSTEMD, |walk, text| {
+        walk.secure();
+        walk.kill_and_resume();
+        walk.wait_for_the_watch();
+        assert_eq!(walk.blocked_schedulers(), 3);
+        walk.end_with(text, Exit::Done);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
+        assert_eq!(walk.sim.state.open_change_count(), 0);
+    });
+}
+
+#[test]
+fn an_abort_removes_the_block() {
+    at_the_commit(SYSTEMD, |walk, text| {
+        walk.secure();
+        walk.kill_and_resume();
+        walk.abandon();
+        walk.reach(text, "logs-at-rest");
+        assert_eq!(walk.blocked_schedulers(), 0);
+    });
+}
