@@ -20,6 +20,7 @@ phases:
     steps:
       - include: aurora-restore-from-backup/1-prepare-diagnose.yaml
       - include: aurora-restore-from-backup/1-prepare-choose.yaml
+      - include: common/configuration-management.yaml
   - id: prepare
     title: Stop
     steps:
@@ -150,6 +151,7 @@ conditions:
     any: [{ text: "{{ outputs.last.start_loses }}", is: ["yes"] }, { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }]
   has_committed: { text: "{{ session.no_way_back }}", is: ["yes"] }
   can_write_backup: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }
+  has_fresh_backup: { text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
   has_leader: { text: "{{ outputs.leads.name }}", known: true }
 
 # Every action and check of a kind has these keys. `firstlight plan` shows each one in full.
@@ -160,6 +162,7 @@ defaults:
     committed: { among: schedulers, path_var: log_dir, quorum: "{{ cluster.quorum }}" }
   backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
   chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}" }
+  config_management: { among: schedulers }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
   flags: { service: scheduler, file: { file: "{{ host.flags_file }}" }, running: { url: "{{ host.api_url }}" } }
   impact: { master: "{{ cluster.master_url }}" }
@@ -234,6 +237,7 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
+  - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
   - { when: has_zookeeper, say: the cluster uses ZooKeeper }
   - { when: has_firewall, say: the inventory has a firewall }
   - { when: never_reconciles, say: Aurora is older than 0.9 }
@@ -284,7 +288,7 @@ branches:
   - { when: ends_recovered, say: the cluster was recovered without a commit }
   - { when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }, say: a scheduler leads }
   - { when: can_write_backup, say: a scheduler is active }
-  - { when: { not: { text: "{{ outputs.fresh.scheduler_backup_success }}", is: [""] } }, say: a new backup was written }
+  - { when: has_fresh_backup, say: a new backup was written }
   - { when: { not: repairs_log }, say: you did not choose to repair it }
   - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
   - { when: { text: "{{ outputs.begin.sure }}", is: ["no"] }, say: the end of an old log is unknown }

@@ -26,6 +26,7 @@ conditions:
   list-in-manifest: { text: "{{ outputs.lost.list }}", is: manifest }
 
 defaults:
+  config_management: { among: members }
   edit: { file: "{{ outputs.settings.file }}" }
 
 outline:
@@ -45,6 +46,7 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
+  - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
   - when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
     say: the hosts have API servers of Kubernetes
   - { when: list-elsewhere, say: Firstlight cannot edit the list of members }
@@ -135,6 +137,8 @@ phases:
           - etcd_replace: { possible: { among: members, host: "{{ inputs.lost }}" } }
             register: names
 
+      - include: common/configuration-management.yaml
+
   - id: replace
     title: Replace
     steps:
@@ -146,7 +150,11 @@ phases:
         on: { host: "{{ inputs.lost }}" }
         decision:
           headline: Replace {{ inputs.lost }}
-          means: Firstlight stops it if it runs, removes it from the cluster, and adds it again. It copies all data from the others.
+          means: >-
+            Firstlight stops it if it runs, removes it from the cluster, and adds it again. It copies all data from the others.
+            {{ outputs.management.hint }}
+          evidence: [{ step: pause-management, as: tools }]
+        if_reverted: "{{ outputs.management.if_reverted }}"
         danger: changes
         confirm: { type: "replace {{ inputs.lost }}" }
         idempotent: true

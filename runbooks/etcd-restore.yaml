@@ -47,6 +47,9 @@ conditions:
       - { text: "{{ outputs.marks.marked }}", is: "0" }
   can-choose: { text: "{{ outputs.early.can_choose }}", is: "yes" }
 
+defaults:
+  config_management: { among: members }
+
 outline:
   - title: Prepare
     items:
@@ -70,6 +73,7 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
+  - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
   - { when: in-a-container, say: etcd runs in a container }
   - { when: has-api-servers, say: the hosts have API servers of Kubernetes }
   - { when: can-choose, say: the files can be compared before the stop }
@@ -297,6 +301,8 @@ phases:
         do:
           - etcd_restore: { room: { size: "{{ outputs.seen.size }}" } }
 
+      - include: common/configuration-management.yaml
+
   - id: stop
     title: Stop
     steps:
@@ -310,9 +316,10 @@ phases:
         on: members
         decision:
           headline: Stop every member of {{ cluster.name }}
-          means: Until the restore is finished, nobody can read or write. The old data is renamed and kept.
+          means: Until the restore is finished, nobody can read or write. The old data is renamed and kept. {{ outputs.management.hint }}
           costs: "{{ outputs.diagnosis.warning }}"
-          evidence: [{ step: plan, as: plan }]
+          evidence: [{ step: plan, as: plan }, { step: pause-management, as: tools }]
+        if_reverted: "{{ outputs.management.if_reverted }}"
         danger: changes
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true

@@ -19,8 +19,13 @@
   on: schedulers
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
-    means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again."
-    evidence: [{ step: plan, as: plan }, { step: other-backup, as: plan }, { step: choose-moment, as: plan }]
+    means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again. {{ outputs.management.hint }}"
+    evidence:
+      - { step: plan, as: plan }
+      - { step: other-backup, as: plan }
+      - { step: choose-moment, as: plan }
+      - { step: pause-management, as: tools }
+  if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: { type: "stop {{ cluster.name }}" }
   idempotent: true
@@ -73,6 +78,7 @@
   by_hand: "{{ service.scheduler.hold }}"
   on: schedulers
   when: replaces_log
+  if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
   with: stop-schedulers

@@ -62,6 +62,7 @@
     #   no gc_executor_path
     # A scheduler does not start if a flag is given twice.
   on: schedulers
+  if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
   with: stop-schedulers
@@ -185,6 +186,7 @@
     {{ service.scheduler.hold }}
   on: schedulers
   when: replaces_log
+  if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
   with: move-aside

@@ -12,6 +12,7 @@
   by_hand: "{{ service.scheduler.stop }}"
   on: schedulers
   when: has_changed
+  if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
   with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
@@ -332,7 +333,7 @@
   when: runs_to_the_end
   danger: reads
   # Another scheduler may become leader during the wait for the first implicit reconciliation.
-  holds_until: fresh-backup
+  holds_until: second-backup
   gates:
     - leader: {}
       register: final
@@ -370,7 +371,7 @@
   do:
     - { serving_leader: {}, register: recovered }
 
-- id: first-backup
+- id: fresh-backup
   title: Write a backup of the restored state
   why: If the log is lost again during the wait, the newest backup must not be one from before the restore.
   expect: The counter of successful backups goes up.
@@ -387,7 +388,8 @@
   do:
     - aurora: { backup: {} }
   gates:
-    - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
+    - vars: { at_least: { scheduler_backup_success: 1 } }
+      register: fresh
       say: a backup was written
 
 - id: reconciled
@@ -443,13 +445,13 @@
       stable_for: 8s
       within: 120s
 
-- id: fresh-backup
-  title: Write a new backup
+- id: second-backup
+  title: Write a backup after the reconciliation
   why: The newest backup lacks the tasks that Aurora has started since the restore. The next recovery would kill them.
   expect: The counter of successful backups goes up. The answer to the call itself proves nothing.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
   on: { host: "{{ outputs.final.name }}" }
-  when: runs_to_the_end
+  when: { all: [runs_to_the_end, has_fresh_backup] }
   danger: changes
   confirm: key
   with: start-normal
@@ -460,12 +462,8 @@
     - { serving_leader: {}, register: counted }
     - aurora: { backup: {} }
   gates:
-    - vars: { at_least: { scheduler_backup_success: 1 } }
-      register: fresh
-      say: a backup was written
     - serving_leader: { more_backups_than: "{{ outputs.counted.backups }}" }
-      say: it is a new one
-      when: { text: "{{ outputs.counted.backups }}", known: true }
+      say: a backup was written
 
 - id: as-before
   title: Compare the cluster with how it was
@@ -473,7 +471,7 @@
   expect: The same jobs, tasks, quotas and cron jobs as at the stop, unless someone has changed them since the start.
   by_hand: firstlight backup diff OLD NEW   # the restored backup, and the new one
   on: { host: "{{ outputs.final.name }}" }
-  when: { all: [trains_on_healthy_log, { not: { text: "{{ outputs.fresh.scheduler_backup_success }}", is: [""] } }] }
+  when: { all: [trains_on_healthy_log, has_fresh_backup] }
   danger: reads
   may_skip: true
   timeout: 300s

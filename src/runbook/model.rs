@@ -283,6 +283,14 @@ pub struct Step {
     /// The result for the whole procedure, in a few words, such as `restored from SNAPSHOT`. It is shown with the end
     /// of the session.
     pub outcome: Option<Text>,
+    /// A run with an answers file prints this once the step is done, unless one of its values is unknown.
+    pub warning: Option<Text>,
+    /// Work that is left after the session, once the step is done and all values are known. The last page, the report and
+    /// the closing line have it.
+    pub reminder: Option<Text>,
+    /// The likely cause and its remedy, if something reverts this step's change. From the second time on, repeating the
+    /// step is not recommended.
+    pub if_reverted: Option<Text>,
     /// Ends the procedure early if its condition is true when the step is done.
     pub ends: Option<EarlyEnd>,
     /// True if it may be skipped with a reason.

@@ -373,8 +373,15 @@ impl<'a> NameChecker<'a, '_> {
         scope.row = HostScope::None;
         self.check_texts([&step.why], &path.key("why"), &scope);
         self.check_texts([&step.expect], &path.key("expect"), &scope);
-        self.check_texts(&step.outcome, &path.key("outcome"), &scope);
-        self.check_texts(&step.abandon, &path.key("abandon"), &scope);
+        for (text, key) in [
+            (&step.outcome, "outcome"),
+            (&step.abandon, "abandon"),
+            (&step.warning, "warning"),
+            (&step.reminder, "reminder"),
+            (&step.if_reverted, "if_reverted"),
+        ] {
+            self.check_texts(text, &path.key(key), &scope);
+        }
         if let Some(ends) = &step.ends {
             self.check_condition([&ends.when], &path.key("ends").key("when"), &scope);
             self.check_texts([&ends.outcome], &path.key("ends").key("outcome"), &scope);

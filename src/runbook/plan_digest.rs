@@ -21,7 +21,7 @@ const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches ho
 /// The same for a step.
 const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_hand_when decision on_return abandon outcome ends/outcome \
                              checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded \
-                             watch/on_leave/risk";
+                             watch/on_leave/risk warning reminder if_reverted";
 /// The same for a question.
 const SHOWN_IN_INPUT: &str =
     "title help show preview_from choices/*/shown choices/*/means choices/*/details";

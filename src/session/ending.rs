@@ -12,7 +12,7 @@ pub struct OutcomeParts {
     pub health: Option<String>,
     /// How the session ended, and what it left changed.
     pub result: String,
-    /// What is lost, and what is paused or can lose more.
+    /// What is lost, what is paused or can lose more, and what is left to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub aftermath: Vec<String>,
     /// Excluded hosts that somebody has to repair.
@@ -60,6 +60,14 @@ impl OutcomeParts {
 }
 
 impl State {
+    /// The work that the completed steps leave for afterwards.
+    pub fn reminders(&self) -> Vec<String> {
+        let context = RenderContext::local(self);
+        self.done_models()
+            .filter_map(|model| context.render_if_known(model.reminder.as_ref()))
+            .collect()
+    }
+
     /// The runbook that follows a session that is over, if it has left nothing to undo.
     pub fn next_runbook(&self) -> Option<&str> {
         let Some(EndReason::Early { .. }) = self.end_reason() else {

@@ -79,6 +79,42 @@ impl State {
         }
     }
 
+    /// The steps with `if_reverted` that have to run again.
+    fn reverted_steps(&self) -> impl Iterator<Item = &Step> {
+        self.steps_with_models()
+            .filter(|(step, model)| {
+                model.if_reverted.is_some() && step.reopen_reason.is_some() && !step.is_closed()
+            })
+            .map(|(_, model)| model)
+    }
+
+    /// The runbook's explanation, while a reverted change blocks the session.
+    pub fn revert_cause(&self) -> Option<String> {
+        let is_started =
+            self.unwanted_service().is_some() && self.running_excluded_host().is_none();
+        let stops = self.done_models().filter(|model| {
+            is_started
+                && model
+                    .action_kinds()
+                    .any(|kind| kind.stopped_service().is_some())
+        });
+        let context = super::RenderContext::local(self);
+        self.reverted_steps()
+            .chain(stops)
+            .find_map(|model| context.render_if_known(model.if_reverted.as_ref()))
+    }
+
+    /// Each time can have another host and other words.
+    fn is_reverted_again(&self) -> bool {
+        self.reverted_steps().any(|model| {
+            let answered = self.answered_failures.iter();
+            answered
+                .filter(|(id, failure)| *id == model.id && matches!(failure, Failure::Outdated(_)))
+                .count()
+                > 1
+        })
+    }
+
     /// Says what to find out, if the usual answer to a problem has failed twice in the same way.
     pub(super) fn advice_after_failed_answers(
         &self,
@@ -115,6 +151,9 @@ impl State {
                     ));
                 }
                 (of_row(host)?, 0, question)
+            }
+            ProblemKind::Outdated if self.is_reverted_again() => {
+                return Some("This has happened before, so no answer is recommended. Remove the cause, and then repeat the step.".to_owned());
             }
             ProblemKind::Outdated => (
                 Failure::outdated(step.reopen_reason.as_deref()?),

@@ -51,6 +51,7 @@ impl State {
             texts.push(loss.besides.clone());
             texts.extend(loss.ongoing(self.has_taken_offer));
         }
+        texts.extend(self.reminders());
         let texts = texts.iter().map(|text| text.trim_end_matches('.'));
         texts
             .filter(|text| !text.is_empty())

@@ -100,6 +100,12 @@ impl State {
         (kind, detail): (ProblemKind, String),
         now: Stamp,
     ) -> Problem {
+        let detail = match (&kind, self.revert_cause()) {
+            (ProblemKind::Outdated | ProblemKind::ServiceRuns { .. }, Some(cause)) => {
+                format!("{cause}\n{detail}")
+            }
+            _ => detail,
+        };
         let advice = self.advice_after_failed_answers(step, model, &kind, now);
         let mut remedies = self.remedies(step, model, &kind, now);
         for remedy in &mut remedies {

@@ -215,6 +215,7 @@ impl DecisionDraft<'_> {
         let Some(service) = kind.stopped_service().filter(|_| succeeded) else {
             return Ok(());
         };
+        self.recheck_after_watch(&host)?;
         if self.state.exclusion(&host).is_some() {
             // The stop has waited for the end of the process, and a service manager does not restart what it stopped.
             self.emit(Event::ExcludedHostObserved {

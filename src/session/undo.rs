@@ -224,6 +224,9 @@ fn undo_step(id: &str) -> Step {
         settles: Vec::new(),
         on_return: None,
         outcome: None,
+        warning: None,
+        reminder: None,
+        if_reverted: None,
         ends: None,
         may_skip: false,
     }

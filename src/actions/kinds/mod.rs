@@ -6,6 +6,7 @@
 //! `command`, `possible` and `undo` are part of the runbook language, so their fields are in `runbook::kind`.
 
 pub mod command;
+pub mod config_management;
 pub mod edit;
 pub mod files;
 pub mod firewall;
@@ -92,6 +93,7 @@ kinds! {
     "wait" = Wait in wait: "Wait.",
     "process" = Process in process: "Check whether a service's process runs.",
     "port" = Port in port: "Check whether something accepts connections.",
+    "config_management" = ConfigManagement in config_management: "Look for Puppet, Chef, Salt and ansible-pull.",
     "one_of" = OneOf in one_of: "Check whether one of several checks passes.",
     "tally" = Tally in tally: "Compare the results of an earlier step on all hosts.",
     "possible" = Possible in runbook::kind: "Predict whether later steps would be refused now.",

@@ -119,4 +119,5 @@ runbook::ship! {
     "aurora-restore-from-backup/3-restore-the-backup.yaml",
     "aurora-restore-from-backup/4-clean-up-and-start.yaml",
     "aurora-restore-from-backup/4-clean-up-check.yaml",
+    "common/configuration-management.yaml",
 }

@@ -2,7 +2,7 @@
 
 use super::event_line;
 use crate::output::{print, print_exact};
-use session::{Event, Stamp, State, last_resort_warning};
+use session::{Event, RenderContext, Stamp, State, last_resort_warning};
 use ui::Story;
 
 /// What is printed on standard output.
@@ -53,7 +53,11 @@ impl EventPrinter {
         {
             tell!("firstlight: warning: {warning}");
         }
-        for warning in latest.excluded_entry_warnings(event) {
+        for warning in latest
+            .excluded_entry_warnings(event)
+            .into_iter()
+            .chain(step_warning(latest, event))
+        {
             tell!("firstlight: warning: {warning}");
         }
         drop(match self.format {
@@ -87,6 +91,17 @@ impl EventPrinter {
             self.story.tell(state, at, event)
         }
     }
+}
+
+fn step_warning(state: &State, event: &Event) -> Option<String> {
+    let text = match event {
+        Event::StepDone { step } => &state.runbook_step(step)?.warning,
+        Event::StepReopened { step, .. } => &state.runbook_step(step)?.if_reverted,
+        _ => return None,
+    };
+    RenderContext::local(state)
+        .render_if_known(text.as_ref())
+        .map(text::clean::line)
 }
 
 /// True for the events that a smooth session does not have.

@@ -38,4 +38,5 @@ actions::kinds! {
 runbook::ship! {
     "etcd-restore.yaml",
     "etcd-replace-member.yaml",
+    "common/configuration-management.yaml",
 }

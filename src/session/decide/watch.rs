@@ -58,6 +58,27 @@ impl DecisionDraft<'_> {
         }
     }
 
+    /// After a watch has stopped a service, the page must not go on showing results that are gone.
+    pub(crate) fn recheck_after_watch(&mut self, host: &HostName) -> DecideResult {
+        let watching = self.before.runbook().all_steps().find(|model| {
+            self.state
+                .open_watch(model)
+                .is_some_and(|watch| watch.stops.is_some())
+                && self.state.row(&model.id, host).is_some()
+        });
+        if let Some(model) = watching.filter(|_| {
+            !(self.state.is_paused || self.state.runs_side_action())
+                && self.state.rechecking.is_empty()
+        }) {
+            self.emit(Event::RecheckStarted {
+                step: model.id.clone(),
+                host: host.clone(),
+            })?;
+            self.recheck();
+        }
+        Ok(())
+    }
+
     pub(super) fn watch_checked(
         &mut self,
         step: &StepId,

@@ -111,6 +111,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("to act", losses.to_act.join("; ")),
         line("messages", losses.messages_file.clone().unwrap_or_default()),
         line("watch", summary.watch.clone().unwrap_or_default()),
+        line("to do", summary.reminders.join(" ")),
         line("to create", losses.to_create.clone()),
         line("to deploy", losses.to_deploy()),
         line("overridden", join_first_few(failed.collect())),

@@ -93,6 +93,9 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         page.text(
             strong("The session is over.").plain(format!(" {}.", capitalized(&summary.ending))),
         );
+        for reminder in &summary.reminders {
+            page.notice(Tone::Warn, strong("To do:").plain(format!(" {reminder}")));
+        }
         if let Some(watch) = &summary.watch {
             page.notice(
                 Tone::Warn,

@@ -91,6 +91,9 @@ pub struct SessionSummary {
     /// The session that followed with another runbook. Only the report has this: it comes from the session's directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub continued_in: Option<String>,
+    /// Work that is left after the end.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reminders: Vec<String>,
     /// The problem that was open when it was aborted.
     #[serde(skip)]
     pub problem_at_abort: Option<String>,
@@ -175,6 +178,7 @@ impl SessionSummary {
             outcome,
             abandoned: None,
             continued_in: None,
+            reminders: if over { state.reminders() } else { Vec::new() },
             problem_at_abort: state.problem_at_abort.clone(),
             is_kept_down: state.describe_downtime().is_some(),
             service,

@@ -204,6 +204,7 @@ fn write_body(
     }
     if let Some(why) = &step.reopen_reason {
         doc.warning("again, because ", why);
+        doc.optional_fact("cause  ", &state.revert_cause().unwrap_or_default());
     } else if let Some(why) = state.why_revisited(model) {
         doc.warning("Check your choice: ", why);
     } else if state.resumed_at.is_some() && state.has_standing_agreement(model) {

@@ -287,6 +287,7 @@ fn write_remarks(state: &State, doc: &mut Doc, step: &StepState) {
     }
     if let Some(why) = &step.reopen_reason {
         doc.warning("again   ", why);
+        doc.optional_fact("cause   ", &state.revert_cause().unwrap_or_default());
     }
     for overridden in state
         .overrides

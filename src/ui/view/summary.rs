@@ -47,6 +47,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     if let Some(problem) = &summary.problem_at_abort {
         doc.warning("problem  ", &format!("at the abort: {problem}"));
     }
+    for reminder in &summary.reminders {
+        doc.warning("to do    ", reminder);
+    }
     if let Some(watch) = &summary.watch {
         doc.warning("watch    ", watch);
     }

@@ -1,6 +1,7 @@
 //! Actions and checks against real processes, real files and a loopback server.
 
 mod commands;
+mod config_management;
 mod copy_dir;
 pub mod firewall;
 pub mod preflight;

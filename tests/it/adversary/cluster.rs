@@ -123,6 +123,7 @@ pub struct Cluster {
     pub hides_zookeeper: bool,
     /// The schedulers refuse the password of the engineer.
     pub refuses_login: bool,
+    pub has_puppet: bool,
     pub leader: Option<usize>,
     pub led_since: u64,
     pub registered: Option<u64>,
@@ -196,6 +197,7 @@ impl Cluster {
             zookeeper: true,
             hides_zookeeper: false,
             refuses_login: false,
+            has_puppet: false,
             leader: None,
             led_since: 0,
             registered: None,

@@ -87,6 +87,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         {
             Report::unknown("ZooKeeper does not answer")
         }
+        Typed::ConfigManagement(_) => super::puppet::search(cluster),
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
         Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
@@ -583,7 +584,7 @@ fn run_check_on_host(
         }
         Typed::Vars(vars) => match open {
             Some(_) => is(vars_fit(vars, leads && registered, swept), "its gauges")
-                .with_outputs(json!({ "reconciliation_implicit_runs": u32::from(swept) })),
+                .with_outputs(json!({ "reconciliation_implicit_runs": u32::from(swept), "scheduler_backup_success": 1 })),
             None => Report::unknown("it does not answer"),
         },
         Typed::Aurora(Aurora::Committed { .. }) => committed(cluster, at),

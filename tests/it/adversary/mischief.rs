@@ -161,7 +161,7 @@ pub fn boot(cluster: &mut Cluster, at: usize) {
 }
 
 /// A service manager starts the scheduler, unless its start is blocked.
-fn supervised(cluster: &mut Cluster, at: usize) {
+pub fn supervised(cluster: &mut Cluster, at: usize) {
     if cluster.machines[at].start_blocked_by.is_none() {
         cluster.start(at);
     }

@@ -25,6 +25,7 @@ mod outcome;
 mod overview;
 mod plans;
 mod problems;
+mod puppet;
 mod resumes;
 mod stories;
 mod walk;

@@ -297,7 +297,7 @@ fn the_restored_state_has_a_backup_during_the_wait_and_an_abort_ends_that_wait()
         walk.reach(&text, "commit");
         let leader = walk.sim.world.leader.unwrap();
         walk.reach(&text, "reconciled");
-        assert!(walk.has_started("first-backup"));
+        assert!(walk.has_started("fresh-backup"));
         assert!(
             leader != 0 && walk.sim.world.machines[leader].has_backup,
             "the copy stays"

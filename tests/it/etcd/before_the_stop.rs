@@ -283,7 +283,9 @@ fn the_old_data_is_put_back_on_request_if_kubernetes_is_not_ready() {
     let answers = drill.answers_for_new_snapshot("m1/data/old.db");
     drill.ctl("m1", &["put", "/orders/after-the-snapshot", "x"]);
     let runbook = drill.cluster().join("etcd-restore.yaml");
-    let text = include_str!("../../../runbooks/etcd-restore.yaml");
+    let text = runbook::shipped::by_file("etcd-restore.yaml")
+        .unwrap()
+        .yaml();
     fs::write(&runbook, text.replace("timeout: 225s", "timeout: 15s")).unwrap();
     let answers = format!(
         "format: 1\nrunbook: etcd-restore\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\n\

@@ -338,6 +338,7 @@ impl World for Healthy {
 pub fn report(kind: &Kind, host: &str) -> Report {
     use serde_json::json;
     let outputs = match typed(kind) {
+        Typed::ConfigManagement(_) => actions::kinds::ConfigManagement::report(&[]).outputs,
         Typed::Leader(_) => json!({ "name": "s2", "url": "http://127.0.0.1:8081" }),
         Typed::Backups(_) => json!({ "backups": [{
             "host": host, "name": "scheduler-backup-2026-03-01-03-00", "rank": i32::from(host != "s3"),

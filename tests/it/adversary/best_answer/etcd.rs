@@ -17,7 +17,7 @@ use actions::{
     Environment, Secrets,
     action::DynAction,
     context::Context,
-    kinds::{Files, Process, Service, Tally},
+    kinds::{ConfigManagement, Files, Process, Service, Tally},
 };
 use etcd_formats::{
     database::{Database, KeyVersion},
@@ -55,7 +55,9 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
 
 #[test]
 fn no_answer_keeps_more_than_the_recommended_one() {
-    let runbook = include_str!("../../../../runbooks/etcd-restore.yaml");
+    let runbook = runbook::shipped::by_file("etcd-restore.yaml")
+        .unwrap()
+        .yaml();
     super::assert_best::<Members>(&Sim::over(INVENTORY, runbook, Mode::Recovery, Healthy));
 }
 
@@ -349,6 +351,7 @@ impl Members {
             }
             (Some(plan), _) => plan.check(&context),
             (_, Some(restore)) => restore.check(&context),
+            _ if kind.get::<ConfigManagement>().is_some() => return ConfigManagement::report(&[]),
             _ if let Some(tally) = kind.get::<Tally>() => tally.check(&context),
             _ => kind
                 .get::<EtcdDiagnosis>()

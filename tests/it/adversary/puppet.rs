@@ -1,0 +1,58 @@
+//! Configuration management on the model cluster: it puts the flags back, and starts the schedulers.
+
+use super::{
+    cluster::{Cluster, Flags, TASKS_IN_BACKUP},
+    log::ModelContent::Damaged,
+    looks::HOSTS,
+    mischief::supervised,
+    stories::{answers, story},
+};
+use actions::kinds::{ConfigManagement, config_management::HostTools};
+use driver::exit::Exit;
+use practice::Scenario;
+use session::Report;
+
+/// One run on one host.
+pub fn converge(cluster: &mut Cluster, at: usize) {
+    let machine = &mut cluster.machines[at];
+    if machine.on && std::mem::replace(&mut machine.flags, Flags::Own) != Flags::Own {
+        cluster.stop(at);
+    }
+    supervised(cluster, at);
+}
+
+pub fn search(cluster: &Cluster) -> Report {
+    let printed = if cluster.has_puppet {
+        "process puppet agent"
+    } else {
+        ""
+    };
+    ConfigManagement::report(&HOSTS.map(|host| (host, Some(HostTools::parse(printed)))))
+}
+
+#[test]
+fn a_reverted_change_names_its_cause_and_is_not_recommended_twice() {
+    story([Some(Damaged); 3], |walk| {
+        walk.sim.world.has_puppet = true;
+        let text = answers(Scenario::CorruptLog);
+        for is_first in [true, false] {
+            walk.reach(&text, "commit");
+            let follower = (walk.sim.world.leader.unwrap() + 1) % 3;
+            converge(&mut walk.sim.world, follower);
+            walk.wait_for_the_watch();
+            let problem = walk.sim.state.rerun_problem(walk.sim.now).unwrap();
+            assert!(
+                problem
+                    .detail
+                    .contains("pause Puppet on s1, s2, s3 (sudo puppet agent --disable"),
+                "{problem:?}"
+            );
+            assert_eq!(problem.remedies[0].is_recommended, is_first, "{problem:?}");
+        }
+        let closing = walk.end_with(&text, Exit::Done);
+        walk.assert_serves(1, TASKS_IN_BACKUP);
+        for said in [closing, walk.report_text()] {
+            assert!(said.contains("switch on Puppet on s1, s2, s3"), "{said}");
+        }
+    });
+}
