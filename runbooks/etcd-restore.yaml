@@ -45,9 +45,21 @@ conditions:
     any:
       - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.now.serving }}" }
       - { text: "{{ outputs.marks.marked }}", is: "0" }
+  lacks-members: { text: "{{ outputs.unlisted.names }}", known: true }
+  unlisted-member-runs: { text: "{{ outputs.unlisted.serving }}", is: "yes" }
+  unlisted-could-serve: { text: "{{ outputs.unlisted.could_serve }}", is: "yes" }
+  only-others-may-serve:
+    all:
+      - lacks-members
+      - unlisted-member-runs
+      - { text: "{{ outputs.seen.quorum }}", is: "no" }
+      - { text: "{{ session.stopped }}", is: "no" }
+  has-v2-keys: { text: "{{ outputs.diagnosis.v2_keys }}", is: "yes" }
+  has-only-v2-keys: { all: [{ text: "{{ outputs.diagnosis.only_v2_keys }}", is: "yes" }, { text: "{{ outputs.early.some }}", is: "no" }] }
   can-choose: { text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 defaults:
+  etcd_unlisted: { among: members, members: seen, sources: early }
   config_management: { among: members }
 
 outline:
@@ -77,6 +89,11 @@ branches:
   - { when: in-a-container, say: etcd runs in a container }
   - { when: has-api-servers, say: the hosts have API servers of Kubernetes }
   - { when: can-choose, say: the files can be compared before the stop }
+  - { when: lacks-members, say: the inventory lacks members }
+  - { when: unlisted-member-runs, say: a member outside the inventory runs }
+  - { when: unlisted-could-serve, say: the members outside the inventory could form a quorum }
+  - { when: only-others-may-serve, say: only members outside the inventory may serve }
+  - { when: has-only-v2-keys, say: "there are only v2 keys, and no snapshot" }
   - { when: replaces, say: you replace one member }
   - { when: hands-over, say: another session follows }
   - { when: a-host-is-excluded, say: a host is excluded }
@@ -155,6 +172,16 @@ phases:
           - etcd_sources: { among: members, members: seen }
             register: early
 
+      - id: unlisted
+        title: Look for members that the inventory lacks
+        why: The cluster's own data says who belongs to it. A restore would not stop the others, and they may have newer data.
+        expect: None. Firstlight asks any other member from the listed hosts.
+        by_hand: etcdctl --endpoints {{ hosts.members.client }} member list -w table; without a leader, read the members' logs
+        danger: reads
+        warning: "{{ outputs.unlisted.seen }}"
+        do:
+          - { etcd_unlisted: {}, register: unlisted }
+
       - id: something
         title: Check that there is something to restore
         why: If there is nothing to restore, stopping the members only makes it worse.
@@ -168,6 +195,7 @@ phases:
         ends:
           when:
             all:
+              - { not: unlisted-member-runs }
               - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "1" }
               - { text: "{{ outputs.some.with_snapshots }}", less_than: "1" }
           outcome: >-
@@ -181,7 +209,7 @@ phases:
         by_hand: use the table in firstlight manual etcd
         danger: reads
         do:
-          - etcd_diagnosis: { among: members, members: seen, sources: early }
+          - etcd_diagnosis: { among: members, members: seen, sources: early, unlisted: unlisted }
             register: diagnosis
 
       - id: decide
@@ -204,7 +232,10 @@ phases:
               - choice: restore
                 shown: stop and restore
                 means: first shows what each file would lose
-                advised: { all: [{ not: a-host-is-back }, { any: [{ mode: training }, { text: "{{ outputs.diagnosis.course }}", is: restore }] }] }
+                advised:
+                  all:
+                    - not: { any: [a-host-is-back, has-v2-keys, unlisted-member-runs] }
+                    - any: [{ mode: training }, { text: "{{ outputs.diagnosis.course }}", is: restore }]
               - choice: leave it
                 shown: do not restore
                 means: "{{ outputs.diagnosis.instead }}"
@@ -234,6 +265,49 @@ phases:
         when: replaces
         danger: reads
         ends: { when: replaces, outcome: "nothing was changed: a member has to be replaced", then: etcd-replace-member }
+
+      - id: only-v2
+        title: End without a restore
+        why: A restore has no v2 keys, so the cluster would be empty.
+        expect: The last page shows the way by hand.
+        by_hand: follow “Keys of the v2 API” in firstlight manual etcd
+        when: has-only-v2-keys
+        danger: reads
+        ends: { when: has-only-v2-keys, outcome: "nothing was changed: there are only v2 keys, and a restore would lose them all" }
+
+      - id: none-runs
+        title: Check that no other member runs
+        why: The restored members form a new cluster. The others would go on with the old one.
+        expect: No answer from any member that the inventory lacks.
+        by_hand: etcdctl --endpoints ADDRESS endpoint status, for each of them
+        when: lacks-members
+        danger: reads
+        ends:
+          when: { text: "{{ outputs.others.serving }}", is: "yes" }
+          outcome: "nothing was changed, because a restore could leave two clusters. {{ outputs.others.seen }}"
+        do:
+          - { etcd_unlisted: {}, register: others }
+        gates:
+          - etcd_unlisted: { none_runs: true }
+            say: no member outside the inventory runs
+            when: { text: "{{ outputs.others.serving }}", is: "no" }
+            within: 10s
+
+      - id: exclude-unlisted
+        title: Exclude the members that the inventory lacks
+        why: They are enough for a quorum. If they are only cut off, or start again, they serve the old data next to the restored one.
+        expect: Their machines are off, or their etcd cannot start.
+        by_hand: check each of these machines, for example on its console
+        when: unlisted-could-serve
+        decision:
+          headline: The members outside the inventory could form a SECOND CLUSTER
+          warns: true
+          means: >-
+            {{ outputs.unlisted.seen }} Go on only if they are off, and stay off. If they are only cut off, they still serve
+            clients: abort (A), and add their hosts to the inventory.
+        danger: reads
+        confirm: { type: "exclude {{ outputs.unlisted.names }}" }
+        excludes: "{{ outputs.unlisted.names }}"
 
       - id: plan
         title: Choose what to restore
@@ -607,6 +681,7 @@ phases:
         guard:
           - etcd_plan:
               nothing_newer: { since: returned, revision: "{{ inputs.source.revision }}", installation: "{{ inputs.source.installation }}" }
+          - etcd_unlisted: { none_runs: true }
           # Without data, a member would begin an empty cluster.
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
         do:
@@ -698,6 +773,7 @@ phases:
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint status -w table
         danger: reads
         settles: [stop, hold, aside, restore, start]
+        reminder: "{{ outputs.unlisted.reminder }}"
         abandon: "{{ cluster.name }} keeps the restored data. The old data stays next to it."
         outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}{{ inputs.source.restore.result }}"
         do:
@@ -766,7 +842,7 @@ phases:
         expect: Every member answers a read that needs the quorum.
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint health
         on: members
-        when: { not: hands-over }
+        when: { not: { any: [hands-over, only-others-may-serve] } }
         danger: reads
         may_skip: true
         gates:
@@ -803,3 +879,17 @@ phases:
           - kubernetes_ready: {}
             say: Kubernetes is ready
             within: 3min
+
+      - id: one-cluster
+        title: Check that there is no second cluster
+        why: A member that the inventory lacks may have started with its old data.
+        expect: Every member that answers has the same cluster id.
+        by_hand: etcdctl --endpoints ADDRESS endpoint status -w fields | grep ClusterID, for each member
+        when: lacks-members
+        danger: reads
+        may_skip: true
+        degrades: true
+        gates:
+          - etcd_unlisted: { one_cluster: true }
+            say: no second cluster answers
+            within: 1s

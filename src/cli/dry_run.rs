@@ -50,7 +50,8 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
             state.apply(system_clock(), &Event::Answered { input, answer })?;
         }
     }
-    for (host, reason) in answers.leave_out.clone() {
+    for (host, reason) in answers.hosts_to_exclude(&state.clone()) {
+        let (host, reason) = (host.clone(), reason.clone());
         state.apply(system_clock(), &Event::HostExcluded { host, reason })?;
     }
     let secrets = read_secrets(answers)?;
@@ -74,6 +75,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
             continue;
         }
         answers_valid &= apply_picks(&mut state, step, answers)?;
+        answers_valid &= has_ended || check_exclusions(&state, step, answers)?;
         let (predicted, check_outputs) =
             runtime.block_on(predict_step(&env, &state, step, &mut earlier));
         for line in predicted.lines {
@@ -107,6 +109,22 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
             Exit::Unknown
         }
     })
+}
+
+/// Returns false if `leave_out` does not fit a step with `excludes`.
+fn check_exclusions(state: &State, step: &Step, answers: &AnswersFile) -> anyhow::Result<bool> {
+    let is_needed = RenderContext::local(state).applies_if_known(step.when.as_ref()) == Some(true);
+    let missing = answers
+        .missing_exclusions(state, step)
+        .filter(|_| is_needed);
+    let problem = step
+        .excludes
+        .as_ref()
+        .and_then(|_| missing.or_else(|| answers.unknown_exclusion(state)));
+    if let Some(problem) = &problem {
+        print(&format!("  {problem}\n"))?;
+    }
+    Ok(problem.is_none())
 }
 
 /// Applies the answers of a step that choose from a list. Returns false if one is not in the list.

@@ -291,6 +291,12 @@ pub struct Step {
     /// The likely cause and its remedy, if something reverts this step's change. From the second time on, repeating the
     /// step is not recommended.
     pub if_reverted: Option<Text>,
+    /// The names of machines outside the inventory that its confirmation excludes, separated by spaces. An answers file
+    /// confirms the step by naming all of them in `leave_out`.
+    pub excludes: Option<Text>,
+    /// In a phase with `serves`: true if a failed gate means that the system is not healthy, although it may be up.
+    #[serde(default)]
+    pub degrades: bool,
     /// Ends the procedure early if its condition is true when the step is done.
     pub ends: Option<EarlyEnd>,
     /// True if it may be skipped with a reason.

@@ -376,6 +376,7 @@ impl<'a> NameChecker<'a, '_> {
         for (text, key) in [
             (&step.outcome, "outcome"),
             (&step.abandon, "abandon"),
+            (&step.excludes, "excludes"),
             (&step.warning, "warning"),
             (&step.reminder, "reminder"),
             (&step.if_reverted, "if_reverted"),

@@ -51,6 +51,14 @@ impl ClusterHealth {
         let cluster = &self.cluster;
         match self.availability {
             Availability::Up => format!("{cluster} is UP"),
+            Availability::Degraded
+                if self
+                    .checks
+                    .iter()
+                    .any(|check| check.host.is_none() && check.finding == Finding::Fails) =>
+            {
+                format!("{cluster} answers, but is NOT HEALTHY")
+            }
             Availability::Degraded => format!("{cluster} is up, but PARTS OF IT ARE DOWN"),
             Availability::Down => format!("{cluster} is DOWN"),
             Availability::Unknown if self.has_passed_cluster_checks() => {
@@ -143,6 +151,9 @@ impl State {
             match &step.status {
                 StepStatus::Closed(CloseReason::NotNeeded { .. }) => {}
                 StepStatus::Closed(CloseReason::Done) if checked_nothing(model, step) => {}
+                // It does not show that the cluster is up.
+                StepStatus::Closed(CloseReason::Done)
+                    if model.degrades && step_availability(model, step) == Availability::Up => {}
                 StepStatus::Closed(CloseReason::Done) => {
                     step_results.push(step_availability(model, step));
                     checks.extend(step.rows.iter().flat_map(|row| health_checks(model, row)));
@@ -190,7 +201,9 @@ impl State {
         }
         // An earlier step may have made the same checks as the first one about the whole cluster.
         let local = HostName::from(LOCAL);
-        let wanted = self.health_steps().find_map(|(_, step)| step.row(&local));
+        let wanted = self
+            .health_steps()
+            .find_map(|(model, step)| step.row(&local).filter(|_| !model.degrades));
         let first_passes = wanted
             .into_iter()
             .flat_map(|row| &row.gates)
@@ -316,6 +329,8 @@ pub(super) fn step_availability(model: &Step, step: &StepState) -> Availability 
     let findings: Vec<Finding> = rows.map(|row| worst_finding(model, row)).collect();
     if findings.iter().all(|finding| *finding == Finding::Holds) {
         Availability::Up
+    } else if model.degrades && findings.contains(&Finding::Fails) {
+        Availability::Degraded
     } else if findings.iter().all(|finding| *finding == Finding::Fails) {
         Availability::Down
     } else if findings.contains(&Finding::Holds) && findings.contains(&Finding::Fails) {

@@ -224,6 +224,8 @@ fn undo_step(id: &str) -> Step {
         settles: Vec::new(),
         on_return: None,
         outcome: None,
+        excludes: None,
+        degrades: false,
         warning: None,
         reminder: None,
         if_reverted: None,

@@ -90,6 +90,12 @@ fn etcd_wal(bytes: &[u8]) {
         reader.finish()
     });
     assert_eq!(whole, in_pieces);
+    let files = etcd_formats::wal::RaftFiles {
+        log: Vec::from_iter(whole.ok().map(|file| (0, file))),
+        ..Default::default()
+    };
+    let mut state = etcd_formats::raft_state::RaftState::of_snapshot(bytes).unwrap_or_default();
+    files.replay(&mut state, 0);
 }
 
 /// Hands out a byte or two at a time, as a slow disk or line does.

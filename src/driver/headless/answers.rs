@@ -94,7 +94,8 @@ pub struct AnswersFile {
     #[serde(default, rename = "override")]
     #[schemars(with = "Texts")]
     pub overrides: BTreeMap<StepId, String>,
-    /// Why each of these dead hosts is excluded, by its name.
+    /// Why each of these dead hosts is excluded, by its name. A member of etcd that the inventory lacks has the name that
+    /// etcd gives it.
     #[serde(default)]
     #[schemars(with = "Texts")]
     pub leave_out: BTreeMap<HostName, String>,

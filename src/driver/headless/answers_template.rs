@@ -35,6 +35,7 @@ pub fn answers_template(state: &State, digest: &str) -> String {
         }
         match &step.confirm {
             Confirm::None => {}
+            Confirm::Phrase(_) if step.excludes.is_some() => {}
             Confirm::Key => by_key.push((title.clone(), id)),
             Confirm::Phrase(phrase) => {
                 let phrase = render_known(phrase, &known);

@@ -234,8 +234,7 @@ pub fn final_exit(state: &State) -> Exit {
 /// Excludes a host that is dead according to the file, once no action is running there.
 fn exclude_dead(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
     let (host, reason) = answers
-        .leave_out
-        .iter()
+        .hosts_to_exclude(state)
         .find(|(host, _)| state.exclusion(host).is_none())?;
     if state
         .attempts
@@ -423,7 +422,12 @@ impl CurrentStep<'_> {
             .or_else(|| self.correct_answer())
             .or_else(|| {
                 let is_first_change = model.danger > Danger::Reads && !state.has_changed_anything();
-                is_first_change.then(|| refuse_later_pick(state, answers))?
+                is_first_change.then(|| {
+                    answers
+                        .unknown_exclusion(state)
+                        .map(missing_answer)
+                        .or_else(|| refuse_later_pick(state, answers))
+                })?
             })
             .or_else(|| {
                 question
@@ -455,7 +459,13 @@ impl CurrentStep<'_> {
             ..
         } = self.model;
         let context = RenderContext::local(self.state);
+        if let Some(why) = self.answers.missing_exclusions(self.state, self.model) {
+            return missing_answer(why);
+        }
         let typed = match (confirm, self.answers.phrases.get(id)) {
+            (Confirm::Phrase(phrase), _) if self.model.excludes.is_some() => {
+                context.render_phrase(phrase).ok()
+            }
             (Confirm::Key, _) if !self.answers.run.contains(&id.0) => {
                 return missing_answer(format!(
                     "step `{id}` is not allowed to run (`run:`): {title}"

@@ -8,6 +8,7 @@ mod answers;
 mod answers_template;
 mod drive;
 mod event_line;
+mod leave_out;
 mod other_versions;
 mod printer;
 pub mod run;

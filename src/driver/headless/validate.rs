@@ -126,7 +126,7 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
 fn exclusion_refusal(state: &State, answers: &AnswersFile) -> Option<String> {
     let mut next = state.clone();
     // A running action there must end first.
-    let to_exclude = answers.leave_out.iter().filter(|(host, _)| {
+    let to_exclude = answers.hosts_to_exclude(state).filter(|(host, _)| {
         let mut attempts = state.attempts.values();
         state.exclusion(host).is_none() && !attempts.any(|attempt| &attempt.host == *host)
     });
@@ -178,6 +178,7 @@ fn missing_confirmation(
     let (id, title) = (&step.id, &step.title);
     match &step.confirm {
         Confirm::None => None,
+        Confirm::Phrase(_) if step.excludes.is_some() => None,
         Confirm::Key if answers.run.contains(&id.0) => None,
         Confirm::Key => Some(format!(
             "step `{id}` is not allowed to run (`run:`): {title}"

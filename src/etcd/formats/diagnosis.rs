@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::member::{EtcdMemberFacts, MemberData, MemberState, hosts_of};
+use crate::member::{
+    EtcdMemberFacts, ListedMember, MemberData, MemberState, count_voters, hosts_of,
+};
 
 /// The members do not all have the same data.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +21,7 @@ impl Disagreement {
         // `--force-new-cluster` keeps the id of the cluster. A member without a leader can have an old list.
         let ids = |member: &EtcdMemberFacts| {
             let ids: BTreeSet<u64> = member.list.iter().map(|listed| listed.id).collect();
-            (member.has_leader() && !ids.is_empty()).then_some(ids)
+            (member.has_leader() && !member.is_list_in_doubt && !ids.is_empty()).then_some(ids)
         };
         let compacted = members
             .iter()
@@ -126,6 +128,39 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
+    /// A restore is built from a database, which has no keys of the v2 API.
+    pub fn mind_v2_keys(&mut self, members: &[EtcdMemberFacts]) {
+        let holders = || members.iter().filter(|member| member.has_v2_keys);
+        if holders().next().is_none() {
+            return;
+        }
+        let loss = format!("A restore LOSES ALL v2 KEYS of {}.", hosts_of(holders()));
+        let survivor = holders()
+            .filter(|member| member.data == MemberData::Yes)
+            .max_by_key(|member| member.revision);
+        (self.course, self.advice) = match (self.course, survivor) {
+            (Course::Restore, Some(EtcdMemberFacts { host, .. }))
+                if !members.iter().any(EtcdMemberFacts::has_leader) =>
+            {
+                (
+                    Course::Repair,
+                    format!(
+                        "{loss} To keep them, stop every member, and back up the data directory of {host}. Start {host} once with \
+                     --force-new-cluster, and restart it without that flag. Add each other member with etcd-replace-member."
+                    ),
+                )
+            }
+            (Course::Restore, _) => (
+                Course::Undecided,
+                format!(
+                    "{} {loss} `firstlight manual etcd` says how to keep them.",
+                    self.advice
+                ),
+            ),
+            (course, _) => (course, format!("{} {loss}", self.advice)),
+        };
+    }
+
     /// With a newer snapshot of unknown origin, nobody can recommend leaving the data as it is.
     pub fn doubt(&mut self, snapshot: &str) {
         if self.course != Course::Restore {
@@ -187,19 +222,26 @@ impl<'a> ComparedMembers<'a> {
             .collect()
     }
 
-    /// The size of a quorum, by etcd's own list if a member gave one.
-    pub fn quorum(&self) -> usize {
+    /// The most reliable list of members that one of them has.
+    pub fn list(&self) -> Option<&'a [ListedMember]> {
         let listed = self.regular().filter(|member| !member.list.is_empty());
-        let best = listed.max_by_key(|member| (member.has_leader(), member.revision));
-        best.map_or(self.members.len(), |member| {
-            // A restore with 3.4 leaves the old members in the database, next to the new ones with their addresses.
-            let voters = member.list.iter().filter(|one| !one.is_learner);
-            voters
-                .map(|one| &one.peers)
-                .collect::<std::collections::BTreeSet<_>>()
-                .len()
-        }) / 2
-            + 1
+        let best = listed.max_by_key(|member| {
+            (
+                member.has_leader(),
+                !member.is_list_in_doubt,
+                member.revision,
+                member.list.len(),
+            )
+        });
+        best.map(|member| member.list.as_slice())
+    }
+
+    fn voters(&self) -> usize {
+        self.list().map_or(self.members.len(), count_voters)
+    }
+
+    pub fn quorum(&self) -> usize {
+        self.voters() / 2 + 1
     }
 
     /// The members that were reached, and do not serve the data of the cluster.
@@ -346,10 +388,8 @@ impl<'a> ComparedMembers<'a> {
 
     fn without_quorum(&self) -> (Course, String, String) {
         let is_learner = |member: &EtcdMemberFacts| {
-            member
-                .list
-                .iter()
-                .any(|one| Some(one.id) == member.id && one.is_learner)
+            let mut list = self.list().into_iter().flatten();
+            list.any(|one| Some(one.id) == member.id && one.is_learner)
         };
         let voters = || {
             self.regular()
@@ -364,7 +404,7 @@ impl<'a> ComparedMembers<'a> {
         let (quorum, count) = (self.quorum(), with_data.len());
         let headline = self.headline_or(format!(
             "No quorum. Members with their data: {count} of {}; needed: {quorum}",
-            self.members.len()
+            self.members.len().max(self.voters())
         ));
         if count >= quorum {
             let advice = format!(

@@ -9,5 +9,7 @@ pub mod limits;
 pub mod member;
 pub mod origin;
 mod protobuf;
+pub mod raft_state;
 pub mod replacement;
+pub mod unlisted;
 pub mod wal;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::limits::HostLimits;
+use crate::{limits::HostLimits, raft_state::RaftState};
 
 /// An entry of etcd's own list of members, from `etcdctl member list` or from a database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +49,15 @@ impl ListedMember {
     pub fn find_in<'a>(&self, list: &'a [Self]) -> Option<&'a Self> {
         let by_address = list.iter().find(|other| self.shares_address(other));
         by_address.or_else(|| list.iter().find(|other| other.name == self.name))
+    }
+
+    /// For a member of a list that proves nothing.
+    #[must_use]
+    pub fn as_voter(&self) -> Self {
+        Self {
+            is_learner: false,
+            ..self.clone()
+        }
     }
 
     pub fn describe(&self) -> String {
@@ -132,6 +141,7 @@ pub struct DataHash {
 /// Journals contain this, so a new field needs a default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct EtcdMemberFacts {
     pub host: String,
     pub state: MemberState,
@@ -146,6 +156,9 @@ pub struct EtcdMemberFacts {
     pub cluster_id: Option<u64>,
     /// Empty if it is unknown.
     pub list: Vec<ListedMember>,
+    /// True if neither the running member nor a whole raft log gave the list. It then has everyone who may vote.
+    pub is_list_in_doubt: bool,
+    pub has_v2_keys: bool,
     pub hash: Option<DataHash>,
     pub has_alarm: bool,
     /// The alarm NOSPACE.
@@ -179,6 +192,26 @@ impl EtcdMemberFacts {
         } else {
             MemberData::None
         };
+    }
+
+    /// A whole raft log replaces what was known. A part of it can only add to that.
+    pub fn take_raft_state(&mut self, state: &RaftState, is_whole: bool) {
+        self.has_v2_keys = state.has_v2_keys() || self.has_v2_keys && !is_whole;
+        self.is_list_in_doubt = !is_whole || state.members.is_empty();
+        let mut others = std::mem::replace(&mut self.list, state.members.clone());
+        for member in &mut self.list {
+            // From 3.6 on, the log has a member's name in a request of the v3 API.
+            if let Some(known) = others.extract_if(.., |known| known.id == member.id).next()
+                && member.clients.is_empty()
+                && !known.name.is_empty()
+            {
+                (member.name, member.clients) = (known.name, known.clients);
+            }
+            member.is_learner &= is_whole;
+        }
+        if self.is_list_in_doubt {
+            self.list.append(&mut others);
+        }
     }
 
     pub fn set_damage(&mut self, why: String) {
@@ -225,6 +258,15 @@ impl EtcdMemberFacts {
             .chain(self.notes.clone());
         parts.collect::<Vec<_>>().join("; ")
     }
+}
+
+/// A restore with 3.4 leaves the old members in the database, next to the new ones with their addresses.
+pub fn count_voters<'a>(list: impl IntoIterator<Item = &'a ListedMember>) -> usize {
+    let voters = list.into_iter().filter(|one| !one.is_learner);
+    voters
+        .map(|one| &one.peers)
+        .collect::<std::collections::BTreeSet<_>>()
+        .len()
 }
 
 /// Joins the names of their hosts.

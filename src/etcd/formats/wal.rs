@@ -1,6 +1,9 @@
 //! Checks a file of etcd's write-ahead log, as a member does when it starts.
 
-use crate::protobuf::Message;
+use crate::{
+    protobuf::Message,
+    raft_state::{RaftChange, RaftState},
+};
 
 const METADATA: u64 = 1;
 const ENTRY: u64 = 2;
@@ -20,13 +23,28 @@ pub struct WalFile {
     pub committed: u64,
     /// The indexes of the raft snapshots that it records.
     pub snapshots: Vec<u64>,
+    /// The lowest index of an entry. From there on, it replaces the entries of earlier files.
+    pub first_entry: Option<u64>,
+    pub changes: Vec<(u64, RaftChange)>,
+}
+
+/// A new leader overwrites entries that were not committed.
+fn drop_from(changes: &mut Vec<(u64, RaftChange)>, index: u64) {
+    changes.truncate(changes.partition_point(|(at, _)| *at < index));
 }
 
 impl WalFile {
     fn add(&mut self, kind: u64, record: &Message<'_>) {
         match kind {
             METADATA => self.cluster_id = Some(record.number(2)),
-            ENTRY => self.last_index = self.last_index.max(record.number(3)),
+            ENTRY => {
+                let index = record.number(3);
+                self.last_index = self.last_index.max(index);
+                self.first_entry = Some(self.first_entry.unwrap_or(index).min(index));
+                drop_from(&mut self.changes, index);
+                self.changes
+                    .extend(RaftChange::of_entry(record).map(|change| (index, change)));
+            }
             STATE => self.committed = record.number(3),
             SNAPSHOT => {
                 self.snapshots.push(record.number(1));
@@ -67,6 +85,19 @@ impl RaftFiles {
         self.log
             .first()
             .is_some_and(|(first, _)| *first <= self.start_index())
+    }
+
+    /// Applies the entries after the snapshot with this index.
+    pub fn replay(&self, state: &mut RaftState, snapshot: u64) {
+        let (mut changes, mut committed) = (Vec::new(), self.applied.unwrap_or(0));
+        for (_, file) in &self.log {
+            drop_from(&mut changes, file.first_entry.unwrap_or(u64::MAX));
+            changes.extend(file.changes.iter().cloned());
+            committed = committed.max(file.committed);
+        }
+        for (index, change) in changes.into_iter().filter(|(index, _)| *index > snapshot) {
+            state.apply(change, index <= committed);
+        }
     }
 
     /// Returns why the member cannot work with these files.

@@ -1,13 +1,17 @@
 //! `etcd_diagnosis`: compares the members, and says what the cluster needs.
 
+use serde::Deserialize as _;
+
 use crate::{
     member_host::{VARS, visit_vars},
     observe,
+    unlisted::how_to_add,
 };
 use actions::{declare::register_names, prelude::*};
 use etcd_formats::{
     diagnosis::{ComparedMembers, Course},
     member::{EtcdMemberFacts, MemberData, hosts_of},
+    unlisted::Unlisted,
 };
 
 fields! {
@@ -18,11 +22,12 @@ fields! {
     /// - `headline`, `advice`: the finding and the way on. `instead`: what to do without a restore, in a few words
     /// - `next_runbook`, `next_advice`: for the last page of a session that ends here
     /// - `quorum`: `yes` if the cluster serves
+    /// - `v2_keys`: `yes` if a member has keys of the v2 API. `only_v2_keys`: `yes` if none has any other
     /// - `hosts`, `majority`, `with_a_leader`, `with_their_data`, `perhaps_with_data`, `api_servers`: numbers of hosts
     /// - `without`, `without_on`, `suspect`: the number of members that are not well, their names, and the name if it is one
     /// - `best_on`: without a quorum, the hosts with the newest data. A session recommends waiting for the last of them
     /// - `most`, `size`: the highest revision, and the largest data in MB
-    /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds the snapshots that the hosts do not allow
+    /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds v2 keys, unlisted members and unfit snapshots
     /// - `rows`: an entry for each host, with `host`, `state`, `data`, `fit`, `revision` and `keys`
     /// - `facts`: for `etcd_sources`
     pub struct EtcdDiagnosis {
@@ -32,6 +37,8 @@ fields! {
         pub members: String,
         /// The register of `etcd_sources`. A snapshot that is ahead of the cluster is an alarm.
         pub sources: Option<String> = default,
+        /// The register of `etcd_unlisted`.
+        pub unlisted: Option<String> = default,
     }
 }
 
@@ -44,6 +51,8 @@ outputs! {
         next_runbook: Option<&'static str>,
         next_advice: Option<String>,
         quorum: bool,
+        v2_keys: bool,
+        only_v2_keys: bool,
         hosts: usize,
         majority: usize,
         with_a_leader: usize,
@@ -85,7 +94,7 @@ impl Spec for EtcdDiagnosis {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.members, &[&self.sources])
+        register_names(&self.members, &[&self.sources, &self.unlisted])
     }
 }
 
@@ -105,6 +114,19 @@ impl Probe for EtcdDiagnosis {
         if let Some(snapshot) = sources.and_then(|outputs| outputs.get("perhaps_ahead")?.as_str()) {
             diagnosis.doubt(snapshot);
         }
+        diagnosis.mind_v2_keys(&members);
+        let unlisted = self
+            .unlisted
+            .as_ref()
+            .and_then(|register| {
+                Unlisted::deserialize(context.first_result(register)?.get("unlisted")?).ok()
+            })
+            .unwrap_or_default();
+        unlisted.correct(
+            &mut diagnosis,
+            cluster.has_quorum(),
+            &how_to_add(context, &self.among, &unlisted),
+        );
         let count = |wanted: fn(&EtcdMemberFacts) -> bool| {
             members.iter().filter(|member| wanted(member)).count()
         };
@@ -116,7 +138,17 @@ impl Probe for EtcdDiagnosis {
         let report = Report::passes(&headline).with_details(vec![advice.clone()]);
         let shrinks = shrink_warning(context, &self.among);
         let unfit = sources.and_then(|outputs| outputs.get("unfit")?.as_str());
-        let warning = shrinks.as_deref().into_iter().chain(unfit).joined(" ");
+        let v2_keys = count(|member| member.has_v2_keys) > 0;
+        let others = unlisted.describe().map(clean::line);
+        let warning = [
+            v2_keys.then_some("The restore LOSES ALL v2 KEYS."),
+            others.as_deref(),
+            shrinks.as_deref(),
+            unfit,
+        ]
+        .into_iter()
+        .flatten()
+        .joined(" ");
         let outputs = Outputs {
             course: diagnosis.course.as_str(),
             instead: match diagnosis.course {
@@ -138,6 +170,10 @@ impl Probe for EtcdDiagnosis {
             headline,
             advice,
             quorum: cluster.has_quorum(),
+            v2_keys,
+            only_v2_keys: v2_keys
+                && count(|member| member.revision > Some(1) || member.data == MemberData::Unknown)
+                    <= context.excluded_hosts().len(),
             hosts: members.len(),
             majority: members.len() / 2 + 1,
             with_a_leader: count(EtcdMemberFacts::has_leader),

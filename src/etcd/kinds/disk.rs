@@ -3,10 +3,13 @@
 use crate::member_host::{MemberHost, Printed};
 use etcd_formats::{
     database::ReadError,
-    member::{EtcdMemberFacts, MemberData},
+    member::{EtcdMemberFacts, ListedMember, MemberData},
+    raft_state::RaftState,
     wal::{RaftFiles, WalReader, index_in_name},
 };
 
+/// Without v2 keys, such a file has some kilobytes.
+const RAFT_SNAPSHOT_BYTES_MAX: usize = 64 << 20;
 const AS_THE_HOST: &str = "as this host sees it, not as its container does";
 
 /// If a member starts on restored data with its old write-ahead log, it replays that log, and so undoes the restore.
@@ -65,28 +68,78 @@ fn logs<'a>(facts: &'a Printed, name: &'a str) -> Vec<(u64, &'a str)> {
 
 /// Reads the files of a member that does not answer, and makes the checks that etcd makes when it starts.
 pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
+    let applied = read_database(host, facts, member).await;
+    let checked = read_raft_files(host, facts, applied, member).await;
+    member.id = host.listed().find_in(&member.list).map(|listed| listed.id);
+    if member.data == MemberData::Yes || member.has_v2_keys && member.revision.is_some() {
+        match checked {
+            Ok((cluster_id, damage)) => {
+                member.cluster_id = cluster_id;
+                damage
+                    .into_iter()
+                    .for_each(|why| member.set_damage(why.to_owned()));
+            }
+            Err(why) => member
+                .notes
+                .push(format!("its write-ahead log was not checked: {why}")),
+        }
+    }
+}
+
+/// Adds what a running member does not tell: its v2 keys, and without a leader its list of members.
+pub async fn complete(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
+    let mut on_disk = member.clone();
+    if member.list.is_empty() && !member.has_leader() {
+        read_database(host, facts, &mut on_disk).await;
+    }
+    if let Err(why) = read_raft_files(host, facts, None, &mut on_disk).await {
+        member
+            .notes
+            .push(format!("its write-ahead log was not read: {why}"));
+    }
+    member.has_v2_keys = on_disk.has_v2_keys;
+    if member.list.is_empty() {
+        (member.list, member.is_list_in_doubt) = (on_disk.list, on_disk.is_list_in_doubt);
+    }
+}
+
+/// Returns the index of its last entry.
+async fn read_database(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    member: &mut EtcdMemberFacts,
+) -> Option<u64> {
     if facts.all("snap").all(|file| file != "db") {
         member.data = MemberData::None;
-        return;
+        return None;
     }
-    let read = match host.read_database(&host.database_path()).await {
-        Ok(read) => read,
-        Err(error @ ReadError::Access(_)) => {
-            return member.notes.push(format!("its database {error}"));
+    match host.read_database(&host.database_path()).await {
+        Ok(read) => {
+            let database = read.database;
+            member.set_revision(database.revision);
+            member.keys = read.has_keys.then_some(database.keys.len() as u64);
+            member.list = database
+                .members
+                .iter()
+                .map(ListedMember::as_voter)
+                .collect();
+            member.is_list_in_doubt = true;
+            return database.applied_index;
         }
-        Err(ReadError::NoDatabase) => {
-            return member.set_damage("its database is destroyed".to_owned());
-        }
-        Err(error) => return member.set_damage(format!("its database {error}")),
-    };
-    let database = read.database;
-    member.set_revision(database.revision);
-    member.keys = read.has_keys.then_some(database.keys.len() as u64);
-    member.list = database.members.clone();
-    member.id = host.listed().find_in(&member.list).map(|listed| listed.id);
-    if member.data == MemberData::None {
-        return;
+        Err(error @ ReadError::Access(_)) => member.notes.push(format!("its database {error}")),
+        Err(ReadError::NoDatabase) => member.set_damage("its database is destroyed".to_owned()),
+        Err(error) => member.set_damage(format!("its database {error}")),
     }
+    None
+}
+
+/// Corrects the member's list and its v2 keys. Returns the id of its cluster, and why it cannot start with these files.
+async fn read_raft_files(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    applied: Option<u64>,
+    member: &mut EtcdMemberFacts,
+) -> Result<(Option<u64>, Option<&'static str>), String> {
     let indexes = |ending| {
         facts
             .all("snap")
@@ -94,7 +147,7 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
             .collect()
     };
     let mut files = RaftFiles {
-        applied: database.applied_index,
+        applied,
         snapshots: indexes(".snap"),
         databases: indexes(".snap.db"),
         log: Vec::new(),
@@ -102,33 +155,62 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
     let directory = Some(host.var("wal_dir"))
         .filter(|dir| !dir.is_empty())
         .unwrap_or_else(|| host.var("data_dir") + "/member/wal");
+    let mut damage = None;
     for (first, file) in logs(facts, "wal").into_iter().rev() {
-        if files.reaches_start() {
+        if files.reaches_start() || damage.is_some() {
             break;
         }
         let mut reader = WalReader::default();
-        if let Err(why) = host
-            .stream(&format!("{directory}/{file}"), |piece| reader.feed(piece))
-            .await
-        {
-            return member
-                .notes
-                .push(format!("its write-ahead log was not checked: {why}"));
-        }
+        host.stream(&format!("{directory}/{file}"), |piece| reader.feed(piece))
+            .await?;
         match reader.finish() {
-            Ok(read) => {
-                member.cluster_id = read.cluster_id;
-                files.log.insert(0, (first, read));
-            }
+            Ok(read) => files.log.insert(0, (first, read)),
             Err(offset) => {
                 member
                     .notes
                     .push(format!("the damage is at byte {offset} of {file}"));
-                return member.set_damage("its write-ahead log is damaged".to_owned());
+                damage = Some("its write-ahead log is damaged");
             }
         }
     }
-    if let Some(why) = files.damage() {
-        member.set_damage(why.to_owned());
+    let damage = damage.or(files.damage());
+    let start = match damage {
+        None => files.start_index(),
+        Some(_) => files.snapshots.iter().copied().max().unwrap_or(0),
+    };
+    let snapshot = read_raft_snapshot(host, facts, start).await;
+    let is_whole = damage.is_none() && snapshot.is_some();
+    let mut state = snapshot.unwrap_or_default();
+    files.replay(&mut state, start);
+    member.take_raft_state(&state, is_whole);
+    Ok((
+        files.log.first().and_then(|(_, file)| file.cluster_id),
+        damage,
+    ))
+}
+
+/// The log of a young cluster begins with nothing, at index 0.
+async fn read_raft_snapshot(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    index: u64,
+) -> Option<RaftState> {
+    if index == 0 {
+        return Some(RaftState::default());
     }
+    let name = facts
+        .all("snap")
+        .find(|file| index_in_name(file, ".snap") == Some(index))?;
+    let mut bytes = Vec::new();
+    let take = |piece: &[u8]| {
+        bytes.extend_from_slice(piece);
+        bytes.len() < RAFT_SNAPSHOT_BYTES_MAX
+    };
+    host.stream(
+        &format!("{}/member/snap/{name}", host.var("data_dir")),
+        take,
+    )
+    .await
+    .ok()?;
+    RaftState::of_snapshot(&bytes)
 }

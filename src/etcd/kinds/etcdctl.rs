@@ -249,8 +249,12 @@ impl MemberHost<'_> {
 
     /// From 3.5 on, this needs a leader.
     pub async fn member_list(&self) -> Result<Vec<ListedMember>, CallError> {
+        self.member_list_at(&self.var("client")).await
+    }
+
+    pub async fn member_list_at(&self, url: &str) -> Result<Vec<ListedMember>, CallError> {
         Ok(self
-            .read::<Reply>(QUICK_SECONDS, &["member", "list"])
+            .call_as_needed::<Reply>(url, QUICK_SECONDS, &["member", "list"])
             .await?
             .members)
     }

@@ -16,6 +16,7 @@ mod replace;
 mod restore;
 mod sources;
 mod survey;
+mod unlisted;
 
 pub use files::serve_helper_request;
 pub use observe::{facts_output, observe_all, recorded as recorded_members};
@@ -29,6 +30,7 @@ actions::kinds! {
     "etcd_member" = EtcdMember in member: "Check one member of etcd.",
     "etcd_diagnosis" = EtcdDiagnosis in diagnosis: "Compare the members of etcd, and say what the cluster needs.",
     "etcd_sources" = EtcdSources in sources: "List what can be restored to etcd, and what each restore loses.",
+    "etcd_unlisted" = EtcdUnlisted in unlisted: "Ask the members of etcd that the inventory lacks.",
     "etcd_plan" = EtcdPlan in plan: "Record what to restore to etcd, and notice if newer data comes back.",
     "etcd_restore" = EtcdRestore in restore: "Do one part of a restore of etcd.",
     "etcd_replace" = EtcdReplace in replace: "Do one part of replacing or adding a member of etcd.",

@@ -72,6 +72,7 @@ pub async fn observe(
         obstacles: obstacles(host, facts),
         limits: limits::from_facts(facts),
         has_api_server: facts.has("api-server"),
+        has_v2_keys: facts.has("v2-keys"),
         megabytes: facts
             .get("megabytes")
             .and_then(|number| number.parse().ok())
@@ -89,6 +90,19 @@ pub async fn observe(
                 ));
             }
             count_keys(host, &mut member).await?;
+            if depth == Depth::Thorough
+                && (member.list.is_empty() || member.has_v2_keys)
+                && timeout(
+                    host.context.time_left() * 3 / 4,
+                    disk::complete(host, facts, &mut member),
+                )
+                .await
+                .is_err()
+            {
+                member
+                    .notes
+                    .push("its raft log could not be read in time".to_owned());
+            }
         }
         Err(error) => {
             explain_silence(host, facts, &mut member, error)?;
@@ -121,7 +135,7 @@ pub async fn observe(
     member
         .notes
         .extend(limits::flattening_stop(host).map(str::to_owned));
-    if facts.has("v2-keys") {
+    if member.has_v2_keys {
         if member.data == MemberData::None {
             member.data = MemberData::Yes;
         }

@@ -91,10 +91,13 @@ pub struct SourceRanking<'a> {
     pub ahead: Option<&'a RestoreSource>,
     /// The same, of unknown origin.
     pub perhaps_ahead: Option<&'a RestoreSource>,
-    /// True if no member has data, and the only snapshot has other members. An answers file takes it with a warning.
+    /// True if an answers file takes the first source with a warning: it loses the v2 keys, or it has other members and there
+    /// is nothing else.
     pub is_first_a_last_resort: bool,
     /// The highest revision that a client may have seen, as far as is known.
     pub highest: u64,
+    /// The members in a snapshot of this cluster that is newer than the data of every member.
+    pub lost_members: &'a [ListedMember],
 }
 
 /// What each source is compared with.
@@ -231,7 +234,9 @@ pub fn rank<'a>(
     });
     SourceRanking {
         is_split: is_undecided,
-        is_first_a_last_resort: is_last_resort(&with_origin, members),
+        is_first_a_last_resort: add_v2_loss(&mut judged, members)
+            || is_last_resort(&with_origin, members),
+        lost_members: lost_members(&with_origin, inventory, had),
         perhaps_ahead: perhaps_ahead
             .map(|(source, _)| *source)
             .filter(|_| can_go_on && is_known),
@@ -239,6 +244,40 @@ pub fn rank<'a>(
         ahead: baseline.newer_snapshot.filter(|_| can_go_on && is_known),
         highest,
     }
+}
+
+/// A snapshot without any listed address is from former hosts. Its origin does not tell, because one that also lists other
+/// members looks like a clone's.
+fn lost_members<'a>(
+    sources: &[(&'a RestoreSource, Origin)],
+    inventory: &[ListedMember],
+    had: Option<u64>,
+) -> &'a [ListedMember] {
+    let newer = sources.iter().filter(|(source, origin)| {
+        let mut members = source.database.members.iter();
+        *origin < Origin::Replaced
+            && Some(source.database.revision) > had
+            && members.any(|one| inventory.iter().any(|own| own.shares_address(one)))
+    });
+    let newest = newer.min_by_key(|(source, origin)| (*origin, Reverse(source.database.revision)));
+    newest.map_or(&[], |(source, _)| &source.database.members)
+}
+
+/// No file has the keys of the v2 API. Returns true if only that loss keeps the first source from being recommended.
+fn add_v2_loss(judged: &mut [JudgedSource<'_>], members: &[EtcdMemberFacts]) -> bool {
+    if !members.iter().any(|member| member.has_v2_keys) {
+        return false;
+    }
+    let was_default = judged.first().is_some_and(|first| first.may_be_default);
+    for one in judged {
+        one.loss = format!("ALL v2 KEYS; of the v3 keys, {}", one.loss);
+        one.warnings.insert(
+            0,
+            "It lacks all v2 keys. `firstlight manual etcd` says how to keep them".to_owned(),
+        );
+        (one.lacks, one.may_be_default) = (None, false);
+    }
+    was_default
 }
 
 fn is_last_resort(with_origin: &[(&RestoreSource, Origin)], members: &[EtcdMemberFacts]) -> bool {

@@ -11,6 +11,7 @@ use crate::{
 use actions::{declare::register_names, prelude::*};
 use etcd_formats::{
     diff::{KeyChange, KeyDifferences},
+    member::ListedMember,
     origin::Origin,
 };
 use text::words;
@@ -31,6 +32,7 @@ fields! {
     /// - `some`: `yes` if there is a snapshot
     /// - `highest`: the highest revision that was seen
     /// - `ahead`: the name of a snapshot that is newer than every member, or `perhaps_ahead` if its origin is unknown
+    /// - `members`: for `etcd_unlisted`, those of our newest snapshot, if it is newer than the data of every member
     /// - `can_choose`: `no` if the list is empty, or if only the data of the stopped members can show the best entry
     /// - `file_on`: the hosts that have the chosen file, or else the recommended one
     /// - `agreed`: the `id` to go on with. `stands` is `yes` if it is the one from `chosen` and needs no new decision,
@@ -59,6 +61,7 @@ outputs! {
         stands: bool,
         differs: Option<String>,
         highest: u64,
+        members: Vec<ListedMember>,
         ahead: Option<String>,
         perhaps_ahead: Option<String>,
     }
@@ -248,6 +251,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
         some: snapshots().next().is_some(),
         perhaps_ahead: ranking.perhaps_ahead.map(|source| source.name.clone()),
         highest: ranking.highest,
+        members: ranking.lost_members.to_vec(),
         ahead: ranking.ahead.map(|source| source.name.clone()),
     };
     let losses = ranking

@@ -424,39 +424,6 @@ fn programs_are_copied_only_from_a_container_and_removed_at_the_end() {
     drill.assert_keys(KEYS);
 }
 
-/// No snapshot contains v2 keys.
-#[test]
-#[ignore = "long"]
-fn v2_keys_are_reported_and_count_as_data() {
-    if !installed() {
-        return;
-    }
-    let drill = Drill::up("healthy");
-    drill.recreate_with_flags("--enable-v2");
-    let settings = fs::read_to_string(drill.cluster().join("m1/settings")).unwrap();
-    let client = settings
-        .lines()
-        .find_map(|line| line.strip_prefix("CLIENT="))
-        .unwrap();
-    drill.ctl("m1", &["endpoint", "health"]);
-    let old = Command::new("etcdctl")
-        .env("ETCDCTL_API", "2")
-        .args(["--endpoints", client, "set", "/a", "b"])
-        .output();
-    if !needs::that(
-        old.unwrap().status.success(),
-        "needs an etcdctl with the v2 API",
-    ) {
-        return;
-    }
-    for member in ["m1", "m2", "m3"] {
-        assert!(drill.service("stop", member));
-    }
-    let (code, said) = drill.run_runbook("etcd-restore", "inputs: { course: leave it }\n");
-    assert!(said.contains("keys of the v2 API"), "{code:?}: {said}");
-    assert!(said.contains("3 with data"), "{said}");
-}
-
 /// `discover` only sees the certificate that a member shows to its clients. etcd closes the connection without a reason.
 #[test]
 #[ignore = "long"]

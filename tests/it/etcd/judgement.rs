@@ -55,6 +55,38 @@ fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
 }
 
 #[test]
+fn no_plan_that_loses_v2_keys_is_recommended() {
+    let mut members = members("leaderless 9, stopped 0, stopped 0");
+    members[0].has_v2_keys = true;
+    let mut diagnosis = ComparedMembers::new(&members).diagnose(None);
+    diagnosis.mind_v2_keys(&members);
+    assert!(
+        diagnosis.course == Course::Repair && diagnosis.advice.contains("Start m1 once"),
+        "{diagnosis:?}"
+    );
+    let data = [RestoreSource {
+        host: "m1".to_owned(),
+        path: "db".to_owned(),
+        name: "data of m1".to_owned(),
+        kind: SourceKind::MemberData,
+        written_ms: None,
+        database: Database {
+            revision: 9,
+            ..Database::default()
+        }
+        .into(),
+        has_keys: true,
+    }];
+    let ranking = rank(&data, &members, &[]);
+    let first = &ranking.sources[0];
+    assert!(
+        !first.may_be_default
+            && ranking.is_first_a_last_resort
+            && first.loss.starts_with("ALL v2 KEYS")
+    );
+}
+
+#[test]
 fn each_state_has_its_way_on() {
     for (state, course, says) in [
         ("up 9 a, up 9 a, up 9 compacted", Course::Nothing, "deleted"),

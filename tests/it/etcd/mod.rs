@@ -6,6 +6,7 @@ mod clusters;
 mod contents;
 mod identity;
 mod judgement;
+mod membership;
 mod plans;
 mod snapshots;
 

@@ -287,6 +287,7 @@ fn a_member_needs_a_log_from_a_recorded_snapshot_up_to_its_database() {
                     last_index,
                     committed: last_index,
                     snapshots: vec![snapshot],
+                    ..WalFile::default()
                 },
             )
         });

@@ -48,7 +48,7 @@ logs_below() {
 if [ "${1:-}" = search ]; then
   [ -z "$(api_server)" ] || echo "api-server yes"
   # Keys of the v2 API are only in these files.
-  if grep -qsaE 'PUT..?/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then
+  if LC_ALL=C grep -qsaE '(PUT|POST).{2,3}/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then
     echo "v2-keys yes"
   fi
   # A log of this cluster that no running member uses, near the data first.

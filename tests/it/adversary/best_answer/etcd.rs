@@ -22,10 +22,11 @@ use actions::{
 use etcd_formats::{
     database::{Database, KeyVersion},
     member::{EtcdMemberFacts, ListedMember, MemberState},
+    unlisted::UnlistedSign,
 };
 use etcd_kinds::{
-    Choice, EtcdDiagnosis, EtcdMember, EtcdPlan, EtcdRestore, EtcdSources, SourceSurvey,
-    compare_sources, facts_output,
+    Choice, EtcdDiagnosis, EtcdMember, EtcdPlan, EtcdRestore, EtcdSources, EtcdUnlisted,
+    SourceSurvey, compare_sources, facts_output,
     ranking::{RestoreSource, SourceKind},
     recorded_members,
 };
@@ -46,11 +47,19 @@ groups:
       - { name: m2, reach: local, vars: { member: "m2=http://m2" } }
       - { name: m3, reach: local, vars: { member: "m3=http://m3" } }
 "#;
-static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
-    Environment::new(
-        Arc::new(load_inventory("west.yaml", INVENTORY.as_bytes()).unwrap()),
-        Secrets::default(),
-    )
+/// The inventory with only the first hosts.
+pub(super) fn inventory(hosts: usize) -> String {
+    let lines: Vec<_> = INVENTORY.lines().collect();
+    lines[..lines.len() - (HOSTS.len() - hosts)].join("\n")
+}
+
+static ENVIRONMENTS: LazyLock<[Environment; 3]> = LazyLock::new(|| {
+    [1, 2, 3].map(|hosts| {
+        Environment::new(
+            Arc::new(load_inventory("west.yaml", inventory(hosts).as_bytes()).unwrap()),
+            Secrets::default(),
+        )
+    })
 });
 
 #[test]
@@ -62,7 +71,7 @@ fn no_answer_keeps_more_than_the_recommended_one() {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Data {
+pub(super) enum Data {
     /// With this many changes.
     Ours(u32),
     /// These two have higher revisions than ours.
@@ -132,20 +141,21 @@ impl Data {
 
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
-struct Member {
-    is_dead: bool,
-    runs: bool,
+pub(super) struct Member {
+    pub is_dead: bool,
+    pub runs: bool,
     /// Its old data, which a restore only renames.
     data: Option<Data>,
     has_damaged_log: bool,
     snapshots: Vec<Data>,
     was_read: bool,
     copy: Option<Data>,
-    restored: Option<Data>,
+    pub restored: Option<Data>,
 }
 
+/// All members, and how many of them the inventory has.
 #[derive(Clone)]
-struct Members([Member; 3]);
+pub(super) struct Members(pub [Member; 3], pub usize);
 
 impl std::fmt::Debug for Members {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -190,7 +200,7 @@ impl Model for Members {
         {
             members[rng.usize(..3)].snapshots.push(data);
         }
-        Self(members)
+        Self(members, HOSTS.len())
     }
 
     fn suffer(&mut self, fault: Fault) {
@@ -259,6 +269,19 @@ impl World for Members {
                 return Outcome::refused("a host has just come back");
             }
         }
+        for guard in order
+            .guards
+            .iter()
+            .filter(|guard| guard.get::<EtcdUnlisted>().is_some())
+        {
+            if let Some(refused) = Outcome::from_guard(
+                order,
+                guard,
+                &self.look(guard, "local", &order.earlier_outputs),
+            ) {
+                return refused;
+            }
+        }
         if let Some(Files::Copy {
             from,
             from_host: Some(holder),
@@ -315,16 +338,19 @@ impl Members {
         if HOSTS.contains(&host) {
             return self.on(host).look(kind, host);
         }
-        let name = host.into();
+        let (name, env) = (host.into(), &ENVIRONMENTS[self.1 - 1]);
         let context = Context::new(
-            &ENVIRONMENT,
+            env,
             &name,
-            ENVIRONMENT.host(&name).unwrap(),
+            env.host(&name).unwrap(),
             known,
             Duration::from_mins(1),
         );
         if let Some(sources) = kind.get() {
             return self.sources(sources, &context);
+        }
+        if let Some(unlisted) = kind.get() {
+            return self.ask_unlisted(unlisted, &context);
         }
         let check = match (kind.get(), kind.get()) {
             (
@@ -361,10 +387,22 @@ impl Members {
         check.now_or_never().unwrap().unwrap()
     }
 
+    fn ask_unlisted(&mut self, kind: &EtcdUnlisted, context: &Context<'_>) -> Report {
+        let mut unlisted = kind.find(context);
+        for (member, sign) in &mut unlisted.members {
+            if self.on(&member.name).runs {
+                *sign = UnlistedSign::Serves { cluster_id: 0 };
+            }
+        }
+        let running = self.0[..self.1].iter().filter(|one| one.runs);
+        let clusters: Vec<u64> = running.map(|one| one.restored.is_some().into()).collect();
+        kind.report(context, &unlisted, &clusters)
+    }
+
     fn sources(&mut self, kind: &EtcdSources, context: &Context<'_>) -> Report {
         let mut survey = SourceSurvey {
             members: recorded_members(context, &kind.members, &kind.among),
-            inventory: listed(HOSTS),
+            inventory: listed(HOSTS)[..self.1].to_vec(),
             ..SourceSurvey::default()
         };
         let mut data = Vec::new();
@@ -426,6 +464,10 @@ impl Member {
                     MemberState::Stopped
                 };
                 facts.set_revision(self.data.map_or(0, |data| data.database().revision));
+                facts.list = self
+                    .data
+                    .map(|data| data.database().members)
+                    .unwrap_or_default();
                 if self.has_damaged_log && self.data.is_some() {
                     facts.set_damage("its log is damaged".to_owned());
                 }

@@ -6,6 +6,7 @@
 
 mod aurora;
 mod etcd;
+mod second_cluster;
 
 use super::number;
 use crate::session::sim::{Healthy, Sim, World};

@@ -1,0 +1,59 @@
+//! Tells the hosts of the inventory in `leave_out` from the machines that a step with `excludes` names.
+
+use super::AnswersFile;
+use runbook::model::{HostName, Step};
+use session::{RenderContext, State};
+
+fn excluded_by(state: &State, step: &Step) -> Vec<HostName> {
+    let names = RenderContext::local(state).render_if_known(step.excludes.as_ref());
+    names
+        .iter()
+        .flat_map(|names| names.split_whitespace())
+        .map(HostName::from)
+        .collect()
+}
+
+impl AnswersFile {
+    /// Without such a step, every name has to be a host.
+    pub fn hosts_to_exclude(&self, state: &State) -> impl Iterator<Item = (&HostName, &String)> {
+        let may_be_outside = state
+            .runbook()
+            .all_steps()
+            .any(|step| step.excludes.is_some());
+        self.leave_out
+            .iter()
+            .filter(move |(host, _)| !may_be_outside || state.inventory().host(host).is_some())
+    }
+
+    /// Finds a mistyped name, once the steps have said who is outside the inventory.
+    pub fn unknown_exclusion(&self, state: &State) -> Option<String> {
+        let outside: Vec<_> = state
+            .runbook()
+            .all_steps()
+            .flat_map(|step| excluded_by(state, step))
+            .collect();
+        let name = self
+            .leave_out
+            .keys()
+            .find(|name| state.inventory().host(name).is_none() && !outside.contains(name))?;
+        Some(format!(
+            "{name} cannot be excluded: neither the inventory nor the cluster has it. Correct `leave_out`"
+        ))
+    }
+
+    /// Says what the file lacks to confirm a step with `excludes`.
+    pub fn missing_exclusions(&self, state: &State, step: &Step) -> Option<String> {
+        let mut missing = excluded_by(state, step);
+        missing.retain(|name| !self.leave_out.contains_key(name));
+        let entries: Vec<_> = missing.iter().map(|name| format!("{name}: WHY")).collect();
+        (!entries.is_empty()).then(|| {
+            let why = RenderContext::local(state).display(&step.why);
+            format!(
+                "step `{}`: {}. {why} If they stay off, write `leave_out: {{ {} }}`",
+                step.id,
+                step.title,
+                entries.join(", ")
+            )
+        })
+    }
+}
