@@ -113,6 +113,12 @@ conditions:
   log_was_rebuilt: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
   wants_earlier_state: { all: [{ mode: recovery }, { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }] }
   trains_on_healthy_log: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
+  many_are_orphaned: { text: "{{ outputs.frameworks.orphaned }}", is: [many, most] }
+  plan_saves_orphans:
+    all:
+      - { text: "{{ outputs.frameworks.orphaned }}", is: [most] }
+      - { text: "{{ outputs.plans.first.orphans }}", less_than: "{{ outputs.frameworks.orphans }}" }
+  has_several_frameworks: { text: "{{ outputs.frameworks.several }}", is: ["yes"] }
   has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
   a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
   wants_other_backup: { text: "{{ inputs.course }}", is: [another backup] }
@@ -161,11 +167,12 @@ defaults:
     cluster: "{{ cluster.name }}"
     committed: { among: schedulers, path_var: log_dir, quorum: "{{ cluster.quorum }}" }
   backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
-  chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}" }
+  chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}", frameworks: frameworks }
   config_management: { among: schedulers }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
   flags: { service: scheduler, file: { file: "{{ host.flags_file }}" }, running: { url: "{{ host.api_url }}" } }
-  impact: { master: "{{ cluster.master_url }}" }
+  frameworks: { master: "{{ cluster.master_url }}", logs: logs }
+  impact: { master: "{{ cluster.master_url }}", frameworks: frameworks }
   initialize_log: { path: "{{ host.log_dir }}", user: "{{ cluster.scheduler_user }}" }
   isolation:
     service: scheduler
@@ -180,9 +187,11 @@ defaults:
     log_var: log_file
     connect: "{{ cluster.zookeeper }}"
     path: "{{ cluster.serverset_path }}"
+  log_fits: { frameworks: frameworks }
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }
   master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+  newest_backup: { frameworks: frameworks }
   no_new_facts: { master: "{{ cluster.master_url }}" }
   other_restore:
     among: schedulers
@@ -191,13 +200,17 @@ defaults:
     kept: "{{ inputs.keep_log }}"
     stopped: stopped
     backups: found
-  recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir }
+    frameworks: frameworks
+  outcome: { frameworks: frameworks }
+  rebuilt_log: { frameworks: frameworks }
+  recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks }
   replica: { path: "{{ host.log_dir }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
   serving_leader: { among: schedulers, url_var: api_url }
-  sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}" }
+  sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}", frameworks: frameworks }
+  unknown_tasks: { frameworks: frameworks }
   vars: { url: "{{ host.api_url }}" }
-  verdict: { quorum: "{{ cluster.quorum }}" }
+  verdict: { quorum: "{{ cluster.quorum }}", frameworks: frameworks }
 
 clocks:
   - id: sweep
@@ -239,6 +252,7 @@ outline:
 branches:
   - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
   - { when: has_zookeeper, say: the cluster uses ZooKeeper }
+  - { when: has_several_frameworks, say: the master has several frameworks of Aurora }
   - { when: has_firewall, say: the inventory has a firewall }
   - { when: never_reconciles, say: Aurora is older than 0.9 }
   - { when: { not: never_reconciles }, say: Aurora is 0.9 or newer }

@@ -284,7 +284,7 @@ phases:
         danger: reads
         ends:
           when: { text: "{{ outputs.others.serving }}", is: "yes" }
-          outcome: "nothing was changed, because a restore could leave two clusters. {{ outputs.others.seen }}"
+          outcome: "nothing was changed, because a restore could leave two clusters. {{ outputs.others.seen }} {{ outputs.others.how_to_add }}"
         do:
           - { etcd_unlisted: {}, register: others }
         gates:

@@ -79,7 +79,9 @@
               - has_best_plan
               - { text: "{{ outputs.verdict.elsewhere }}", is: [""] }
               - no_host_is_back
+              - any: [{ not: many_are_orphaned }, plan_saves_orphans]
               - any:
+                  - plan_saves_orphans
                   - seems_recoverable
                   - seems_lost
                   - all: [trains_on_healthy_log, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
@@ -106,7 +108,7 @@
         - choice: do not restore
           shown: stop here
           means: changes nothing
-          advised: { all: [wants_earlier_state, no_host_is_back] }
+          advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }] }
         - choice: simulate
           shown: simulate a lost log
           means: an exercise; changes nothing
@@ -341,3 +343,22 @@
   gates:
     - serving_leader: { more_backups_than: "{{ outputs.serving.backups }}" }
       say: a backup was written
+
+- id: unlisted
+  title: Look for schedulers outside the inventory
+  why: Firstlight cannot stop such a scheduler, or read its log. It would vote, and could reach Mesos with an empty log.
+  expect: The inventory has at least a quorum of hosts, and every replica that is registered in ZooKeeper.
+  by_hand: "zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}   # one node for each running replica"
+  danger: reads
+  warning: "{{ outputs.unlisted.warning }}"
+  reminder: "{{ outputs.unlisted.reminder }}"
+  gates:
+    - unlisted_schedulers:
+        among: schedulers
+        service: scheduler
+        quorum: "{{ cluster.quorum }}"
+        connect: "{{ cluster.zookeeper }}"
+        path: "{{ cluster.log_group_path }}"
+      register: unlisted
+      say: the inventory has every scheduler that matters
+      within: 15s

@@ -109,6 +109,26 @@
     - replica: {}
       register: replicas
 
+- id: frameworks
+  title: Compare the framework ids
+  why: >-
+    A scheduler that starts with an empty log registers as a new framework. It then looks healthy, but the old tasks run
+    without a scheduler, until Mesos kills them.
+  expect: One id in the logs and the backups, and no other framework of this cluster with tasks at the master.
+  by_hand: |-
+    firstlight backup inspect FILE   # its framework id
+    curl -sL MASTER/frameworks       # also inactive ones; MASTER is one of {{ cluster.master_url }}
+  danger: reads
+  timeout: 40s
+  warning: "{{ outputs.frameworks.warning }}"
+  do:
+    - frameworks: { replicas: replicas, backups: early }
+      register: frameworks
+    # The first count may be that of another cluster.
+    - master: { frameworks: frameworks }
+      when: has_several_frameworks
+      register: before
+
 - id: quorum
   title: Count the voting replicas
   why: >-

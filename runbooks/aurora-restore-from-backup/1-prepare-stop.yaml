@@ -20,6 +20,7 @@
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
     means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again. {{ outputs.management.hint }}"
+    costs: "{{ outputs.unlisted.warning }}"
     evidence:
       - { step: plan, as: plan }
       - { step: other-backup, as: plan }

@@ -51,6 +51,6 @@
       say: it is up, and not registered
       every: 250ms
       within: 120s
-    - master: { registered: false, brief: true }
+    - master: { registered: false, brief: true, frameworks: frameworks }
       say: no scheduler is registered with the master
       within: 120s

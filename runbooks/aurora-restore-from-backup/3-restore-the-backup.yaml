@@ -93,7 +93,7 @@
   # It ends by itself after two minutes without progress.
   timeout: 12h
   do:
-    - backups: {}
+    - backups: { frameworks: frameworks }
       register: found
 
 - id: other-restore
@@ -480,7 +480,8 @@
   decision:
     headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
     means: >-
-      {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
+      {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.orphans_text }}
+      {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
     costs: >-
       {{ session.unread }} IS BACK, and nothing from its log is in this backup. If that log may be good,
       abort (A): another session checks all logs.
@@ -503,7 +504,7 @@
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }
     - aurora: { ready: {} }
-    - master: { registered: false, brief: true }
+    - master: { registered: false, brief: true, frameworks: frameworks }
     - other_restore: { earlier: other, known: "{{ outputs.other.id }}" }
     - impact:
         backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"

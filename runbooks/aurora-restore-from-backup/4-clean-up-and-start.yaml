@@ -340,7 +340,7 @@
       say: one scheduler leads
       within: 240s
       stable_for: 3s
-    - master: { registered: true }
+    - master: { registered: true, frameworks: frameworks }
       say: it is registered with the master
       within: 240s
 
@@ -439,7 +439,7 @@
       say: the predicted tasks are gone, as far as the master says
       stable_for: 8s
       within: 120s
-    - master: { registered: true }
+    - master: { registered: true, frameworks: frameworks }
       register: after
       say: the scheduler stays registered
       stable_for: 8s
@@ -519,7 +519,7 @@
   guard:
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
     - files: { exists: { path: "{{ host.log_dir }}" } }
-    - master: { registered: true }
+    - master: { registered: true, frameworks: frameworks }
   do:
     - files: { remove: { path: "{{ outputs.aside.to }}" } }
     - files: { remove: { path: "{{ outputs.aside.to }}.manifest" } }

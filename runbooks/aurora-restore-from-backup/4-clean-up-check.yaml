@@ -39,7 +39,7 @@
       register: leads
       say: one scheduler leads
       within: 180s
-    - master: { registered: true }
+    - master: { registered: true, frameworks: frameworks }
       say: it is registered with the master
       within: 180s
 
@@ -74,7 +74,7 @@
   danger: reads
   may_skip: true
   gates:
-    - master: {}
+    - master: { frameworks: frameworks }
       say: tasks
       within: 30s
 
@@ -95,4 +95,19 @@
       within: 1s
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port still accepts connections
+      within: 1s
+
+- id: no-orphans
+  title: Look for orphaned tasks
+  why: A cluster can have a leader, while tasks run under another of its frameworks without a scheduler.
+  expect: None. Otherwise the last page names their framework.
+  by_hand: "curl -sL MASTER/frameworks   # also inactive ones; MASTER is one of {{ cluster.master_url }}"
+  danger: reads
+  may_skip: true
+  degrades: true
+  reminder: "{{ outputs.orphans.reminder }}"
+  gates:
+    - frameworks: { replicas: last, backups: early, earlier: frameworks }
+      register: orphans
+      say: the schedulers manage the running tasks
       within: 1s

@@ -96,6 +96,7 @@ impl CheckKind {
             state,
             seen: message,
             mend: None,
+            advises_start: false,
         }
     }
 
@@ -164,9 +165,20 @@ pub struct CheckRow {
     pub seen: String,
     /// How to fix it; none if there is nothing to fix.
     pub mend: Option<String>,
+    #[serde(skip)]
+    pub advises_start: bool,
 }
 
 impl CheckRow {
+    /// The judgement of all hosts can withdraw such an advice.
+    #[must_use]
+    pub fn with_advice_to_start(self, advice: impl Into<String>) -> Self {
+        Self {
+            advises_start: true,
+            ..self.with_advice(advice.into())
+        }
+    }
+
     /// Adds how to fix it, unless the check is good.
     #[must_use]
     pub fn with_advice(mut self, advice: impl Into<String>) -> Self {
@@ -337,6 +349,7 @@ mod tests {
             state,
             seen: String::new(),
             mend: None,
+            advises_start: false,
         };
         for (states, expected) in [
             (vec![], CheckState::Unknown),

@@ -140,6 +140,7 @@ mod tests {
             state,
             seen: summary.to_owned(),
             mend: advice.map(str::to_owned),
+            advises_start: false,
         };
         let check_up = CheckUp::new(
             "west",

@@ -49,7 +49,13 @@ pub(super) fn choose(
         (None, Some(first)) if text == FIRST => (text.to_owned(), first),
         (None, Some(first)) if text == RECOMMENDED => {
             let advised = entries.iter().find(|entry| is_advised(entry));
-            (text.to_owned(), advised.unwrap_or(first))
+            let allowed = || {
+                entries
+                    .iter()
+                    .find(|entry| entry["never_recommended"] != true)
+                    .filter(|entry| may_be_default(entry))
+            };
+            (text.to_owned(), advised.or_else(allowed).unwrap_or(first))
         }
         (None, _) if let [only] = by_name[..] => (text.to_owned(), only),
         (None, _) => {

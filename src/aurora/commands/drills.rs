@@ -37,10 +37,11 @@ const DRAWN: [Scenario; 7] = [
 ];
 
 /// These faults have seeds of their own, far from those that are drawn by chance. Only `--scenario` chooses them.
-const BY_NAME: [(u64, Scenario); 3] = [
+const BY_NAME: [(u64, Scenario); 4] = [
     (4_718_305_926, Scenario::BrokenSnapshot),
     (6_092_481_753, Scenario::PowerCut),
     (7_350_864_219, Scenario::KilledJobs),
+    (8_164_902_537, Scenario::NewFramework),
 ];
 
 impl From<Scenario> for DrillFault {
@@ -57,7 +58,7 @@ impl From<Scenario> for DrillFault {
             },
             needs_other_runbook: false,
             needs_newest_backup: false,
-            complaint: if scenario == Scenario::KilledJobs {
+            complaint: if matches!(scenario, Scenario::KilledJobs | Scenario::NewFramework) {
                 "Several teams report that their jobs are gone."
             } else {
                 ""

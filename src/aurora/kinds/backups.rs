@@ -39,6 +39,8 @@ fields! {
         /// Base URL of the Mesos master. The newest safe backups are compared with the running tasks, and get `impact`, in
         /// words.
         pub master: Option<Text> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -49,6 +51,10 @@ outputs! {
 }
 
 impl Spec for Backups {
+    fn needed_registers(&self) -> Vec<&str> {
+        Vec::from_iter(self.frameworks.as_deref())
+    }
+
     fn outputs(&self) -> Option<Vec<String>> {
         Some(Outputs::names())
     }

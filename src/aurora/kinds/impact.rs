@@ -15,6 +15,7 @@ use super::{
     api::{api_url, fetch_staged_tasks},
     backup_cache::{self, Proof},
     earlier_outputs::own_stops,
+    frameworks::{describe_left_orphaned, describe_orphans},
     impact_table::{self, save_table},
     kill_count::{KillCount, describe_unknowns},
     master,
@@ -44,6 +45,7 @@ fields! {
     /// - `total`: all killed tasks, for a phrase, such as `7 tasks`
     /// - `messages`: a `text` for each owner (`to`), which the wizard offers; `messages_file` has all of them
     /// - `setbacks_text`: with `plans`, the releases, instances, quotas and cron jobs that go back
+    /// - `orphans_text`: the tasks of this cluster's other frameworks, in a sentence; otherwise empty
     /// - `to_act`: the first owners who have to do something, and what
     /// - `updates`, `updated_jobs`: the updates that resume, for `pause_updates`, and their jobs; `drain_commands`: how to
     ///   end the drains that resume
@@ -79,6 +81,8 @@ fields! {
         pub plans: Option<String> = default,
         /// Base URLs of the schedulers, with commas. If one serves, it names the owners of jobs that the backup lacks.
         pub schedulers: Option<Text> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -92,6 +96,7 @@ outputs! {
         totals: Value,
         to_act: Vec<String>,
         setbacks_text: String,
+        orphans_text: String,
         messages_file: Option<Value>,
         goes_on_if_paused: String,
         verdict: Value,
@@ -141,7 +146,11 @@ impl Spec for Impact {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        self.plans.as_deref().into_iter().collect()
+        self.plans
+            .iter()
+            .chain(&self.frameworks)
+            .map(String::as_str)
+            .collect()
     }
 
     fn first_fields(&self) -> &'static [&'static str] {
@@ -236,6 +245,7 @@ impl Probe for Impact {
             )
             .await;
         }
+        let orphans = live.orphans_with(side.framework_id.as_deref());
         let master_lists = crate::plans::lists_every_task(&live);
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (impact, prediction) =
@@ -247,6 +257,7 @@ impl Probe for Impact {
         let mut details = Vec::new();
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         outputs.master_lists = master_lists;
+        outputs.orphans_text = describe_left_orphaned(orphans);
         let setbacks = self.setbacks(context).await.unwrap_or_default();
         let log_has_gap = self
             .plan_entry(context)
@@ -679,6 +690,10 @@ pub(super) async fn add_to_backup_list(
             let rank = entry["rank"].as_i64().unwrap_or_default();
             entry["rank"] = rank.saturating_add(REFUSED_BACKUP_PENALTY).into();
         }
+        let orphans = describe_orphans(live.orphans_with(entry["framework_id"].as_str()));
+        if live.is_usurper(entry["framework_id"].as_str()) {
+            entry["never_recommended"] = true.into();
+        }
         let is_compared = entry["fit"] == "yes"
             && compared < LISTED_BACKUPS_MAX
             && entry["bytes"]
@@ -692,7 +707,7 @@ pub(super) async fn add_to_backup_list(
         if let Ok((kills, ..)) = result {
             entry["kills"] = kills.into();
         }
-        let cost = describe_listed_kills(&result);
+        let cost = describe_listed_kills(&result) + &text_if(result.is_ok(), orphans);
         entry["impact"] = cost.as_str().into();
         if compared == 0 {
             // The cost of restoring the newest backup is shown next to its age.

@@ -12,6 +12,7 @@ mod earlier_outputs;
 mod elections;
 mod fetched_logs;
 mod flags;
+pub mod frameworks;
 mod impact;
 mod impact_table;
 mod initialize_log;
@@ -54,6 +55,7 @@ mod sweep;
 mod task_fates;
 mod task_list;
 mod unknown_tasks;
+mod unlisted_schedulers;
 mod vars;
 mod verdict;
 
@@ -91,10 +93,12 @@ actions::kinds! {
     "serving_leader" = ServingLeader in serving_leader: "Wait for a leader that can write a backup.",
     "same_state" = SameState in same_state: "Compare the state after a training with that before.",
     "master" = Master in master: "Ask the Mesos master for Aurora's running tasks.",
+    "frameworks" = Frameworks in frameworks: "Compare the framework ids, and find orphaned tasks.",
     "verdict" = Verdict in verdict: "Judge the replicated log from the results of earlier steps.",
     "elections" = Elections in elections: "Show who led when, from the logs of all hosts.",
     "leadership" = Leadership in leadership: "Watch the leader in ZooKeeper for some time.",
     "quorum" = Quorum in quorum: "Count the voting replicas.",
+    "unlisted_schedulers" = UnlistedSchedulers in unlisted_schedulers: "Look for schedulers that the inventory lacks.",
     "log_group" = LogGroup in log_group: "Count the replicas of the log registered in ZooKeeper.",
     "log_begin" = LogBegin in log_begin: "Find the first position of a new log, so that no old replica can replace it.",
     "rebuilt_log" = RebuiltLog in rebuilt_log: "Build one log from everything that the stopped replicas still have.",

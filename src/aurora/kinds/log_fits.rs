@@ -44,6 +44,8 @@ fields! {
         pub running: Option<String> = default,
         /// As for `verdict`: entries that were already lost before the log was recovered do not count against it.
         pub brought_back: Option<String> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -69,7 +71,10 @@ impl Spec for LogFits {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.judged, &[&self.running, &self.brought_back])
+        register_names(
+            &self.judged,
+            &[&self.frameworks, &self.running, &self.brought_back],
+        )
     }
 
     fn facts(&self) -> KindFacts<'_> {
@@ -128,6 +133,10 @@ impl Probe for LogFits {
             quorum,
             answers: NOT_ASKED,
             excluded: context.excluded_hosts(),
+            known_frameworks: super::frameworks::ClusterFrameworks::recorded(
+                context.earlier_outputs,
+            )
+            .known_ids(),
             running_tasks: running_task_count(context, self.running.as_deref()),
             accepted_losses: known_lost_positions(context, self.brought_back.as_deref()),
             ..VerdictInput::default()

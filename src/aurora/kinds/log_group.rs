@@ -126,7 +126,7 @@ impl Probe for LogGroup {
 
 /// The registered replicas.
 #[derive(Default)]
-struct RegisteredReplicas {
+pub(super) struct RegisteredReplicas {
     /// Addresses of the replicas (`ip:port`), without duplicates.
     pub addresses: Vec<String>,
     /// Nodes whose data does not describe a replica.
@@ -168,7 +168,7 @@ impl RegisteredReplicas {
 }
 
 /// Returns the replicas that are registered below a path; none if the path does not exist.
-async fn read_registered(
+pub(super) async fn read_registered(
     context: &Context<'_>,
     connect: &str,
     path: &str,

@@ -14,6 +14,7 @@ use tokio::{sync::OnceCell, time::timeout};
 
 use super::{
     earlier_outputs::own_stops,
+    frameworks::{ClusterFrameworks, assign_frameworks},
     registration::{Registrations, leaving_time},
 };
 use crate::{
@@ -46,6 +47,8 @@ fields! {
         pub among: Option<String> = default,
         /// The host variable with a scheduler's base URL. It goes with `among`.
         pub url_var: Option<String> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -107,7 +110,11 @@ impl Spec for Master {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        self.since.iter().map(String::as_str).collect()
+        self.since
+            .iter()
+            .chain(&self.frameworks)
+            .map(String::as_str)
+            .collect()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -168,11 +175,19 @@ impl Probe for Master {
         let (ids, by_job) = chosen.map(running_tasks).unwrap_or_default();
         let unlisted = why_tasks_are_unlisted(state);
         let unreachable = chosen.map_or(0, MesosFramework::unreachable_tasks);
+        let orphaned = chosen
+            .into_iter()
+            .flat_map(|one| state.orphaned_by(Some(&one.id)));
+        let orphans: u64 = orphaned.map(MesosFramework::alive_tasks).sum();
         let mut message = match (&unlisted, chosen) {
             (Some(why), _) if self.since.is_some() => return Err(why.clone()),
             (Some(why), _) => format!("{UNKNOWN_TASKS} ({why}); {registration}"),
             (None, Some(_)) if unreachable > 0 => format!(
                 "the master lists {} tasks, {unreachable} of them on unreachable agents; {registration}",
+                ids.len()
+            ),
+            (None, Some(_)) if orphans > 0 => format!(
+                "{} tasks run, and {orphans} orphaned; {registration}",
                 ids.len()
             ),
             (None, Some(_)) => format!("{} tasks run; {registration}", ids.len()),
@@ -204,6 +219,9 @@ impl Probe for Master {
             framework_id,
             ..counted_outputs(unlisted.is_none().then_some(ids.len()), is_registered)
         };
+        if orphans > 0 {
+            "Running tasks continue, also the orphaned ones.".clone_into(&mut now.continue_text);
+        }
         if unreachable > 0 {
             now.continue_text =
                 format!("Running tasks continue; {unreachable} on unreachable agents may not run.");
@@ -318,7 +336,7 @@ fn why_tasks_are_unlisted(state: &MasterState) -> Option<String> {
     state.unlisted_tasks_reason().or(alone)
 }
 
-/// Returns Aurora's framework: the only one, or the only active one.
+/// Returns Aurora's framework: the only one, the only active one, or else the largest of this cluster's.
 fn choose_framework<'s>(
     check: &Master,
     state: &'s MasterState,
@@ -329,6 +347,9 @@ fn choose_framework<'s>(
     match (frameworks.as_slice(), active.as_slice()) {
         ([], _) => Ok(None),
         ([only], _) | (_, [only]) => Ok(Some(*only)),
+        (all, []) if state.own_frameworks().count() == all.len() => {
+            Ok(all.iter().copied().max_by_key(|one| one.alive_tasks()))
+        }
         _ => Err(format!(
             "it is unclear which of {} frameworks is Aurora's; give its id",
             frameworks.len()
@@ -383,11 +404,23 @@ pub async fn master_state(bases: &str, timeout: Duration) -> Result<MasterState,
     fetch_first_state(bases, &runbook::inventory::ApiConfig::default(), timeout).await
 }
 
-/// Calls [`fetch_first_state`] with the inventory's access and the remaining time of a check.
+/// Returns the master's state, and whose each framework is.
 pub(super) async fn fetch_within_deadline(
     context: &Context<'_>,
     base: &str,
 ) -> Result<MasterState, String> {
+    let mut state = fetch_shared(context, base).await?;
+    assign_frameworks(
+        context.env,
+        &ClusterFrameworks::recorded(context.earlier_outputs).identity,
+        &mut state,
+    )
+    .await;
+    Ok(state)
+}
+
+/// Calls [`fetch_first_state`] with the inventory's access and the remaining time of a check.
+pub(super) async fn fetch_shared(context: &Context<'_>, base: &str) -> Result<MasterState, String> {
     /// The readings that are under way, with their start.
     type Readings = Mutex<BTreeMap<String, (Instant, Weak<OnceCell<Result<MasterState, String>>>)>>;
     let reading = {

@@ -29,6 +29,8 @@ fields! {
         /// Base URL of the Mesos master. The check then fails if there are usable backups, but the master's frameworks
         /// forbid restoring each of them. A master that does not answer forbids none.
         pub master: Option<Text> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -71,7 +73,11 @@ impl Spec for NewestBackup {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.backups]
+        [&self.backups]
+            .into_iter()
+            .chain(&self.frameworks)
+            .map(String::as_str)
+            .collect()
     }
 }
 

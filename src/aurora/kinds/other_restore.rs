@@ -1,12 +1,13 @@
 //! `other_restore`: finds a restore that someone has committed since this session stopped the schedulers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::{
+    frameworks::{ClusterFrameworks, ids_in_backups, ids_in_logs},
     log_fits::{locate_replica, read_host_replica},
     replica::{files_fingerprint, replica_evidence},
     verdict::parse_quorum,
@@ -19,8 +20,8 @@ use logs::replog::content::{LogContent, LogSnapshot};
 use text::words::{count, utc_time};
 
 fields! {
-    /// Reads the replicas for a restore that this session has not committed. In a new log, any tasks count as one. In a
-    /// log that was kept, a restore can be seen only until the leader writes its next snapshot.
+    /// Reads the replicas for a restore that this session has not committed. In a new log, the tasks of a known
+    /// framework count as one. In a log that was kept, a restore can be seen only until the leader writes its next snapshot.
     ///
     /// Outputs: `found`, `id` (`none` if there is none), `name` of its backup, `tasks`, the `hosts` that have it, and
     /// `has_quorum`.
@@ -44,6 +45,8 @@ fields! {
         /// True if it also passes when too few replicas can be read.
         #[serde(default)]
         pub may_be_unknown: bool,
+        /// The register of `frameworks`. A log with a later framework is no restore.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -80,7 +83,7 @@ impl Spec for OtherRestore {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        let mut names = register_names(&self.stopped, &[&self.earlier]);
+        let mut names = register_names(&self.stopped, &[&self.frameworks, &self.earlier]);
         names.push(&self.backups);
         names
     }
@@ -100,8 +103,14 @@ struct ReadLog {
     restore: Option<Restore>,
 }
 
-/// `before` has the snapshots of a log that was kept, as they were at the stop.
-fn find_restore(log: &LogContent, before: Option<&[LogSnapshot]>) -> Option<Restore> {
+/// `before` has the snapshots of a log that was kept, as they were at the stop. `known` has this cluster's framework ids.
+fn find_restore(
+    log: &LogContent,
+    before: Option<&[LogSnapshot]>,
+    known: &BTreeSet<String>,
+) -> Option<Restore> {
+    let is_known =
+        |id: &String| known.contains(id) || known.is_empty() && !log.snapshots.is_empty();
     let old = before.unwrap_or_default();
     let newest_old = old.iter().filter_map(|one| one.timestamp_ms).max();
     // Releases before 0.10 leave no mark, but a restored snapshot keeps the time of its backup.
@@ -114,7 +123,10 @@ fn find_restore(log: &LogContent, before: Option<&[LogSnapshot]>) -> Option<Rest
             timestamp_ms: snapshot.timestamp_ms,
             tasks: snapshot.tasks,
         }),
-        None => (before.is_none() && log.held.tasks > 0).then(|| Restore {
+        None => (before.is_none()
+            && log.held.tasks > 0
+            && log.held.framework_id.as_ref().is_some_and(is_known))
+        .then(|| Restore {
             timestamp_ms: log.snapshots.last().and_then(|one| one.timestamp_ms),
             tasks: log.held.tasks,
         }),
@@ -141,7 +153,17 @@ impl OtherRestore {
                 stopped.filter_map(|(host, read)| replica_evidence(host, read, None).summary);
             logs.flat_map(|log| log.content.snapshots).collect()
         });
-        let restore = find_restore(&summary.content, before.as_deref());
+        let mut known = ClusterFrameworks::recorded(context.earlier_outputs).known_ids();
+        if known.is_empty() {
+            known.extend(
+                [
+                    ids_in_logs(context, &self.stopped),
+                    ids_in_backups(context, &self.backups),
+                ]
+                .concat(),
+            );
+        }
+        let restore = find_restore(&summary.content, before.as_deref(), &known);
         (restore.is_some() || summary.mesos_view.certain).then_some(ReadLog { state, restore })
     }
 
@@ -255,8 +277,22 @@ mod tests {
                 ..LogContent::default()
             };
             log.held.tasks = tasks;
-            let found = find_restore(&log, is_kept.then_some(&old[..]));
+            let found = find_restore(&log, is_kept.then_some(&old[..]), &[].into());
             assert_eq!(found.map(|one| one.timestamp_ms), expected, "{log:?}");
+        }
+    }
+
+    #[test]
+    fn tasks_of_a_new_framework_are_nobodys_restore() {
+        let mut log = LogContent::default();
+        log.held.tasks = 2;
+        for (id, is_restore) in [(Some("old"), true), (Some("new"), false), (None, false)] {
+            log.held.framework_id = id.map(str::to_owned);
+            assert_eq!(
+                find_restore(&log, None, &["old".to_owned()].into()).is_some(),
+                is_restore,
+                "{id:?}"
+            );
         }
     }
 }

@@ -33,6 +33,8 @@ fields! {
         pub master: Text,
         /// True if the check also passes when the master cannot say what runs.
         pub may_be_unknown: bool = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -81,7 +83,11 @@ impl Spec for Outcome {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.prediction]
+        [&self.prediction]
+            .into_iter()
+            .chain(&self.frameworks)
+            .map(String::as_str)
+            .collect()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {

@@ -17,7 +17,7 @@ use super::{
     unknown_tasks,
 };
 use actions::{declare::register_names, evidence::EvidenceError, prelude::*};
-use aurora::impact::{BackupSide, MasterAnswer, assess};
+use aurora::impact::{BackupSide, MasterAnswer};
 use logs::replog::{
     FirstPosition, RebuildOutput, RebuildReport, ReplicaInspection, TaskIndex, describe_spans,
     describe_with_count, rebuild_and_verify, verdict::describe_replica,
@@ -54,6 +54,8 @@ fields! {
         pub logs: Option<String> = default,
         /// The register of an earlier `verdict`. An excluded host whose log it found empty has no newer entries.
         pub verdict: Option<String> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -80,7 +82,10 @@ impl Spec for RebuiltLog {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.replicas, &[&self.logs, &self.verdict])
+        register_names(
+            &self.replicas,
+            &[&self.frameworks, &self.logs, &self.verdict],
+        )
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -293,7 +298,7 @@ async fn predict_impact(
     let framework = inspection.content.held.framework_id.clone();
     let tasks = inspection.tasks();
     let side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
-    let mut outputs = unknown_tasks::impact_report(&assess(&side, &live)).outputs;
+    let mut outputs = unknown_tasks::impact_report(&side, &live).outputs;
     let starts = count_restarts(&live.master, framework.as_deref(), tasks);
     add_member(&mut outputs, "starts", count_or_unknown(starts));
     outputs

@@ -35,7 +35,9 @@ pub(super) async fn inspect_destination(
         })?;
         if summary.files > 0 && summary.has_finding(NOT_A_LOG) {
             status = DataOwner::Unknown;
-        } else if let Some(state) = describe_foreign_state(&summary) {
+        } else if let Some(state) = describe_foreign_state(&summary)
+            && !is_new_framework(context, &summary, from).await
+        {
             return Ok(DataOwner::SomeoneElse(state));
         }
     }
@@ -46,6 +48,20 @@ pub(super) async fn inspect_destination(
         )),
         None => status,
     })
+}
+
+/// True if a scheduler has registered with the empty log. A restore would have a snapshot, and a copy the old id.
+async fn is_new_framework(context: &Context<'_>, log: &ReplicaSummary, old_log: &str) -> bool {
+    log.content.replay == ReplayOutcome::TransactionsOnly
+        && read_log_summary(context, old_log).await.is_ok_and(|old| {
+            let ids = old
+                .content
+                .held
+                .framework_id
+                .as_ref()
+                .zip(log.content.held.framework_id.as_ref());
+            ids.is_some_and(|(old, new)| old != new)
+        })
 }
 
 fn unknown_log_error(host: &HostName, why: String) -> ActionError {
@@ -76,13 +92,14 @@ async fn restored_on_another_host(
         let renamed = renamed_path(&*host, &path, session)
             .await
             .map_err(|error| unknown_log_error(&name, String::from(error)))?;
-        if renamed.is_none() {
-            continue;
-        }
-        let log = read_log_summary(&context.for_host(&name, host), &path)
+        let Some(renamed) = renamed else { continue };
+        let there = context.for_host(&name, host);
+        let log = read_log_summary(&there, &path)
             .await
             .map_err(|why| unknown_log_error(&name, why))?;
-        if let Some(state) = describe_foreign_state(&log) {
+        if let Some(state) = describe_foreign_state(&log)
+            && !is_new_framework(&there, &log, &renamed).await
+        {
             return Ok(Some(format!("on {name} {state}")));
         }
     }

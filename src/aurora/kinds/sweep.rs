@@ -29,6 +29,8 @@ fields! {
         pub url: Text,
         /// Base URL of the Mesos master.
         pub master: Text,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -41,6 +43,10 @@ outputs! {
 }
 
 impl Spec for Sweep {
+    fn needed_registers(&self) -> Vec<&str> {
+        Vec::from_iter(self.frameworks.as_deref())
+    }
+
     fn outputs(&self) -> Option<Vec<String>> {
         Some(Outputs::names())
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::{
     earlier_outputs::{replica_path, replica_summary},
     flags::flags_in_file,
+    frameworks::describe_left_orphaned,
     impact::{describe_owners, fetch_live_side, jobs_with_kills, killed_jobs_output, lost_jobs},
     kill_count::{KillCount, describe_unknowns},
     progress::read_replica,
@@ -16,7 +17,7 @@ use super::{
 };
 use crate::remote_check::{self, FileProbe, FileReport};
 use actions::prelude::*;
-use aurora::impact::{BackupSide, FrameworkFate, RestoreImpact, assess};
+use aurora::impact::{BackupSide, FrameworkFate, LiveSide, RestoreImpact, assess};
 use logs::replog::{TaskIndex, VotingStatus, inspect};
 
 fields! {
@@ -29,6 +30,7 @@ fields! {
     /// - `costs`: the same text, but only if tasks are killed or the number is unknown
     /// - `spares`: the same text, but only if no task is killed
     /// - `killed_jobs`: the jobs, with `first` and `later`; `killed_jobs_omitted` and `totals` as for `impact`
+    /// - `orphans`: the number of tasks of this cluster's other frameworks. They count for `costs`
     /// - `owners_text`: whom to tell
     /// - `when_text`: with `flags_var`, a sentence that says when the first implicit reconciliation comes
     pub struct UnknownTasks {
@@ -40,11 +42,14 @@ fields! {
         pub flags_var: Option<String> = default,
         /// The service that reads these flags.
         pub service: Option<Text> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
 /// The names of the outputs. Their order depends on the result, so no struct can describe them.
-pub(super) const OUTPUTS: [&str; 8] = [
+pub(super) const OUTPUTS: [&str; 9] = [
+    "orphans",
     "killed_jobs_omitted",
     "totals",
     "kills",
@@ -79,7 +84,11 @@ impl Spec for UnknownTasks {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.replicas]
+        [&self.replicas]
+            .into_iter()
+            .chain(&self.frameworks)
+            .map(String::as_str)
+            .collect()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -93,7 +102,7 @@ impl Probe for UnknownTasks {
             Ok((framework, held)) => {
                 let live = fetch_live_side(context, self.master.as_str()).await;
                 let side = BackupSide::from_log(framework, &live, |id| held.status(id));
-                impact_report(&assess(&side, &live))
+                impact_report(&side, &live)
             }
             Err(why) => unknown_kills_report(&why),
         };
@@ -194,9 +203,12 @@ pub(crate) async fn read_tasks_on_host(
     })
 }
 
-pub(super) fn impact_report(impact: &RestoreImpact) -> Report {
+pub(super) fn impact_report(side: &BackupSide, live: &LiveSide) -> Report {
+    let impact = &assess(side, live);
     let reason = match impact.framework.fate {
-        _ if impact.stops.is_empty() => return adopted_report(impact),
+        _ if impact.stops.is_empty() => {
+            return adopted_report(impact, live.orphans_with(side.framework_id.as_deref()));
+        }
         FrameworkFate::NotInBackup => {
             "the log has no framework id: the scheduler registers as a new framework"
         }
@@ -217,22 +229,30 @@ pub(super) fn impact_report(impact: &RestoreImpact) -> Report {
 }
 
 /// Aurora keeps the framework of the log, and kills the tasks that it does not know.
-fn adopted_report(impact: &RestoreImpact) -> Report {
+fn adopted_report(impact: &RestoreImpact, orphans: u64) -> Report {
     let (kills, unknowns) = (KillCount::new(impact), describe_unknowns(impact));
     if kills == KillCount::Unknown {
         return unknown_kills_report(unknowns.trim_end_matches('.'));
     }
     let affected = jobs_with_kills(impact);
-    let message = format!("{}. {unknowns}", impact.describe_kills());
+    let message = [
+        impact.describe_kills() + ".",
+        describe_left_orphaned(orphans),
+        unknowns,
+    ]
+    .into_iter()
+    .filter(|part| !part.is_empty())
+    .joined(" ");
+    let is_harmless = affected.is_empty() && orphans == 0;
     let message = message.trim_end_matches(['.', ' ']).to_owned();
-    let spares = text_if(affected.is_empty(), format!("{message}."));
+    let spares = text_if(is_harmless, format!("{message}."));
     let (jobs, totals) = killed_jobs_output(&affected, &lost_jobs(impact));
     let mut outputs = json!({
-        "kills": kills.to_output(), "kills_text": message, "spares": spares,
+        "kills": kills.to_output(), "orphans": orphans, "kills_text": message, "spares": spares,
         "killed_jobs_omitted": affected.len() - jobs.len(), "killed_jobs": jobs, "totals": totals,
         "owners_text": describe_owners(&affected),
     });
-    if !affected.is_empty() {
+    if !is_harmless {
         add_member(&mut outputs, "costs", json!(message));
     }
     Report::passes(message).with_outputs(outputs)

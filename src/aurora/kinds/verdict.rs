@@ -6,6 +6,7 @@ use super::earlier_outputs::{
     LogEndOutputs, combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
 };
 use super::fetched_logs::{WhichLog, fetch_logs, read_together};
+use super::frameworks::{ClusterFrameworks, Orphans};
 use actions::{declare::register_names, prelude::*};
 use logs::{
     logscan::{judge_leadership, unusual_messages},
@@ -71,6 +72,8 @@ fields! {
         /// positions that less than a quorum has cannot be judged then.
         #[serde(default)]
         pub stopped: bool,
+        /// The register of `frameworks`. Orphaned tasks then lead the diagnosis, and a log with a later framework is blank.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -130,6 +133,7 @@ impl Spec for Verdict {
         register_names(
             &self.replicas,
             &[
+                &self.frameworks,
                 &self.logs,
                 &self.watched,
                 &self.running,
@@ -175,7 +179,9 @@ impl Probe for Verdict {
             .map(|logs| log_summaries(context, logs))
             .unwrap_or_default();
         let (leadership, leading) = judge_leadership(&summaries);
+        let frameworks = ClusterFrameworks::recorded(context.earlier_outputs);
         let mut evidence = VerdictInput {
+            known_frameworks: frameworks.known_ids(),
             replicas,
             quorum,
             answers: TriageAnswers {
@@ -217,18 +223,7 @@ impl Probe for Verdict {
         let reason = reasons
             .first()
             .map_or("no reason was found", String::as_str);
-        let mut details = vec![judged.headline()];
-        details.extend(is_survivor.then(|| MANUAL_BACKUP_NOTE.to_owned()));
-        details.extend(
-            judged
-                .answers
-                .iter()
-                .map(describe_answer_check)
-                .chain(reasons.clone()),
-        );
-        for missing in &judged.missing {
-            details.push(format!("unknown: {missing}"));
-        }
+        let details = describe_in_detail(&judged, is_survivor);
         let [flapping, messages, damaged] =
             [TriageQuestion::A1, TriageQuestion::A2, TriageQuestion::A3].map(|question| {
                 let answer = judged
@@ -288,7 +283,44 @@ impl Probe for Verdict {
             page: details.clone(),
             ends: end_outputs(context, &self.replicas)?,
         };
+        let outputs = outputs.led_by(frameworks.orphans.filter(|_| !self.stopped), &judged);
         Ok(report.with_details(details).with_outputs(outputs.into()))
+    }
+}
+
+fn describe_in_detail(judged: &verdict::LogVerdict, is_survivor: bool) -> Vec<String> {
+    let mut details = vec![judged.headline()];
+    details.extend(is_survivor.then(|| MANUAL_BACKUP_NOTE.to_owned()));
+    details.extend(judged.answers.iter().map(describe_answer_check));
+    details.extend(judged.reasons.iter().map(|reason| reason.text.clone()));
+    details.extend(
+        judged
+            .missing
+            .iter()
+            .map(|missing| format!("unknown: {missing}")),
+    );
+    details
+}
+
+impl Outputs {
+    /// An intact log is no good news if it lacks the running tasks.
+    fn led_by(mut self, orphans: Option<Orphans>, judged: &verdict::LogVerdict) -> Self {
+        let Some(orphans) = orphans else { return self };
+        if judged.decision == LogDecision::Healthy {
+            self.diagnosis = orphans.headline().into();
+            self.headline = format!("the log is intact, but {}", orphans.headline());
+            orphans.cause().clone_into(&mut self.because);
+            "an intact log".clone_into(&mut self.seen);
+        } else {
+            self.diagnosis = format!(
+                "{}. {}",
+                orphans.headline(),
+                self.diagnosis.as_str().unwrap_or_default()
+            )
+            .into();
+        }
+        self.seen = format!("{}. {}", self.seen, orphans.fate().trim_end_matches('.'));
+        self
     }
 }
 

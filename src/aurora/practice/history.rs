@@ -205,6 +205,34 @@ pub fn generate(
     }
 }
 
+/// Creates the history of schedulers that have started with empty logs after `old`: one job, and a backup of it.
+pub fn after_empty_start(old: &ClusterHistory, seed: u64, now_ms: i64) -> ClusterHistory {
+    let framework_id = format!("{}-0001", old.framework_id.trim_end_matches("-0000"));
+    let mut generator = Generator::new(seed, now_ms);
+    // The agents stay the same, but no task id may.
+    generator.random.seed(!seed);
+    let mut state = SchedulerStore {
+        framework_id: Some(framework_id.clone()),
+        hosts: old.state.hosts.clone(),
+        ..SchedulerStore::default()
+    };
+    apply(
+        &mut state,
+        [save_tasks(generator.tasks(&MIDDLE_JOB, now_ms - 20_000))],
+    );
+    ClusterHistory {
+        framework_id,
+        backups: vec![SavedBackup {
+            at_ms: now_ms,
+            snapshot: state.to_snapshot(now_ms, BuildInfo::Own),
+            leader: 0,
+        }],
+        later_transactions: Vec::new(),
+        state,
+        bulk: Vec::new(),
+    }
+}
+
 /// The transactions of a script that aborts the update in its way, and kills all tasks.
 fn kill_every_job(state: &SchedulerStore, at_ms: i64) -> Vec<Vec<Struct>> {
     let active = state.tasks.values().filter(|task| is_active(task));

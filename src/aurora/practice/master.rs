@@ -72,6 +72,7 @@ impl PracticeMasterState {
         for framework in self.frameworks.values_mut() {
             *framework = PracticeFramework {
                 name: std::mem::take(&mut framework.name),
+                webui_url: std::mem::take(&mut framework.webui_url),
                 failover_timeout: framework.failover_timeout,
                 ..PracticeFramework::default()
             };

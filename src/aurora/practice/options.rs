@@ -134,6 +134,14 @@ scenarios! {
         best_recovery: "Undo the mistake: go back to just before the first kill. Every job comes back as it was.",
         loses_nothing: true,
     }
+    /// The schedulers serve, but as a new framework with one job.
+    "new-framework" NewFramework "someone has started Aurora with empty logs; its tasks are orphaned" {
+        fault: "Someone had initialized every log, and started the schedulers. Aurora registered as a new framework and \
+            looked healthy, while the old tasks ran without a scheduler.",
+        best_recovery: "Restore the newest backup of the OLD framework, although there is a newer file. Then create the \
+            jobs of the new framework again, and end it.",
+        loses_nothing: false,
+    }
     /// The cluster is healthy: for a training.
     "healthy" Healthy "a healthy cluster, to train the whole procedure" {
         fault: "Nothing was broken: this was a false alarm.",

@@ -41,7 +41,19 @@ pub fn write(layout: &Layout, plan: &ClusterPlan, scenario: Scenario) -> Result<
         history.enlarge(tasks, plan.seed, plan.created_ms);
     }
     write_backups(layout, plan, &mut history)?;
-    write_master(layout, plan, &history, scenario)?;
+    let mut master = master_state(plan, &history, scenario);
+    if scenario == Scenario::NewFramework {
+        history = history::after_empty_start(&history, plan.seed, plan.created_ms);
+        write_backups(layout, plan, &mut history)?;
+        let mut later = master_state(plan, &history, scenario);
+        for framework in later.frameworks.values_mut() {
+            framework.registered_time = plan.created_ms as f64 / 1000.0 - 30.0;
+        }
+        master.frameworks.append(&mut later.frameworks);
+        master.tasks.append(&mut later.tasks);
+    }
+    create_dir(&layout.master())?;
+    write_json(&layout.master_state(), &master)?;
     let actions = actions(history, plan.frame_bytes());
     for (index, scheduler) in plan.schedulers.iter().enumerate() {
         let home = layout.home(&scheduler.name);
@@ -83,16 +95,20 @@ fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &mut ClusterHisto
     Ok(())
 }
 
-fn write_master(
-    layout: &Layout,
+fn master_state(
     plan: &ClusterPlan,
     history: &ClusterHistory,
     scenario: Scenario,
-) -> Result<()> {
+) -> PracticeMasterState {
     let id = history.framework_id.trim_end_matches("-0000").to_owned();
     let registered = plan.created_ms as f64 / 1000.0 - 9.0 * 86_400.0;
     let framework = PracticeFramework {
         name: FRAMEWORK.to_owned(),
+        webui_url: plan
+            .schedulers
+            .first()
+            .map(|first| format!("http://{}", first.http_address()))
+            .unwrap_or_default(),
         registered_time: registered,
         reregistered_time: registered,
         failover_timeout: FAILOVER_SECONDS,
@@ -136,8 +152,7 @@ fn write_master(
         state.tasks.clear();
         state.restart(&mut fastrand::Rng::with_seed(!plan.seed));
     }
-    create_dir(&layout.master())?;
-    write_json(&layout.master_state(), &state)
+    state
 }
 
 fn append_action(bytes: Vec<u8>) -> (ActionKind, Vec<u8>) {
@@ -203,7 +218,7 @@ fn damage_replica(
     dir: &Path,
 ) -> Result<(), Box<dyn Error>> {
     match scenario {
-        Scenario::Healthy | Scenario::KilledJobs => {}
+        Scenario::Healthy | Scenario::KilledJobs | Scenario::NewFramework => {}
         Scenario::BrokenSnapshot => {
             damage::break_snapshot(dir, seed)?;
         }

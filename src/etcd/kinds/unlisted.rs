@@ -25,7 +25,7 @@ fields! {
     /// Outputs:
     /// - `serving`: `yes` if one of them runs as a member of this cluster
     /// - `could_serve`: `yes` if they could form a quorum, perhaps with the excluded hosts
-    /// - `names`, `seen`, `reminder`: only if there are any
+    /// - `names`, `seen`, `how_to_add`, `reminder`: only if there are any
     /// - `unlisted`: for `etcd_diagnosis`
     pub struct EtcdUnlisted {
         /// The group of the members.
@@ -47,6 +47,7 @@ outputs! {
         could_serve: bool,
         names: Option<String>,
         seen: Option<String>,
+        how_to_add: Option<String>,
         reminder: Option<String>,
         unlisted: Value,
     }
@@ -166,6 +167,7 @@ impl EtcdUnlisted {
             could_serve,
             names: seen.as_ref().map(|_| clean::line(all.join(" "))),
             reminder: seen.as_ref().map(|_| clean::line(format!("Keep etcd stopped on {}. To use such a host again, add it to the inventory, and run etcd-replace-member.", all.join(", ")))),
+            how_to_add: seen.as_ref().map(|_| how_to_add(context, &self.among, unlisted)),
             seen,
             unlisted: json!(unlisted),
         };

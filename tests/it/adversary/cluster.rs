@@ -124,6 +124,8 @@ pub struct Cluster {
     /// The schedulers refuse the password of the engineer.
     pub refuses_login: bool,
     pub has_puppet: bool,
+    /// The inventory lacks the last host.
+    pub lacks_host: bool,
     pub leader: Option<usize>,
     pub led_since: u64,
     pub registered: Option<u64>,
@@ -198,6 +200,7 @@ impl Cluster {
             hides_zookeeper: false,
             refuses_login: false,
             has_puppet: false,
+            lacks_host: false,
             leader: None,
             led_since: 0,
             registered: None,
@@ -217,6 +220,10 @@ impl Cluster {
             undone: false,
             next_outcome: None,
         }
+    }
+
+    pub fn is_unlisted(&self, at: usize) -> bool {
+        self.lacks_host && at == super::identity::UNLISTED
     }
 
     pub fn version(&mut self) -> u32 {

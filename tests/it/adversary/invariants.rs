@@ -219,5 +219,8 @@ fn is_healthy(state: &State, cluster: &Cluster) -> bool {
             .process
             .is_some_and(|process| !process.port_closed && process.flags == Flags::Own)
     };
-    cluster.serves() && (0..3).all(|at| up(at) || state.exclusion(&HOSTS[at].into()).is_some())
+    cluster.serves()
+        && (0..3).all(|at| {
+            up(at) || cluster.is_unlisted(at) || state.exclusion(&HOSTS[at].into()).is_some()
+        })
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::{
     cluster::{Cluster, Flags, Listing, Machine, TASKS_IN_BACKUP},
+    identity::UNLISTED,
     log::{Log, ModelContent, QUORUM, Unread, judged},
 };
 use crate::typed::{Typed, typed};
@@ -49,6 +50,19 @@ pub fn wants_prepared(flags: &FlagsKind) -> Option<bool> {
 }
 
 pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutputs) -> Report {
+    // No check sees more of an unlisted host than of an excluded one.
+    let mut known = std::borrow::Cow::Borrowed(known);
+    if cluster.lacks_host {
+        known
+            .to_mut()
+            .entry(EXCLUDED_HOSTS_REGISTER.into())
+            .or_default()
+            .insert(HOSTS[UNLISTED].into(), Value::Null);
+    }
+    answer_check(cluster, kind, host, &known)
+}
+
+fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutputs) -> Report {
     let at = host_index(host);
     if let Some(at) = at
         && !(cluster.machines[at].on && cluster.machines[at].answers)
@@ -87,6 +101,8 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
         {
             Report::unknown("ZooKeeper does not answer")
         }
+        Typed::Frameworks(kind) => super::identity::frameworks(cluster, listing, kind),
+        Typed::UnlistedSchedulers(_) => super::identity::unlisted(cluster),
         Typed::ConfigManagement(_) => super::puppet::search(cluster),
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
@@ -168,7 +184,7 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
             let owners = "payments-oncall@example.com";
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
                 .with_outputs(json!({ "kills": kills, "total": format!("{} tasks", kills + 1), "headline": "",
-                    "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "goes_on": "",
+                    "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "orphans_text": "", "goes_on": "",
                     "goes_on_if_paused": "Paused: www/prod/web.", "killed_jobs": [{ "job": "www/prod/web", "kills": kills + 1 }],
                     "updates": "www/prod/web 1", "updated_jobs": "www/prod/web", "drain_commands": "",
                     "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],
@@ -442,7 +458,10 @@ fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs
         .flatten()
         .filter_map(|(host, _)| host_index(host.as_str()));
     let runs = |at: usize| cluster.machines[at].process.is_some() && cluster.machines[at].answers;
-    if let Some(returned) = left_out.into_iter().find(|at| runs(*at)) {
+    if let Some(returned) = left_out
+        .into_iter()
+        .find(|at| runs(*at) && !cluster.is_unlisted(*at))
+    {
         return Report::fails("a scheduler runs on an excluded host").with_cause(
             Cause::ServiceRuns {
                 host: HOSTS[returned].into(),

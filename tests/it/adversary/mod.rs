@@ -1,7 +1,7 @@
 //! Thousands of short, seeded simulations of the shipped runbook under interference.
 //!
 //! A model of the cluster answers every effect of the session. Between any two answers, colleagues,
-//! supervisors and power cuts change the model, the driver is killed, and a user tries any command
+//! Puppet, supervisors and power cuts change the model, the driver is killed, and a user tries any command
 //! on offer. The invariants must be true after each event. Once the interference stops, a careful
 //! user must be able to finish the session.
 //!
@@ -15,6 +15,7 @@ mod acts;
 mod best_answer;
 mod by_hand;
 mod cluster;
+mod identity;
 mod invariants;
 mod isolation;
 mod log;
@@ -58,7 +59,12 @@ fn number(name: &str) -> Option<u64> {
 }
 
 /// Runs one seed, and returns its result and its trace.
-fn run_seed(start: &Sim<Healthy>, seed: u64, traced: bool) -> (Result<(), String>, Vec<String>) {
+fn run_seed(
+    [whole, lacking]: &[Sim<Healthy>; 2],
+    seed: u64,
+    traced: bool,
+) -> (Result<(), String>, Vec<String>) {
+    let start = if seed % 5 == 4 { lacking } else { whole };
     let mut walk = Simulation::new(start, seed, traced);
     let ended = catch_unwind(AssertUnwindSafe(|| walk.run()));
     let ended = ended.unwrap_or_else(|_| Err("it panicked".to_owned()));
@@ -113,7 +119,10 @@ fn undisturbed_model_ends_like_the_practice_cluster() {
 
 #[test]
 fn session_keeps_its_invariants_and_ends_under_interference() {
-    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
+    let start = [
+        Sim::new(aurora_runbook(), Mode::Recovery, Healthy),
+        identity::session_without_s3(),
+    ];
     if let Some(seed) = number("FIRSTLIGHT_SEED") {
         let (ended, story) = run_seed(&start, seed, true);
         println!("{}\n{ended:?}", story.join("\n"));

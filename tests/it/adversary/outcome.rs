@@ -99,7 +99,9 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
             "the outage",
         )?;
     }
-    (0..HOSTS.len()).try_for_each(|at| host_is_true(walk, &status, at))
+    (0..HOSTS.len())
+        .filter(|at| !world.is_unlisted(*at))
+        .try_for_each(|at| host_is_true(walk, &status, at))
 }
 
 fn host_is_true(

@@ -247,6 +247,7 @@ fn a_block_whose_result_was_lost_is_not_taken_for_enforced() {
         });
         walk.sim.world.machines[2].start_blocked_by =
             Some(walk.sim.state.session.opened.session.clone());
+        walk.drop_effects();
         walk.resume();
         for _ in 0..100 {
             walk.run_next();

@@ -115,8 +115,8 @@ fn the_shipped_answers_recover_each_scenario() {
     for scenario in Scenario::ALL {
         let logs = match scenario {
             Scenario::Healthy => HEALTHY,
-            // The logs of the model have no single changes.
-            Scenario::KilledJobs => continue,
+            // The logs of the model have no single changes, and no framework ids.
+            Scenario::KilledJobs | Scenario::NewFramework => continue,
             Scenario::LostQuorum => SURVIVOR,
             Scenario::WipedLog => [None; 3],
             Scenario::DeadHost => [None, None, Some(Original)],
@@ -294,14 +294,14 @@ fn the_backup_is_staged_again_if_the_leader_dies_before_the_commit() {
 fn the_restored_state_has_a_backup_during_the_wait_and_an_abort_ends_that_wait() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
-        walk.reach(&text, "commit");
+        walk.reach(&text, "leader-ready");
         let leader = walk.sim.world.leader.unwrap();
+        for (at, machine) in walk.sim.world.machines.iter_mut().enumerate() {
+            machine.has_backup = at != leader;
+        }
         walk.reach(&text, "reconciled");
         assert!(walk.has_started("fresh-backup"));
-        assert!(
-            leader != 0 && walk.sim.world.machines[leader].has_backup,
-            "the copy stays"
-        );
+        assert!(walk.sim.world.machines[leader].has_backup, "the copy stays");
         walk.abandon();
         assert_eq!(walk.sim.current().as_deref(), Some("all-run"));
         walk.end_with(&text, Exit::Abandoned);

@@ -3,10 +3,11 @@
 use super::{
     acts,
     cluster::Cluster,
+    identity::{UNLISTED, hides_nothing},
     invariants,
     log::ModelContent,
     looks,
-    mischief::{calm_down, interfere},
+    mischief::{OTHER, calm_down, interfere},
     operator::Operator,
 };
 use crate::session::sim::{Healthy, Sim, World};
@@ -106,6 +107,10 @@ impl<'a> Simulation<'a> {
                 machine.hides_flags = walk.rng.u8(..8) == 0;
             }
         }
+        walk.sim.world.has_puppet = walk.rng.bool();
+        if walk.sim.world.lacks_host && walk.rng.u8(..4) > 0 {
+            walk.sim.world.stop(UNLISTED);
+        }
         walk.operator.overrides_all = walk.rng.u8(..6) == 0;
         walk.operator.follows_advice = walk.rng.u8(..3) == 0;
         walk
@@ -119,6 +124,11 @@ impl<'a> Simulation<'a> {
         traced: bool,
     ) -> Self {
         let mut world = Cluster::new(logs, rng.fork());
+        world.lacks_host = start
+            .state
+            .inventory()
+            .host(&looks::HOSTS[UNLISTED].into())
+            .is_none();
         world.advance_to(start.now.mono_ms);
         let trace = traced.then(|| vec![format!("the logs hold {logs:?}")]);
         Self {
@@ -164,6 +174,11 @@ impl<'a> Simulation<'a> {
             self.run_next();
             self.check()?;
         }
+        // Lifting its own block is the last interference of a second session.
+        let mut machines = self.sim.world.machines.iter();
+        if machines.any(|machine| machine.start_blocked_by.as_deref() == Some(OTHER)) {
+            self.interfered = self.sim.now.mono_ms;
+        }
         calm_down(&mut self.sim.world);
         self.note(|_| "everybody else is gone".to_owned());
         self.run_to_end()
@@ -186,6 +201,7 @@ impl<'a> Simulation<'a> {
         for _ in 0..ROUNDS_MAX {
             self.run_until_user_needed()?;
             if self.sim.state.is_over() {
+                hides_nothing(self)?;
                 return invariants::at_the_end(self).and_then(|()| super::outcome::is_true(self));
             }
             if !self.make_progress() && self.due.is_empty() {
@@ -419,6 +435,18 @@ impl<'a> Simulation<'a> {
         self.unattended_changes = 0;
         match self.rng.u8(..8) {
             0 | 1 => self.kill_and_resume(),
+            3 if self.sim.world.has_puppet => self.run_puppet(),
+            4 if self.sim.world.has_puppet => {
+                if self.rng.bool() {
+                    self.secure();
+                }
+                self.kill();
+                self.run_puppet();
+                self.sim.now.mono_ms += 60_000;
+                self.sim.now.utc_ms += 60_000;
+                self.sim.world.advance_to(self.sim.now.mono_ms);
+                self.reopen();
+            }
             2 => {
                 self.sim.now.utc_ms += 3_600_000;
                 self.send_result(&Command::ClockJumped { by_ms: 3_600_000 });
@@ -432,10 +460,30 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Nothing that the session has asked for happens.
+    pub fn drop_effects(&mut self) {
+        self.due.clear();
+    }
+
+    fn run_puppet(&mut self) {
+        self.interfered = self.sim.now.mono_ms;
+        for at in 0..3 {
+            if self.rng.u8(..4) > 0 {
+                super::puppet::converge(&mut self.sim.world, at);
+                self.note(|_| format!("ON s{}: Puppet runs", at + 1));
+            }
+        }
+    }
+
     /// Kills the process that drives the session, and resumes in another one. Attempts that it had
     /// requested may have started, and their outcomes are lost. The last events may be lost too, if
     /// none of their effects had started.
     pub fn kill_and_resume(&mut self) {
+        self.kill();
+        self.reopen();
+    }
+
+    fn kill(&mut self) {
         let (kept, handed_out) = self.fresh.unwrap_or((self.sim.events.len(), self.asked));
         let torn = self.fresh.is_some() && self.rng.bool();
         if torn {
@@ -465,6 +513,9 @@ impl<'a> Simulation<'a> {
             1_000
         };
         self.note(|walk| format!("KILLED, torn: {torn}, at {:?}", walk.sim.current()));
+    }
+
+    fn reopen(&mut self) {
         self.send_command(&Command::Resume {
             operator: "bob".into(),
             machine: "m".into(),

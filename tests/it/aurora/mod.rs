@@ -4,6 +4,7 @@ pub mod admin;
 pub mod backup_cli;
 pub mod client;
 pub mod flags;
+pub mod frameworks;
 pub mod hostile;
 pub mod impact_cli;
 pub mod kinds;

@@ -669,3 +669,22 @@ fn training_with_the_recommended_backup_kills_no_task_and_keeps_its_old_phrase()
     before.assert_nothing_lost(&rig);
     assert_eq!(outputs(&rig, "happened")["killed"], 0);
 }
+
+#[test]
+#[ignore = "long"]
+fn orphaned_tasks_fail_the_doctor_and_a_restore_adopts_them() {
+    let rig = Rig::up(Scenario::NewFramework, 3);
+    let doctor = || rig.run(&["doctor", &rig.inventory()]);
+    let said = doctor().expect(22).out;
+    assert!(said.contains("44 tasks are ORPHANED"), "{said}");
+    rig.start_recovery(&answers(Scenario::NewFramework))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    assert_eq!(
+        outputs(&rig, "verdict")["diagnosis"],
+        "44 tasks are ORPHANED"
+    );
+    assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
+    assert_eq!(outputs(&rig, "orphans")["orphans"], 0);
+    assert!(!doctor().out.contains("ORPHANED"));
+}

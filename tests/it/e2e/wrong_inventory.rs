@@ -162,3 +162,54 @@ fn a_scheduler_that_does_not_read_the_edited_flags_never_gets_a_new_log() {
     assert_eq!(state["frameworks"].as_object().unwrap().len(), 1);
     assert_eq!(std::fs::read_dir(home.log_dir()).unwrap().count(), 0);
 }
+
+#[test]
+#[ignore = "long"]
+fn a_running_scheduler_that_the_inventory_lacks_is_named_before_the_stop() {
+    let rig = Rig::with_zookeeper(Scenario::Healthy, 3);
+    if rig.cluster().plan().zookeeper().is_none() {
+        return;
+    }
+    leader(&rig);
+    let mut inventory: serde_yaml::Value =
+        serde_yaml::from_str(&std::fs::read_to_string(rig.inventory()).unwrap()).unwrap();
+    inventory["groups"]["schedulers"]["hosts"]
+        .as_sequence_mut()
+        .unwrap()
+        .pop();
+    let inventory = rig.file("two.yaml", &serde_yaml::to_string(&inventory).unwrap());
+    let running = rig.start(&[
+        "run",
+        RUNBOOK,
+        "--cluster",
+        &inventory,
+        "--answers",
+        &answers(Scenario::CorruptLog),
+    ]);
+    let ran = rig.stop_at_check(running, "a scheduler that the inventory lacks is running");
+    assert_eq!(ran.code, Some(11), "{}", ran.tail());
+    assert!(!rig.events().iter().any(|event| matches!(event, session::Event::StepReady { step } if step.as_str() == "stop-schedulers")));
+}
+
+#[test]
+#[ignore = "long"]
+fn doctor_advises_a_start_only_with_logs_that_survive_it() {
+    let rig = Rig::up(Scenario::Healthy, 1);
+    leader(&rig);
+    rig.cluster()
+        .service("s1", PracticeService::Scheduler, ControlVerb::Stop)
+        .unwrap();
+    let advice = || {
+        let said = rig
+            .run(&["doctor", &rig.inventory(), "--json"])
+            .expect(22)
+            .out;
+        (
+            said.contains("\"start it"),
+            said.contains("DO NOT START IT: a start deletes"),
+        )
+    };
+    assert_eq!(advice(), (true, false));
+    std::fs::remove_file(rig.cluster().layout().home("s1").log_dir().join("CURRENT")).unwrap();
+    assert_eq!(advice(), (false, true));
+}

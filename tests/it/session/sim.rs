@@ -338,6 +338,10 @@ impl World for Healthy {
 pub fn report(kind: &Kind, host: &str) -> Report {
     use serde_json::json;
     let outputs = match typed(kind) {
+        Typed::Frameworks(_) => json!({ "orphans": 0, "orphaned": "none", "several": "no" }),
+        Typed::UnlistedSchedulers(_) => {
+            aurora_kinds::UnlistedSchedulers::report(3, 2, Some(&[])).outputs
+        }
         Typed::ConfigManagement(_) => actions::kinds::ConfigManagement::report(&[]).outputs,
         Typed::Leader(_) => json!({ "name": "s2", "url": "http://127.0.0.1:8081" }),
         Typed::Backups(_) => json!({ "backups": [{

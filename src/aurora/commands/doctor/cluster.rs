@@ -35,13 +35,13 @@ const BACKUP_INTERVAL: Duration = Duration::from_hours(1);
 const BACKUPS_READ_MAX: usize = 3;
 const BACKUP_ADVICE: &str = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
 
-/// Adds the rows, and returns the cost of restoring the newest backup that is safe.
+/// Adds the rows, and returns the cost of restoring the newest backup that is safe, and the master's answer.
 pub(super) async fn check(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
     rows: &mut Vec<CheckRow>,
-) -> Readiness {
+) -> (Readiness, LiveSide) {
     let ensemble = doctor
         .cluster_var("zookeeper")
         .filter(|connect| connect != "none");
@@ -54,6 +54,7 @@ pub(super) async fn check(
 
     let (master, mut live) = master(doctor).await;
     live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
+    rows.extend(super::frameworks::row(doctor, schedulers, &mut live).await);
     let (backups, newest) = backups(doctor, names, schedulers, &live).await;
     let impact = readiness::predict(doctor, newest.as_ref(), &live).await;
     rows.push(
@@ -69,7 +70,10 @@ pub(super) async fn check(
     );
     rows.push(master);
     rows.extend(tasks::row(doctor, schedulers, &live).await);
-    readiness::readiness(doctor, schedulers, newest, impact).await
+    (
+        readiness::readiness(doctor, schedulers, newest, impact).await,
+        live,
+    )
 }
 
 /// Asks the Mesos master, and returns its answer, too.
@@ -284,7 +288,16 @@ async fn backups(
                 continue;
             }
         };
-        for path in paths.into_iter().rev().take(BACKUPS_READ_MAX) {
+        // The newest ones may all be of a framework that has orphaned the tasks.
+        let has_several = live
+            .master
+            .state()
+            .is_some_and(|state| state.own_frameworks().count() > 1);
+        for path in paths.into_iter().rev().take(if has_several {
+            usize::MAX
+        } else {
+            BACKUPS_READ_MAX
+        }) {
             match backup_report_of(&*host, &path).await {
                 Ok(report) if report.fit => {
                     let (host, utc_ms) = (name.0.clone(), report.timestamp_ms);

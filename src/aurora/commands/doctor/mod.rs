@@ -3,6 +3,7 @@
 
 mod blocked_starts;
 mod cluster;
+mod frameworks;
 mod login;
 pub mod readiness;
 mod scheduler;
@@ -70,6 +71,19 @@ struct SchedulerFacts {
     start_block: Result<Option<StartBlock>, String>,
 }
 
+impl SchedulerFacts {
+    fn framework_id(&self) -> Option<&str> {
+        self.replica
+            .as_ref()?
+            .summary
+            .as_ref()?
+            .content
+            .held
+            .framework_id
+            .as_deref()
+    }
+}
+
 type Schedulers = BTreeMap<HostName, SchedulerFacts>;
 
 /// Runs all checks of an Aurora cluster, and adds their rows to `rows`.
@@ -79,11 +93,11 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     let (of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
     let (of_sessions, has_begun) = active_session::rows(doctor).await;
     rows.extend(of_sessions);
-    let readiness = cluster::check(doctor, &names, &schedulers, &mut rows).await;
+    let (readiness, live) = cluster::check(doctor, &names, &schedulers, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(of_hosts);
     login::drop_untested(&mut rows);
-    stale_replicas::compare(doctor, &names, &schedulers, &mut rows);
+    stale_replicas::compare(doctor, &names, &schedulers, &live, &mut rows);
     if has_begun {
         explain_by_session(&mut rows);
     }

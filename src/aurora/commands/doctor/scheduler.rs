@@ -39,7 +39,7 @@ pub(super) async fn rows(target: &CheckedHost) -> (Vec<CheckRow>, Option<Vars>) 
         Err(error) => {
             let row = CheckKind::Scheduler
                 .bad(format!("no answer at {url}: {error}"))
-                .with_advice("start it, and make its port reachable from this machine");
+                .with_advice_to_start("start it, and make its port reachable from this machine");
             (vec![row], None)
         }
     }
@@ -119,7 +119,7 @@ async fn isolated(target: &CheckedHost) -> CheckRow {
     let row = target
         .check_gate::<Flags>(CheckKind::Flags, "all-run")
         .await;
-    row.with_advice(format!(
+    row.with_advice_to_start(format!(
         "correct its flags file, then restart it: {restart}"
     ))
 }

@@ -6,6 +6,7 @@ use crate::doctor::{
     Doctor,
     check_up::{CheckKind, CheckRow, CheckState},
 };
+use aurora::{impact::LiveSide, mesos::state::MesosFramework};
 use logs::replog::verdict::{
     LogDecision, LogVerdict, ReplicaEvidence, ReplicaVerdict, STALE_ADVICE, TriageAnswer,
     VerdictInput, find_stale_replicas, judge,
@@ -21,11 +22,14 @@ pub(super) fn compare(
     doctor: &Doctor,
     names: &[HostName],
     schedulers: &Schedulers,
+    live: &LiveSide,
     rows: &mut Vec<CheckRow>,
 ) {
     let quorum = doctor.cluster_var("quorum").unwrap_or_default();
     let Ok(quorum) = quorum.trim().parse::<u32>() else {
-        return;
+        return withdraw_starts(rows, |_| {
+            Some("the logs cannot be judged without the quorum".to_owned())
+        });
     };
     let (mut read, mut replicas) = (Vec::new(), Vec::new());
     for name in names {
@@ -40,7 +44,22 @@ pub(super) fn compare(
     let verdict = judge(&VerdictInput {
         replicas,
         quorum,
+        running_tasks: live.master.state().map(|state| {
+            state
+                .aurora_frameworks()
+                .map(MesosFramework::alive_tasks)
+                .sum()
+        }),
         ..VerdictInput::default()
+    });
+    withdraw_starts(rows, |host| {
+        let scheduler = schedulers.get(&host.into())?;
+        let is_usurper = scheduler
+            .framework_id()
+            .is_some_and(|id| live.is_usurper(Some(id)));
+        verdict
+            .why_no_start(scheduler.replica.as_ref())
+            .or(is_usurper.then(|| "its log has a new framework".to_owned()))
     });
     for row in rows.iter_mut().filter(|row| row.check == CheckKind::Log) {
         let replica = verdict
@@ -71,6 +90,20 @@ pub(super) fn compare(
             0,
             CheckKind::Log.bad(verdict.diagnosis()).with_advice(advice),
         );
+    }
+}
+
+/// Replaces each advice to start a scheduler that a session would not start.
+fn withdraw_starts(rows: &mut [CheckRow], why_not: impl Fn(&str) -> Option<String>) {
+    for row in rows
+        .iter_mut()
+        .filter(|row| row.advises_start && row.mend.is_some())
+    {
+        if let Some(why) = row.host.as_deref().and_then(&why_not) {
+            row.mend = Some(format!(
+                "DO NOT START IT: {why}. `{START}` shows the way on"
+            ));
+        }
     }
 }
 

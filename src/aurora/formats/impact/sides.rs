@@ -189,7 +189,7 @@ pub enum MasterAnswer {
 }
 
 impl MasterAnswer {
-    pub(super) fn state(&self) -> Option<&MasterState> {
+    pub fn state(&self) -> Option<&MasterState> {
         match self {
             Self::Answered(state) => Some(state),
             Self::NoAnswer(_) => None,
@@ -230,6 +230,22 @@ pub struct LiveSide {
 }
 
 impl LiveSide {
+    /// The tasks of this cluster that are known to have no scheduler while the schedulers use this framework.
+    pub fn orphans_with(&self, id: Option<&str>) -> u64 {
+        let frameworks = self
+            .master
+            .state()
+            .into_iter()
+            .flat_map(|state| state.orphaned_by(id));
+        frameworks.map(MesosFramework::alive_tasks).sum()
+    }
+
+    pub fn is_usurper(&self, id: Option<&str>) -> bool {
+        self.master
+            .state()
+            .is_some_and(|state| state.is_usurper(id))
+    }
+
     /// Returns the tasks that a scheduler knows.
     pub(super) fn scheduler_tasks(&self) -> Option<&TaskTable> {
         self.scheduler.as_ref()?.tasks.as_ref()

@@ -3,7 +3,7 @@
 use super::{
     Chosen, Way,
     file::add_known,
-    sources::{Sources, best_listed_backup, listed_backups, saved_logs},
+    sources::{Sources, best_of, listed_backups, of_logs_framework, saved_logs},
 };
 use crate::{
     fetched_logs::{WhichLog, fetch_logs},
@@ -30,6 +30,8 @@ fields! {
         pub backup: Option<Text> = default,
         /// The `position` of an entry of `moments`.
         pub moment: Option<Text> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -54,7 +56,11 @@ impl Spec for ChosenPlan {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.plans, &self.backups, &self.replicas]
+        [&self.plans, &self.backups, &self.replicas]
+            .into_iter()
+            .chain(&self.frameworks)
+            .map(String::as_str)
+            .collect()
     }
 }
 
@@ -102,8 +108,11 @@ impl ChosenPlan {
             logs,
             fetch_live_side(context, self.master.as_str()).await,
         );
-        let base = best_listed_backup(context, &self.backups, &sources.live)
-            .ok_or("no backup is usable")?;
+        let mut listed = listed_backups(context, &self.backups);
+        if self.moment.is_some() {
+            listed = of_logs_framework(context, &self.replicas, listed);
+        }
+        let base = best_of(&listed, &sources.live).ok_or("no backup is usable")?;
         let unknown = sources
             .apply_logs(context, base)
             .await

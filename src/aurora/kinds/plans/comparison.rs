@@ -38,6 +38,9 @@ pub struct Offer {
     pub kills: Option<u64>,
     /// The number of jobs, releases, quotas and cron jobs that go back.
     pub setbacks: usize,
+    /// The running tasks of this cluster's other frameworks.
+    #[serde(default)]
+    pub orphans: u64,
     /// True if entries of the log are missing in it.
     pub has_holes: bool,
     /// The time after which changes may be missing.
@@ -72,7 +75,7 @@ impl Offer {
     }
 
     pub fn loses_nothing(&self) -> bool {
-        self.kills == Some(0) && self.setbacks == 0 && !self.has_holes
+        self.kills == Some(0) && self.setbacks == 0 && self.orphans == 0 && !self.has_holes
     }
 
     fn costs_more_than(&self, before: &Self) -> bool {

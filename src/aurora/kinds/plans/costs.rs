@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{Offer, Way};
 use crate::{
     aftermath::resumed,
+    frameworks::describe_orphans,
     impact::{describe_listed_kills, framework_refusal, kills_of_impact, lost_jobs, refusal},
     kill_count::KillCount,
 };
@@ -44,13 +45,19 @@ impl Costs {
         setbacks.extend(lost_jobs(&impact).into_iter().map(Setback::Job));
         let is_refused = refusal(&impact).is_some();
         let updates = resumed(&impact.reverted.updates);
+        let orphans = live.orphans_with(side.framework_id.as_deref());
         let offer = Offer {
             way,
+            orphans,
             what,
             costs: if is_refused {
                 "the master REFUSES it".to_owned()
             } else {
-                format!("kills {total}{}", describe_setbacks(&setbacks))
+                format!(
+                    "kills {total}{}{}",
+                    describe_orphans(orphans),
+                    describe_setbacks(&setbacks)
+                )
             },
             kills: listed
                 .as_ref()
@@ -80,7 +87,7 @@ impl Costs {
         Self {
             offer,
             setbacks,
-            impact: describe_listed_kills(&listed),
+            impact: describe_listed_kills(&listed) + &describe_orphans(orphans),
             counts: json!({ "total": total, "kills": number.to_output() }),
             killed,
         }
@@ -189,10 +196,12 @@ pub fn of_log(rebuilt: &Value) -> Option<Offer> {
         rebuilt["loses"].as_str().filter(|_| has_holes),
         "",
     );
+    let orphans = rebuilt["orphans"].as_u64().unwrap_or(0);
     (rebuilt["fit"] == "yes").then(|| Offer {
+        orphans,
         way: Way::Log,
         what: phrase("from ", rebuilt["from"].as_str(), ""),
-        costs: format!("kills {total}{lacks}"),
+        costs: format!("kills {total}{}{lacks}", describe_orphans(orphans)),
         kills,
         has_holes,
         soundness: if has_holes {
@@ -204,7 +213,7 @@ pub fn of_log(rebuilt: &Value) -> Option<Offer> {
     })
 }
 
-/// Judges a readable backup. A scheduler that has started with an empty log writes backups without tasks.
+/// Judges a readable backup. A scheduler that has started with an empty log writes backups without the running tasks.
 pub fn backup_soundness(
     framework_id: Option<&str>,
     tasks: Option<u64>,
@@ -213,6 +222,7 @@ pub fn backup_soundness(
     match tasks {
         _ if framework_refusal(framework_id, live).is_some() => Soundness::Unsound,
         Some(0) => Soundness::Unknown,
+        _ if live.is_usurper(framework_id) => Soundness::Unknown,
         _ => Soundness::Sound,
     }
 }

@@ -26,7 +26,7 @@ fields! {
     /// Outputs:
     /// - `best`: `log`, `replay`, `backup` or `none`. `no_recommendation` says what to find out then
     /// - `first`: the best plan, or else the likeliest. `adopt`, `log` and `backup` are the others, if they exist. Each has
-    ///   `name`, `what`, `costs`, `kills`, `loses_nothing`, and in `updates` the jobs whose updates go on
+    ///   `name`, `what`, `costs`, `kills`, `orphans`, `loses_nothing`, and in `updates` the jobs whose updates go on
     /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
     /// - `best_backup`: the path of the backup to restore if every log is lost
     /// - `master_lists`: `no` if the master does not list every running task
@@ -69,6 +69,8 @@ fields! {
         pub back: Option<Text> = default,
         /// The host variable with their log directory.
         pub path_var: Option<String> = default,
+        /// The register of `frameworks`.
+        pub frameworks: Option<String> = default,
     }
 }
 
@@ -94,7 +96,10 @@ impl Spec for RecoveryPlans {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        let mut names = register_names(&self.backups, &[&self.rebuilt, &self.newest, &self.chosen]);
+        let mut names = register_names(
+            &self.backups,
+            &[&self.frameworks, &self.rebuilt, &self.newest, &self.chosen],
+        );
         names.push(&self.replicas);
         names
     }
@@ -235,7 +240,10 @@ impl Probe for RecoveryPlans {
 impl RecoveryPlans {
     /// The backups that a plan can begin with. This session's own file is among the listed ones once it is on the leader.
     fn bases<'a>(&self, context: &Context<'a>, chosen: Option<&Chosen>) -> Vec<&'a Value> {
-        let listed = listed_backups(context, &self.backups);
+        let mut listed = listed_backups(context, &self.backups);
+        if chosen.is_some_and(|chosen| chosen.position.is_some()) {
+            listed = super::sources::of_logs_framework(context, &self.replicas, listed);
+        }
         let is_own = |entry: &Value| {
             chosen.is_some_and(|chosen| chosen.base.as_deref() != entry["path"].as_str())
                 && listed

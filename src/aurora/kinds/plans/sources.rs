@@ -391,6 +391,20 @@ pub(super) fn best_of<'a>(entries: &[&'a Value], live: &LiveSide) -> Option<&'a 
     entries.get(best_backup(&judged)?).copied()
 }
 
+/// An earlier moment of the log needs a backup of the log's own framework, even if that has orphaned most tasks.
+pub(super) fn of_logs_framework<'a>(
+    context: &Context<'_>,
+    replicas: &str,
+    mut entries: Vec<&'a Value>,
+) -> Vec<&'a Value> {
+    let ids = crate::frameworks::ids_in_logs(context, replicas);
+    let is_own = |entry: &&Value| ids.iter().any(|id| entry["framework_id"] == *id);
+    if entries.iter().any(is_own) {
+        entries.retain(is_own);
+    }
+    entries
+}
+
 /// The logs that an earlier comparison has saved, of these hosts.
 pub(super) async fn saved_logs(
     context: &Context<'_>,

@@ -21,11 +21,13 @@
 //! limits the nesting. Callers fetch the page, and limit its size.
 
 mod model;
+mod ownership;
 mod read;
 mod task_state;
 
 pub use model::{
     Agents, FrameworkRemoval, FrameworkStatus, MasterCounters, MasterState, MesosFramework,
 };
+pub use ownership::{Belonging, ClusterIdentity, SchedulerAddress};
 pub use read::{MasterStateError, TEXT_BYTES_MAX};
 pub use task_state::TaskState;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::task_state::TaskState;
+use super::{Belonging, SchedulerAddress, task_state::TaskState};
 use crate::task_table::MasterTasks;
 use text::words::count;
 
@@ -75,6 +75,8 @@ pub struct MesosFramework {
     pub id: String,
     pub name: String,
     pub status: FrameworkStatus,
+    pub scheduler: SchedulerAddress,
+    pub belonging: Belonging,
     /// When it first registered, in milliseconds since the epoch.
     pub registered_ms: Option<i64>,
     /// When it last registered again.
@@ -119,8 +121,12 @@ impl MesosFramework {
         self.tasks.iter().filter(|task| task.state == state).count() as u64
     }
 
-    /// Returns whether it is Aurora's, by its name or its task names; `None` if both are unclear.
+    /// Returns whether it is Aurora's, by its name or its task names; `None` if both are unclear. The framework of another
+    /// cluster does not count.
     pub fn is_aurora(&self) -> Option<bool> {
+        if self.belonging != Belonging::Unknown {
+            return Some(self.belonging == Belonging::Own);
+        }
         if AURORA_NAMES.contains(&self.name.as_str())
             || self.has_completed_aurora_task
             || self

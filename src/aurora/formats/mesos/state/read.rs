@@ -152,6 +152,10 @@ struct RawFramework {
     id: LimitedText,
     #[serde(default)]
     name: LimitedText,
+    hostname: Option<LimitedText>,
+    pid: Option<LimitedText>,
+    /// Other frameworks can have a very long one.
+    webui_url: Option<String>,
     active: Option<bool>,
     connected: Option<bool>,
     recovered: Option<bool>,
@@ -198,6 +202,12 @@ impl RawFramework {
             id: self.id.0,
             name: self.name.0,
             status: standing,
+            scheduler: super::SchedulerAddress::new(
+                non_empty(self.hostname),
+                non_empty(self.pid).as_deref(),
+                self.webui_url.as_deref(),
+            ),
+            belonging: super::Belonging::Unknown,
             registered_ms: millis(self.registered_time),
             reregistered_ms: millis(self.reregistered_time),
             failover_timeout_secs: self.failover_timeout,

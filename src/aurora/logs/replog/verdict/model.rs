@@ -361,6 +361,8 @@ pub struct VerdictInput {
     pub excluded: Vec<String>,
     /// Number of running tasks, according to the Mesos master; `None` if it was not asked.
     pub running_tasks: Option<u64>,
+    /// The framework ids that existed when these tasks were counted; empty if they are unknown.
+    pub known_frameworks: std::collections::BTreeSet<String>,
     /// Positions that a recovered log lacks knowingly: they count as no damage.
     pub accepted_losses: Vec<PositionSpan>,
     /// The replicas' [`Reading`](crate::replog::Reading), the current history first. If it is empty, the losses of a
@@ -588,6 +590,24 @@ impl LogVerdict {
             self.decision,
             LogDecision::Healthy | LogDecision::NotTheLog | LogDecision::OneReplicaOnly { .. }
         )
+    }
+
+    /// Says why a scheduler must not start with this replica as it is. A session first renames such a log, or starts nothing.
+    pub fn why_no_start(&self, replica: Option<&ReplicaEvidence>) -> Option<String> {
+        let why = match replica
+            .and_then(|replica| Some((replica.host.as_str(), replica.summary.as_ref()?)))
+        {
+            None => "its log was not read",
+            Some((_, summary)) if summary.start_loses_data() => {
+                "a start deletes what is left of its log"
+            }
+            Some(_) if !self.allows_start() => "no quorum of the logs is known to be good",
+            Some((host, _)) if self.conflicting_hosts().contains(&host) => {
+                "its log could replace that of the others"
+            }
+            Some(_) => return None,
+        };
+        Some(why.to_owned())
     }
 
     /// Returns the answers that the evidence contradicts.

@@ -164,11 +164,10 @@ pub(super) fn replica_states(
         if state == ReplicaState::Good
             && let Some(running @ 1..) = evidence.running_tasks
             && let Some(summary) = &replica.summary
-            && summary.content.held.complete
-            && summary.content.held.tasks == 0
+            && let Some(sign) = sign_of_empty_start(summary, evidence)
         {
             let text = format!(
-                "{} has no task in its log, but {running} are running: its log was lost and started empty",
+                "{} has {sign} in its log, but {running} are running: its log was lost and started empty",
                 replica.host
             );
             reasons.push(VerdictReason {
@@ -180,6 +179,21 @@ pub(super) fn replica_states(
         replica_states.push((replica, state));
     }
     (replica_states, reasons)
+}
+
+fn sign_of_empty_start(summary: &ReplicaSummary, evidence: &VerdictInput) -> Option<&'static str> {
+    let (content, known) = (&summary.content, &evidence.known_frameworks);
+    let is_new = content
+        .held
+        .framework_id
+        .as_ref()
+        .is_some_and(|id| !known.is_empty() && !known.contains(id));
+    if content.held.complete && content.held.tasks == 0 {
+        Some("no task")
+    } else {
+        (is_new && !content.snapshots.iter().any(|one| one.restored))
+            .then_some("a NEW FRAMEWORK and none of the old tasks")
+    }
 }
 
 /// Findings that an incomplete copy causes, and the files that it lacks.
