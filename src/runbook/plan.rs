@@ -498,6 +498,10 @@ pub(crate) struct RowContext<'a> {
 }
 
 impl Lookup for RowContext<'_> {
+    fn is_forecast(&self) -> bool {
+        true
+    }
+
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.inventory.ok_or(LookupError::NotYet);
         let host = self.host.ok_or(LookupError::NotYet);

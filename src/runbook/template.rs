@@ -117,6 +117,11 @@ fn parse_name(inside: &str) -> Result<PlaceholderName, TemplateError> {
 
 /// The source of values.
 pub trait Lookup {
+    /// True before the session, when a missing value may still come.
+    fn is_forecast(&self) -> bool {
+        false
+    }
+
     /// Returns the value of a name, given by its parts: `cluster.X`, `host.X`, `inputs.ID[.MEMBER]`,
     /// `outputs.REGISTER.MEMBER…`, `session.id`, `session.mode`, `session.started`; in `by_hand`, also
     /// `service.NAME.start` and the others of [`crate::inventory::SERVICE_VERBS`].
@@ -345,7 +350,12 @@ pub fn evaluate(
             Ok(false)
         }
         Condition::Compare { text, how, than } => compare::compare_texts(text, *how, than, lookup),
-        Condition::Known(text) => compare::has_value(text, lookup),
+        Condition::Known(text) => {
+            if lookup.is_forecast() {
+                render(text, lookup)?;
+            }
+            compare::has_value(text, lookup)
+        }
         Condition::All(parts) => evaluate_list(parts, false, mode, lookup),
         Condition::Any(parts) => evaluate_list(parts, true, mode, lookup),
         Condition::Not(part) => evaluate(part, mode, lookup).map(|holds| !holds),
