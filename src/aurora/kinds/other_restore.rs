@@ -277,7 +277,12 @@ mod tests {
                 ..LogContent::default()
             };
             log.held.tasks = tasks;
-            let found = find_restore(&log, is_kept.then_some(&old[..]), &[].into());
+            log.held.framework_id = Some("ours".to_owned());
+            let found = find_restore(
+                &log,
+                is_kept.then_some(&old[..]),
+                &["ours".to_owned()].into(),
+            );
             assert_eq!(found.map(|one| one.timestamp_ms), expected, "{log:?}");
         }
     }

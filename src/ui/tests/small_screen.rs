@@ -98,6 +98,7 @@ fn the_diagnosis_and_all_its_answers_are_visible() {
         "decide",
         &[
             ("verdict", LOCAL, verdict),
+            ("frameworks", LOCAL, json!({ "orphaned": "none" })),
             ("newest", LOCAL, newest),
             ("plans", LOCAL, plans),
         ],
@@ -168,7 +169,7 @@ fn the_permanent_losses_of_a_commit_are_visible() {
     };
     let doomed = json!({
         "kills": 120, "total": "134 tasks", "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
-        "unknown_text": "",
+        "unknown_text": "", "orphans_text": "",
         "setbacks_text": "", "gone_text": "payments/prod/refunds will be GONE: someone has to create it again.",
         "goes_on": "3 updates and drains from the backup resume, and may kill more tasks: media/prod/origin, \
                     search/prod/indexer, agent-08.".repeat(4),
