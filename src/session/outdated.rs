@@ -127,11 +127,34 @@ impl State {
                 hosts.push(drift.host.clone());
             }
         }
+        if hosts
+            .iter()
+            .all(|host| self.has_started_after_stop(step, host))
+        {
+            let names: Vec<_> = hosts.iter().map(HostName::as_str).collect();
+            reasons = vec![format!(
+                "this session has started the service on {}, and a step that runs again needs it stopped",
+                names.join(", ")
+            )];
+        }
         // A step for a single host may belong on another host now.
         if !matches!(self.runbook_step(step)?.on, Target::Group(_)) {
             hosts.clear();
         }
         Some(RedoScope::StepAndFindings(hosts).for_step(step, reasons.join("; ")))
+    }
+
+    fn has_started_after_stop(&self, step: &StepId, host: &HostName) -> bool {
+        let changes = || {
+            self.service_changes
+                .iter()
+                .filter(|change| change.host == *host)
+        };
+        let stop = changes()
+            .rfind(|change| change.step == *step)
+            .filter(|own| !own.is_start);
+        let last = stop.and_then(|stop| changes().rfind(|change| change.service == stop.service));
+        last.is_some_and(|last| last.is_start)
     }
 
     /// Returns the first step whose services were stopped by an earlier step that had to run again.

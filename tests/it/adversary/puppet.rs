@@ -48,6 +48,19 @@ fn a_reverted_change_names_its_cause_and_is_not_recommended_twice() {
                 "{problem:?}"
             );
             assert_eq!(problem.remedies[0].is_recommended, is_first, "{problem:?}");
+            walk.reach(&text, "stop-schedulers");
+            let why = walk
+                .sim
+                .state
+                .current_step()
+                .unwrap()
+                .reopen_reason
+                .clone()
+                .unwrap();
+            assert!(
+                why.starts_with("this session has started the service"),
+                "{why}"
+            );
         }
         let closing = walk.end_with(&text, Exit::Done);
         walk.assert_serves(1, TASKS_IN_BACKUP);
