@@ -85,11 +85,11 @@ fn outweighs(side: &Side<'_>, other: &Side<'_>) -> bool {
         .iter()
         .all(|member| member.revision.is_some() && member.revision <= newest);
     let is_other_empty = other.iter().all(|member| member.data == MemberData::None);
-    let is_older = other.iter().all(|member| member.revision < newest);
     let is_larger = side.len() > other.len();
     let weighs_more = match (serves(side), serves(other)) {
         (true, false) => true,
-        (false, true) => is_larger && is_older,
+        // The serving side may have been restored on purpose.
+        (false, true) => false,
         _ => is_larger,
     };
     is_newest && (is_other_empty || weighs_more)
@@ -285,7 +285,7 @@ impl<'a> ComparedMembers<'a> {
                 Course::Undecided,
                 found.headline.clone(),
                 "Firstlight cannot tell which side is right. A restore lets you compare their data, and gives every member the one \
-                 that you choose.".to_owned(),
+                 that you choose. Or keep one side: stop the other, and replace its members. Never run both.".to_owned(),
             ),
             (.., Some(ahead)) => (
                 Course::Restore,
@@ -407,8 +407,18 @@ impl<'a> ComparedMembers<'a> {
             self.members.len().max(self.voters())
         ));
         if count >= quorum {
+            let apart = hosts_of(
+                self.members
+                    .iter()
+                    .filter(|member| member.has_leader() && self.is_odd(member)),
+            );
+            let first = if apart.is_empty() {
+                String::new()
+            } else {
+                format!("First stop {apart}, or TWO clusters will serve. ")
+            };
             let advice = format!(
-                "Start {}, or repair the network between them. If they do not start, read their logs, and then restore.",
+                "{first}Start {}, or repair the network between them. If they do not start, read their logs, and then restore.",
                 hosts_of(with_data)
             );
             (Course::Repair, headline, advice)

@@ -100,8 +100,13 @@ fn each_state_has_its_way_on() {
         ),
         (
             "up 4 alone other, stopped 9, stopped 9",
+            Course::Undecided,
+            "Never run both",
+        ),
+        (
+            "up 1 alone other, stopped 9, stopped 9",
             Course::Repair,
-            "Start m2, m3",
+            "First stop m1",
         ),
         ("up 9, stopped 0, up 9", Course::Replace, "Replace m2"),
         (
