@@ -209,6 +209,12 @@ defaults:
   serving_leader: { among: schedulers, url_var: api_url }
   sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}", frameworks: frameworks }
   unknown_tasks: { frameworks: frameworks }
+  unlisted_schedulers:
+    among: schedulers
+    service: scheduler
+    quorum: "{{ cluster.quorum }}"
+    connect: "{{ cluster.zookeeper }}"
+    path: "{{ cluster.log_group_path }}"
   vars: { url: "{{ host.api_url }}" }
   verdict: { quorum: "{{ cluster.quorum }}", frameworks: frameworks }
 

@@ -353,12 +353,7 @@
   warning: "{{ outputs.unlisted.warning }}"
   reminder: "{{ outputs.unlisted.reminder }}"
   gates:
-    - unlisted_schedulers:
-        among: schedulers
-        service: scheduler
-        quorum: "{{ cluster.quorum }}"
-        connect: "{{ cluster.zookeeper }}"
-        path: "{{ cluster.log_group_path }}"
+    - unlisted_schedulers: {}
       register: unlisted
       say: the inventory has every scheduler that matters
       within: 15s

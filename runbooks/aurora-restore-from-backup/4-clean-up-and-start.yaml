@@ -301,6 +301,7 @@
     - service: { free: {} }
     - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
     - port: { master_at: "{{ cluster.mesos_master_address }}" }
+    - unlisted_schedulers: { starting: true }
     - log_fits:
         service: scheduler
         among: schedulers

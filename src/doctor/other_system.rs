@@ -31,6 +31,7 @@ pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>)
         async move { (check_host(&target, &runbooks).await, ()) }
     })
     .await;
+    rows.extend(runbook_checks::missing_hosts(doctor).await);
     rows.extend(of_hosts);
     CheckUp::new(&inventory.cluster, rows)
 }

@@ -177,6 +177,34 @@ pub fn first_and_last(
     checks
 }
 
+/// Runs the gates that compare the inventory with the cluster, and returns those that fail. Other rows say who is silent.
+pub async fn missing_hosts(doctor: &Doctor) -> Vec<CheckRow> {
+    let names = HostLookup {
+        inventory: doctor.inventory(),
+        host: None,
+    };
+    let mut rows = Vec::new();
+    for gate in doctor
+        .shipped
+        .iter()
+        .flat_map(Runbook::all_steps)
+        .flat_map(|step| &step.gates)
+    {
+        let mut kind = gate.kind.clone();
+        if kind.facts().checks_inventory && template::render_kind(&mut kind, &names).is_ok() {
+            let report = doctor.check_here(kind).await;
+            if report.finding == session::Finding::Fails {
+                rows.push(
+                    CheckKind::Inventory
+                        .bad(report.seen)
+                        .with_advice("correct the inventory; no restore starts before"),
+                );
+            }
+        }
+    }
+    rows
+}
+
 fn lookup(target: &CheckedHost) -> HostLookup<'_> {
     HostLookup {
         inventory: target.doctor.inventory(),

@@ -31,6 +31,8 @@ fields! {
         pub connect: Text,
         /// The path in `-native_log_zk_group_path`.
         pub path: Text,
+        /// True before a start. It then passes at once if the inventory has as many hosts as the quorum allows.
+        pub starting: bool = default,
     }
 }
 
@@ -53,6 +55,13 @@ impl Spec for UnlistedSchedulers {
         )
     }
 
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            checks_inventory: true,
+            ..KindFacts::default()
+        }
+    }
+
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         visit(&["among"], Reference::Group(&self.among));
         visit(&["service"], Reference::Service(&self.service));
@@ -65,6 +74,11 @@ impl Probe for UnlistedSchedulers {
             context.all_hosts_of(&self.among),
             parse_quorum(&self.quorum)?,
         );
+        if self.starting && listed.len() >= group_size(quorum) {
+            return Ok(Report::passes(
+                "the inventory has as many hosts as the quorum allows",
+            ));
+        }
         let suspects = self.find_suspects(context, &listed).await;
         Ok(Self::report(listed.len(), quorum, suspects.as_deref()))
     }
@@ -138,20 +152,19 @@ impl UnlistedSchedulers {
     }
 
     pub fn report(listed: usize, quorum: usize, suspects: Option<&[String]>) -> Report {
-        const ADD: &str =
-            "Abort, and add every host to the inventory: `firstlight discover --help` shows how";
+        const ADD: &str = "`firstlight discover` with one --scheduler for each host writes the inventory for a new session";
         let (all, has) = (group_size(quorum), count(listed as u64, "scheduler"));
         let lacks = format!("inventory has {has}, but a quorum of {quorum} allows {all}");
         if let Some(suspects @ [_, others @ ..]) = suspects {
             return Report::fails(format!(
-                "a scheduler that the inventory lacks is running, at {}{}. It would vote in the new log. {ADD}. If it does not belong here, stop it",
+                "a scheduler that the inventory lacks is running, at {}{}. Nobody has read its log, but it votes. Stop it, or add it: {ADD}",
                 text_if(!others.is_empty(), "one of "),
                 suspects.join(", ")
             ));
         }
         if listed < quorum {
             return Report::fails(format!(
-                "the {lacks}. The others could elect a leader, and these cannot. {ADD}"
+                "the {lacks}. The others could elect a leader, and these cannot. Add them: {ADD}"
             ));
         }
         let others = match suspects {

@@ -69,6 +69,13 @@ impl Spec for EtcdUnlisted {
         VARS
     }
 
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            checks_inventory: self.none_runs,
+            ..KindFacts::default()
+        }
+    }
+
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         visit_vars(&self.among, visit);
     }
@@ -80,8 +87,22 @@ impl Spec for EtcdUnlisted {
 
 impl Probe for EtcdUnlisted {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let (mut unlisted, hosts) = (self.find(context), context.hosts_of(&self.among));
-        let recorded = observe::recorded(context, &self.members, &self.among);
+        let hosts = context.hosts_of(&self.among);
+        let (mut unlisted, recorded) = if context.register(&self.members).is_some() {
+            (
+                self.find(context),
+                observe::recorded(context, &self.members, &self.among),
+            )
+        } else {
+            let seen = observe::glance(context, &hosts, Depth::Quick).await;
+            if seen.iter().all(|member| member.list.is_empty()) {
+                return Err("no member says who belongs to the cluster".to_owned());
+            }
+            (
+                Unlisted::find(&seen, &observe::inventory_members(context), &[]),
+                seen,
+            )
+        };
         let clusters: Vec<_> = recorded
             .iter()
             .filter_map(|member| member.cluster_id)
@@ -138,7 +159,7 @@ impl EtcdUnlisted {
         let apart = unlisted.with(|sign| matches!(sign, UnlistedSign::Serves { cluster_id } if own_ids.iter().any(|own| *own != cluster_id)));
         let refusal = |seen| {
             format!(
-                "{seen} A restore could leave TWO clusters. Abort. {}",
+                "{seen} A restore could leave TWO clusters. If they are left over, stop them. If not: {}",
                 how_to_add(context, &self.among, unlisted)
             )
         };

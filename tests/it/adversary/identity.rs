@@ -132,7 +132,7 @@ fn stopping_on_a_new_framework_ends_with_its_orphans() {
 }
 
 #[test]
-fn an_unlisted_scheduler_blocks_the_stop_only_while_it_runs() {
+fn an_unlisted_scheduler_blocks_the_stop_and_the_start_only_while_it_runs() {
     let (start, text) = (session_without_s3(), answers(Scenario::CorruptLog));
     let mut walk = Simulation::over(
         [Some(Damaged); 3],
@@ -147,6 +147,15 @@ fn an_unlisted_scheduler_blocks_the_stop_only_while_it_runs() {
         "{why}"
     );
     power_off(&mut walk.sim.world, UNLISTED);
+    walk.reach(&text, "start-normal");
+    super::mischief::boot(&mut walk.sim.world, UNLISTED);
+    let (_, why) = walk.follow_file(&text, &|_| false).unwrap();
+    assert!(
+        why.contains("lacks is running") && walk.sim.world.real_starts.is_empty(),
+        "{why}"
+    );
+    power_off(&mut walk.sim.world, UNLISTED);
+    walk.kill_and_resume();
     let closing = walk.end_with(&text, Exit::Done);
     assert!(
         closing.contains("rename its log before it starts again"),

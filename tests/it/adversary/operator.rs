@@ -161,6 +161,14 @@ impl Simulation<'_> {
                 .count()
                 > 0;
         }
+        // The refusal asks for that.
+        if step
+            .rows
+            .iter()
+            .any(|row| format!("{:?}", row.status).contains("the inventory lacks is running"))
+        {
+            self.sim.world.stop(super::identity::UNLISTED);
+        }
         if step.status == StepStatus::Ready && self.confirm() {
             return true;
         }

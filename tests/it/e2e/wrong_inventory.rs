@@ -178,6 +178,11 @@ fn a_running_scheduler_that_the_inventory_lacks_is_named_before_the_stop() {
         .unwrap()
         .pop();
     let inventory = rig.file("two.yaml", &serde_yaml::to_string(&inventory).unwrap());
+    let checked = rig.run(&["doctor", &inventory, "--json"]).expect(22).out;
+    assert!(
+        checked.contains("the inventory lacks is running"),
+        "{checked}"
+    );
     let running = rig.start(&[
         "run",
         RUNBOOK,

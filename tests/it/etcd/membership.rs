@@ -157,6 +157,8 @@ fn nothing_is_restored_while_unlisted_members_run() {
     let snapshot = drill.cluster().join("m1/snapshots/now.db");
     drill.ctl("m1", &["snapshot", "save", snapshot.to_str().unwrap()]);
     drill.list_only_m1();
+    let (code, said) = drill.doctor();
+    assert!(code == Some(22) && said.contains("RUNNING"), "{said}");
     // First its database names them, and then only a snapshot.
     for lost in ["data/member/wal", "data"] {
         drill.lose("m1", lost);

@@ -95,6 +95,7 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     rows.extend(of_sessions);
     let (readiness, live) = cluster::check(doctor, &names, &schedulers, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
+    rows.extend(crate::doctor::runbook_checks::missing_hosts(doctor).await);
     rows.extend(of_hosts);
     login::drop_untested(&mut rows);
     stale_replicas::compare(doctor, &names, &schedulers, &live, &mut rows);
