@@ -130,6 +130,10 @@ impl Unlisted {
         } else if has_quorum {
             diagnosis.advice = format!("{} {seen}", diagnosis.advice);
         } else {
+            // They may be serving behind a partition, or only need a start.
+            if diagnosis.course == Course::Restore && self.could_form_quorum(0) {
+                diagnosis.course = Course::Undecided;
+            }
             diagnosis.advice = format!(
                 "{seen} That data was NOT READ: add these hosts if they can come back. If not: {}",
                 diagnosis.advice

@@ -187,7 +187,7 @@ impl EtcdUnlisted {
             serving,
             could_serve,
             names: seen.as_ref().map(|_| clean::line(all.join(" "))),
-            reminder: seen.as_ref().map(|_| clean::line(format!("Keep etcd stopped on {}. To use such a host again, add it to the inventory, and run etcd-replace-member.", all.join(", ")))),
+            reminder: seen.as_ref().map(|_| clean::line(format!("Keep etcd stopped on {}. That data was NOT READ, and may be newer. To use such a host again, add it to the inventory, and run etcd-replace-member.", all.join(", ")))),
             how_to_add: seen.as_ref().map(|_| how_to_add(context, &self.among, unlisted)),
             seen,
             unlisted: json!(unlisted),

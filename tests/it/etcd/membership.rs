@@ -4,7 +4,7 @@ use std::{fs, process::Command};
 
 use super::{Drill, clusters::RESTORE, installed};
 use etcd_formats::{
-    diagnosis::ComparedMembers,
+    diagnosis::{ComparedMembers, Course},
     member::{EtcdMemberFacts, ListedMember},
     raft_state::{RaftChange, RaftState},
     unlisted::{Unlisted, UnlistedSign, names},
@@ -115,6 +115,20 @@ fn unlisted_voters_count_with_the_excluded_hosts_and_without_replaced_ones() {
     alive.members[0].1 = UnlistedSign::Serves { cluster_id: 1 };
     alive.drop_replaced(&inventory);
     assert_eq!(names(&alive.serving()), ["m2"]);
+}
+
+#[test]
+fn no_restore_is_recommended_while_an_unread_majority_may_be_intact() {
+    let members = [EtcdMemberFacts {
+        list: (1..=3).map(listed).collect(),
+        ..EtcdMemberFacts::default()
+    }];
+    for (hosts, course) in [(1, Course::Undecided), (2, Course::Restore)] {
+        let inventory: Vec<_> = (1..=hosts).map(listed).collect();
+        let mut diagnosis = ComparedMembers::new(&members).diagnose(None);
+        Unlisted::find(&members, &inventory, &[]).correct(&mut diagnosis, false, "");
+        assert_eq!(diagnosis.course, course, "{diagnosis:?}");
+    }
 }
 
 impl Drill {
