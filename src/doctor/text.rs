@@ -87,7 +87,7 @@ fn cost(readiness: &Readiness) -> String {
     } else {
         ""
     };
-    let mut text = format!("Restoring the newest backup now would kill {at_least}{tasks}");
+    let mut text = format!("Restoring the newest usable backup now would kill {at_least}{tasks}");
     if loss.new_jobs > 0 {
         let jobs = words::count(loss.new_jobs, "job");
         let _ = write!(text, ", and you would have to create {jobs} again");

@@ -685,6 +685,27 @@ fn orphaned_tasks_fail_the_doctor_and_a_restore_adopts_them() {
         "44 tasks are ORPHANED"
     );
     assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
-    assert_eq!(outputs(&rig, "orphans")["orphans"], 0);
-    assert!(!doctor().out.contains("ORPHANED"));
+    assert!(
+        outputs(&rig, "doomed")["headline"]
+            .to_string()
+            .contains("5 tasks will be ORPHANED")
+    );
+    // The session knows when it stopped the new framework.
+    let report = rig.report();
+    assert!(
+        report.contains("5 tasks are ORPHANED") && report.contains("ends, at about"),
+        "{report}"
+    );
+    assert!(doctor().expect(22).out.contains("5 tasks are ORPHANED"));
+    let listed = rig
+        .run(&["backup", "list", "--cluster", &rig.inventory()])
+        .out;
+    assert!(
+        listed
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+            .contains("-0001 until 20"),
+        "{listed}"
+    );
 }

@@ -426,9 +426,23 @@ fn anomalies(list: &BackupList, skipped_old: u64) -> Vec<String> {
         lines.push(gap.describe());
     }
     if list.framework_ids.len() > 1 {
-        let ids = list.framework_ids.join(", ");
+        let with_newest = |id: &String| {
+            let newest = list
+                .backups
+                .iter()
+                .find(|one| one.framework_id.as_ref() == Some(id));
+            newest
+                .and_then(|one| one.timestamp.as_ref())
+                .map_or_else(|| id.clone(), |at| format!("{id} until {at}"))
+        };
+        let ids = list
+            .framework_ids
+            .iter()
+            .map(with_newest)
+            .collect::<Vec<_>>()
+            .join(", ");
         lines.push(format!(
-            "their framework ids differ: several clusters, or one that was reinitialized: {ids}"
+            "their framework ids differ: several clusters, or one that was reinitialized: {ids}. `firstlight backup impact` says whether the master accepts a file"
         ));
     }
     if skipped_old > 0 {

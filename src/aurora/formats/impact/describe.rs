@@ -186,6 +186,13 @@ impl RestoreImpact {
         if self.starts_every_job_again() {
             text.push_str(" No task of the backup is running: every job starts again.");
         }
+        if let tasks @ 1.. = self.counts.get(TaskFate::Orphaned) {
+            let _ = write!(
+                text,
+                " If the other framework is this cluster's, {} will be ORPHANED, and killed when its failover timeout ends.",
+                counted(tasks, "task")
+            );
+        }
         let unreachable = self.describe_unreachable();
         if !unreachable.is_empty() {
             let _ = write!(text, " {unreachable}");
