@@ -196,6 +196,24 @@ impl ClusterLocks {
     }
 }
 
+/// Removes the locks of a session whose process died right after its end. Their copy of the journal may lack that end.
+pub fn release_after_crash(state: &State, hosts: &Hosts, dir: &SessionDir) -> Result<()> {
+    if !(dir.was_claimed() && state.is_over() && unfinished_work(state).is_none()) {
+        return Ok(());
+    }
+    let lock = session_lock(state.inventory(), dir)?;
+    super::runtime()?.block_on(async {
+        let places = LockLocations::from_inventory(state.inventory(), hosts).await;
+        // While a host is silent, the locks of the others show that the session is over.
+        let (_, unread) = places.find_locks().await;
+        if unread.is_empty() {
+            print_notices(places.release(&lock).await);
+            dir.remove_claim()?;
+        }
+        Ok(())
+    })
+}
+
 /// Returns the lock for a session that this machine drives.
 pub fn session_lock(inventory: &Inventory, dir: &SessionDir) -> Result<LockOwner> {
     let session = dir.path().file_name().unwrap_or_default();

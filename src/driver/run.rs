@@ -248,6 +248,8 @@ impl OpenSession {
                 &self.dir,
                 policy,
             )?);
+        } else if self.locks.is_none() && self.is_driver() {
+            super::cluster_locks::release_after_crash(&self.state, hosts, &self.dir)?;
         }
         match self
             .locks

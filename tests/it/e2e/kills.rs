@@ -269,7 +269,8 @@ fn recovery_survives_twenty_kills() {
         let mut further = 0;
         let goes_on = |line: &str| {
             further += usize::from(PROGRESS.iter().any(|word| line.contains(word)));
-            further >= STRIDE
+            // The last kill comes before the locks are removed.
+            further >= STRIDE || line.contains(r#"{"step_done":{"step":"no-orphans""#)
         };
         match written.kill_at(start_or_resume(&rig, &answers), goes_on) {
             None => kills += 1,
