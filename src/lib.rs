@@ -50,14 +50,15 @@
 //!     inserts the secret, only into the environment, a header or a body.
 //! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
 //!     Procedures are runbooks. Kinds are in [`actions`] and in each system's package, and tell the session what they do through `Spec`. The
-//!     one exception is `possible`: it is part of the runbook language, and the session fills it in. The report and
-//!     `Loss` still use Aurora's words, such as jobs and tasks, and some outputs count by their name in any runbook.
+//!     one exception is `possible`: it is part of the runbook language, and the session fills it in. Each system words
+//!     its own losses (`Loss`). `session::shared_outputs` has the outputs that count by their name in any runbook.
 //! 12. `State::outdated` is the only function that decides whether the result of an earlier step is still valid.
 //! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
 //! 14. Code decides on typed facts, such as a failure's `Cause`, and new code never on Firstlight's own sentences.
-//!     `session/old_journals.rs` reads those, for events of releases that recorded nothing else. The outputs of kinds
-//!     are JSON, and the outcome is text in which a few places look for a sentence, so as not to show it twice.
+//!     `session/old_journals.rs` reads those, for events of releases that recorded nothing else. A kind's outputs
+//!     are a type (`outputs!`) for writing, for reading and for `lint`. Raw JSON is for templates, users' commands and
+//!     the formats of other programs.
 //! 15. `State::question` says what a person answers next, and `State::problem` what blocks a step. Views only present them.
 //!
 //! # Words in the code

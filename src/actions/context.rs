@@ -18,6 +18,7 @@ use super::{
 use hosts::{DetachedId, Host, HostError, OutputSink, Run, RunResult, Stat, StopSignal};
 use runbook::{
     model::{GroupName, HostName, Register},
+    output::{EvidenceFile, Output},
     text::Text,
 };
 use session::{
@@ -29,7 +30,8 @@ pub struct Context<'a> {
     pub env: &'a Environment,
     pub host_name: &'a HostName,
     pub host: Arc<dyn Host>,
-    pub earlier_outputs: &'a EarlierOutputs,
+    /// Kinds read these only as types, through [`Self::results`] and its relatives.
+    pub(crate) earlier_outputs: &'a EarlierOutputs,
     pub sink: Sink,
     pub stop: StopSignal,
     pub deadline: Instant,
@@ -100,33 +102,56 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the outputs of an earlier step, by host; `None` if it has no result.
-    pub fn register(&self, name: &str) -> Option<&'a BTreeMap<HostName, Value>> {
+    pub(crate) fn register(&self, name: &str) -> Option<&'a BTreeMap<HostName, Value>> {
         self.earlier_outputs.get(&Register::from(name))
     }
 
-    /// Returns each host of a register with its outputs.
-    pub fn results(
-        &self,
-        register: &str,
-    ) -> impl Iterator<Item = (&'a HostName, &'a Value)> + use<'a> {
-        self.register(register).into_iter().flatten()
+    pub fn has_register(&self, name: &str) -> bool {
+        self.register(name).is_some()
     }
 
-    /// Returns one output of a host in a register.
-    pub fn output_of(&self, register: &str, host: &HostName, name: &str) -> Option<&'a Value> {
-        self.register(register)?.get(host)?.get(name)
+    /// Returns the hosts that have a result in a register.
+    pub fn hosts_in(&self, register: &str) -> impl Iterator<Item = &'a HostName> + use<'a> {
+        self.register(register).into_iter().flat_map(BTreeMap::keys)
+    }
+
+    /// Returns each host of a register with its outputs.
+    pub fn results<T: Output + Default>(
+        &self,
+        register: &str,
+    ) -> std::vec::IntoIter<(&'a HostName, T)> {
+        let all = self.register(register).into_iter().flatten();
+        all.map(|(host, outputs)| (host, T::read(outputs)))
+            .collect::<Vec<_>>()
+            .into_iter()
+    }
+
+    pub fn result_of<T: Output>(&self, register: &str, host: &HostName) -> Option<T> {
+        T::from_json(self.register(register)?.get(host)?)
     }
 
     /// Returns the outputs of the first host in a register, for a step that runs once.
-    pub fn first_result(&self, register: &str) -> Option<&'a Value> {
-        self.register(register)?.values().next()
+    pub fn first_result<T: Output>(&self, register: &str) -> Option<T> {
+        T::from_json(self.register(register)?.values().next()?)
+    }
+
+    /// The same for a register that the runbook need not name.
+    pub fn optional_result<T: Output>(&self, register: Option<&String>) -> Option<T> {
+        self.first_result(register?)
+    }
+
+    /// Returns the outputs in all registers that the kind has named.
+    pub fn all_results<T: Output>(&self) -> impl Iterator<Item = T> {
+        self.earlier_outputs
+            .values()
+            .flat_map(BTreeMap::values)
+            .filter_map(T::from_json)
     }
 
     /// Returns all hosts of the groups that have a result in a register, in the order of the inventory, and then the
     /// other hosts with a result.
     pub fn hosts_for_register(&self, register: &str) -> Vec<HostName> {
-        let mut with_result: Vec<&HostName> =
-            self.results(register).map(|(host, _)| host).collect();
+        let mut with_result: Vec<&HostName> = self.hosts_in(register).collect();
         let groups = self.env.inventory.groups.values();
         let groups = groups.filter(|group| {
             group
@@ -177,26 +202,21 @@ impl<'a> Context<'a> {
 
     /// Returns the names of the excluded hosts.
     pub fn excluded_hosts(&self) -> Vec<String> {
-        self.results(EXCLUDED_HOSTS_REGISTER)
-            .map(|(host, _)| host.0.clone())
+        self.hosts_in(EXCLUDED_HOSTS_REGISTER)
+            .map(|host| host.0.clone())
             .collect()
     }
 
     pub fn is_excluded(&self, host: &HostName) -> bool {
-        self.results(EXCLUDED_HOSTS_REGISTER)
-            .any(|(excluded, _)| excluded == host)
+        self.hosts_in(EXCLUDED_HOSTS_REGISTER)
+            .any(|excluded| excluded == host)
     }
 
     /// Returns a remark about excluded hosts, for the result of a check of a whole group; empty if there are
     /// none.
     pub fn excluded_hosts_note(&self) -> String {
-        self.results(EXCLUDED_HOSTS_REGISTER)
-            .map(|(host, reason)| {
-                format!(
-                    "; {host} was excluded: {}",
-                    reason.as_str().unwrap_or_default()
-                )
-            })
+        self.results::<String>(EXCLUDED_HOSTS_REGISTER)
+            .map(|(host, reason)| format!("; {host} was excluded: {reason}"))
             .collect()
     }
 
@@ -283,14 +303,14 @@ impl<'a> Context<'a> {
         on_blocking_thread("keeping", move || evidence.save(&tag, &name, &bytes)).await
     }
 
-    /// Saves data like [`Self::save_evidence`] and returns the output value: null if it could not be saved, with the
+    /// Saves data like [`Self::save_evidence`] and returns the output: `None` if it could not be saved, with the
     /// reason in the details.
     pub async fn save_as_output(
         &self,
         name: &str,
         bytes: Vec<u8>,
         details: &mut Vec<String>,
-    ) -> Value {
+    ) -> Option<EvidenceFile> {
         match self.save_evidence(name, bytes).await {
             Ok(file) => {
                 details.push(format!(
@@ -298,19 +318,22 @@ impl<'a> Context<'a> {
                     file.path.display(),
                     file.bytes
                 ));
-                file.to_value()
+                Some(file.to_output())
             }
             Err(error) => {
                 details.push(format!("{name}: {error}"));
-                Value::Null
+                None
             }
         }
     }
 
     /// Reads what an earlier action or check saved.
-    pub async fn read_evidence(&self, evidence: &Value) -> Result<Vec<u8>, EvidenceError> {
+    pub async fn read_evidence(
+        &self,
+        evidence: Option<&EvidenceFile>,
+    ) -> Result<Vec<u8>, EvidenceError> {
         let store = self.env.evidence.clone().ok_or(EvidenceError::NoSession)?;
-        let evidence = evidence.clone();
+        let evidence = evidence.cloned().ok_or(EvidenceError::NotNamed)?;
         on_blocking_thread("reading", move || store.read(&evidence)).await
     }
 }

@@ -1,12 +1,6 @@
-//! Two macros that declare the fields and the outputs of a kind. `kinds/wait.rs` is a short example.
-
-use std::collections::BTreeMap;
+//! Declares the fields of a kind. `kinds/wait.rs` is a short example, and `runbook::outputs!` declares its outputs.
 
 use runbook::kind::Reference;
-use serde::Serialize;
-use serde_json::{Map, Value, json};
-
-use crate::wording::yes_no;
 
 /// Declares the fields of a kind: a struct, or an enum with one variant for each thing that it can do.
 ///
@@ -70,103 +64,8 @@ macro_rules! fields {
     };
 }
 
-/// Declares the outputs of a kind as a struct. `names()` lists them for `Spec::outputs`, and `into()` makes the JSON
-/// object, with its members in the order of the fields.
-///
-/// - A `bool` becomes `yes` or `no`.
-/// - `None` has no member.
-/// - Another struct of outputs adds its own members.
-#[macro_export]
-macro_rules! outputs {
-    (
-        $(#[$meta:meta])*
-        $vis:vis struct $Name:ident { $($(#[$field_meta:meta])* $field:ident: $Type:ty,)* }
-    ) => {
-        $(#[$meta])*
-        #[derive(Default)]
-        $vis struct $Name { $($(#[$field_meta])* $vis $field: $Type,)* }
-
-        impl $Name {
-            $vis fn names() -> Vec<String> {
-                [$(<$Type as $crate::declare::OutputField>::members(stringify!($field))),*].concat()
-            }
-        }
-
-        impl $crate::declare::OutputField for $Name {
-            fn members(_: &str) -> Vec<String> {
-                Self::names()
-            }
-
-            fn write(self, _: &str, to: &mut Map<String, Value>) {
-                $($crate::declare::OutputField::write(self.$field, stringify!($field), to);)*
-            }
-        }
-
-        impl From<$Name> for Value {
-            fn from(outputs: $Name) -> Self {
-                let mut members = Map::new();
-                $crate::declare::OutputField::write(outputs, "", &mut members);
-                members.into()
-            }
-        }
-    };
-}
-
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
-}
-
-/// A type that a field in `outputs!` can have.
-pub trait OutputField {
-    /// Returns the names of the members that a field with this name can add.
-    fn members(name: &str) -> Vec<String> {
-        vec![name.to_owned()]
-    }
-
-    fn write(self, name: &str, to: &mut Map<String, Value>);
-}
-
-/// An output that is written as it is.
-trait PlainOutput: Serialize {}
-
-impl PlainOutput for Value {}
-impl PlainOutput for String {}
-impl PlainOutput for &str {}
-impl PlainOutput for u32 {}
-impl PlainOutput for u64 {}
-impl PlainOutput for usize {}
-impl<T: Serialize> PlainOutput for Vec<T> {}
-impl PlainOutput for BTreeMap<String, u64> {}
-
-impl<T: PlainOutput> OutputField for T {
-    fn write(self, name: &str, to: &mut Map<String, Value>) {
-        to.insert(name.to_owned(), json!(self));
-    }
-}
-
-impl OutputField for bool {
-    fn write(self, name: &str, to: &mut Map<String, Value>) {
-        yes_no(self).write(name, to);
-    }
-}
-
-impl<T: OutputField> OutputField for Option<T> {
-    fn members(name: &str) -> Vec<String> {
-        T::members(name)
-    }
-
-    fn write(self, name: &str, to: &mut Map<String, Value>) {
-        if let Some(value) = self {
-            value.write(name, to);
-        }
-    }
-}
-
-/// Adds a member to a JSON object, for outputs that have no fixed list.
-pub fn add_member(object: &mut Value, name: &str, value: Value) {
-    if let Some(members) = object.as_object_mut() {
-        members.insert(name.to_owned(), value);
-    }
 }
 
 /// Lists a required register and the optional ones that are given, for `Spec::registers`.

@@ -14,7 +14,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use serde_json::{Value, json};
+use runbook::output::EvidenceFile;
 use text::digest::sha256_hex;
 use thiserror::Error;
 
@@ -47,14 +47,14 @@ pub struct SavedEvidence {
 }
 
 impl SavedEvidence {
-    /// Returns the output value: `file`, `path`, `sha256`, `bytes`.
-    pub fn to_value(&self) -> Value {
-        json!({
-            "file": self.file,
-            "path": self.path.display().to_string(),
-            "sha256": self.sha256,
-            "bytes": self.bytes,
-        })
+    /// Describes it for later steps.
+    pub fn to_output(&self) -> EvidenceFile {
+        EvidenceFile {
+            file: self.file.clone(),
+            path: self.path.display().to_string(),
+            sha256: self.sha256.clone(),
+            bytes: self.bytes,
+        }
     }
 }
 
@@ -196,11 +196,8 @@ impl EvidenceStore {
     }
 
     /// Reads the file that an output names (`file`, `sha256`) and checks that it has not changed.
-    pub fn read(&self, evidence: &Value) -> Result<Vec<u8>, EvidenceError> {
-        let text = |name: &str| evidence.get(name).and_then(Value::as_str);
-        let (Some(file), Some(expected)) = (text("file"), text("sha256")) else {
-            return Err(EvidenceError::NotNamed);
-        };
+    pub fn read(&self, evidence: &EvidenceFile) -> Result<Vec<u8>, EvidenceError> {
+        let (file, expected) = (evidence.file.as_str(), evidence.sha256.as_str());
         // Only names in the evidence directory are valid.
         let (dir, name) = file.split_once('/').ok_or(EvidenceError::NotNamed)?;
         if dir != EVIDENCE_DIR || name.contains('/') || name.starts_with('.') {
@@ -209,7 +206,7 @@ impl EvidenceStore {
         let local_path = self.session_dir.join(file);
         // After a take-over on the same machine, the file is still in the session's first directory.
         let suffix = Path::new(self.session_dir.file_name().unwrap_or_default()).join(file);
-        let original_path = text("path").map(PathBuf::from);
+        let original_path = Some(PathBuf::from(&evidence.path));
         let original_path = original_path
             .filter(|path| path.ends_with(&suffix) && !local_path.exists() && path.is_file());
         let path = original_path.unwrap_or(local_path);
@@ -315,7 +312,7 @@ mod tests {
             (kept.file.as_str(), kept.bytes),
             ("evidence/a3-staged.jsonl", 8)
         );
-        assert_eq!(evidence.read(&kept.to_value()).unwrap(), b"one\ntwo\n");
+        assert_eq!(evidence.read(&kept.to_output()).unwrap(), b"one\ntwo\n");
         assert_eq!(
             fs::metadata(&kept.path).unwrap().permissions().mode() & 0o777,
             0o600
@@ -348,7 +345,7 @@ mod tests {
         let first = evidence.save(&check, "ids.json", b"1").unwrap();
         let second = evidence.save(&check, "ids.json", b"2").unwrap();
         assert_ne!(first.file, second.file);
-        assert_eq!(evidence.read(&first.to_value()).unwrap(), b"1");
+        assert_eq!(evidence.read(&first.to_output()).unwrap(), b"1");
     }
 
     #[test]
@@ -358,7 +355,7 @@ mod tests {
         let kept = evidence.save(&attempt(1), "x", b"good").unwrap();
         fs::write(&kept.path, b"evil").unwrap();
         assert!(matches!(
-            evidence.read(&kept.to_value()),
+            evidence.read(&kept.to_output()),
             Err(EvidenceError::Changed(_))
         ));
         for file in [
@@ -368,7 +365,9 @@ mod tests {
             "evidence/.x",
         ] {
             assert_eq!(
-                evidence.read(&json!({"file": file, "sha256": ""})),
+                evidence.read(&runbook::output::Output::read(
+                    &serde_json::json!({"file": file, "sha256": ""})
+                )),
                 Err(EvidenceError::NotNamed),
                 "{file}"
             );

@@ -1,5 +1,5 @@
 //! The names that nearly every kind needs. Its file begins with `use actions::prelude::*;`.
-pub use serde_json::{Map, Value, json};
+pub use serde_json::Value;
 
 pub use crate::{
     action::{ActionImpl, EarlyCheck, Probe, not_a_check, not_an_action},
@@ -7,8 +7,8 @@ pub use crate::{
         ActionError, ActionResult, CheckResult, Context, PredictResult, failed, feasible,
         finding_from_bool, in_doubt, nothing_changed, partly_done, passes_if, refused,
     },
-    declare::{add_member, is_default},
-    fields, outputs,
+    declare::is_default,
+    fields,
     program::{describe_exit, describe_exit_and_output, last_line_suffix, output_lines, quoted},
     wording::{JoinExt, error_text, parse_number, phrase, text_if, time_text, yes_no},
 };
@@ -17,6 +17,8 @@ pub use runbook::{
     checker::Checker,
     kind::{ChangeSpec, Kind, KindFacts, Reference, ReportRole, Role, Spec, ValueFormat},
     model::HostName,
+    output::{Digits, EvidenceFile, Output, OutputType},
+    output_words, outputs,
     problem::DocPath,
     text::Text,
 };

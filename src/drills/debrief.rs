@@ -2,7 +2,12 @@
 //!
 //! It judges the recovery, not the person. Anything that was not recorded is left out.
 
+use runbook::output::Output as _;
 use serde_json::Value;
+use session::{
+    LossExtent,
+    shared_outputs::{Advice, EntryName},
+};
 
 use super::{
     activity::{self, ActivityEntry},
@@ -10,7 +15,6 @@ use super::{
     participants::{Participants, WaitTimes},
     reactions::{AskedFavour, Incident, list_incidents},
     record::{DrillRecord, DrillResult},
-    rules::{register_outputs, str_member},
     surprise::TriggeredSurprise,
 };
 use engine::journal::JournalRecord;
@@ -198,13 +202,14 @@ pub fn compute_debrief(
         reader.state.apply(record.at, &record.event).ok()?;
     }
     let (state, system, happened) = (&reader.state, &drill.system, &drill.happened);
-    for verdict in register_outputs(state, "verdict") {
-        if str_member(verdict, "contradicted") == Some("yes")
-            && let Some(challenge) = str_member(verdict, "challenge")
-        {
-            let description = format!("contradicted the evidence: {challenge}");
-            reader.overrides.push((String::new(), description));
-        }
+    for challenge in state
+        .results("verdict")
+        .filter_map(|advice: Advice| advice.challenge)
+    {
+        reader.overrides.push((
+            String::new(),
+            format!("contradicted the evidence: {challenge}"),
+        ));
     }
     let (outage, status) = (
         compute_outage(state, system, fault),
@@ -222,7 +227,10 @@ pub fn compute_debrief(
             .is_some_and(|health| health.availability == Availability::Degraded),
         has_complaint_left: reader.has_complaint
             && (outage == Outage::None || !system.rules().answers_complaint(state)),
-        unpredicted_loss: system.rules().unpredicted_loss(state).unwrap_or(0),
+        unpredicted_loss: match state.loss_extent() {
+            LossExtent::Counted { unpredicted, .. } => unpredicted,
+            LossExtent::Predicted(_) | LossExtent::Unknown => 0,
+        },
         loss_by_guessing: system.rules().loss_by_guessing(state),
         to_repair: status
             .remains
@@ -247,9 +255,9 @@ pub fn compute_debrief(
         },
         best_loss: match fault.least_loss {
             LeastLoss::Nothing => Some(0),
-            LeastLoss::Found => system
-                .rules()
-                .smallest_loss(state, &|entry| is_usable(entry, happened)),
+            LeastLoss::Found => system.rules().smallest_loss(state, &|file| {
+                happened.iter().any(|surprise| surprise.has_damaged(file))
+            }),
             LeastLoss::Uncountable => None,
         },
         incidents: list_incidents(records, state, happened, &reader.favours),
@@ -524,10 +532,8 @@ fn answer_label(context: &RenderContext<'_>, input: &Input, answer: &RecordedAns
 }
 
 pub(super) fn entry_name(entry: &Value, value: &str) -> String {
-    str_member(entry, "name")
-        .or(str_member(entry, "what"))
-        .unwrap_or(value)
-        .to_owned()
+    let EntryName { name, what, .. } = EntryName::read(entry);
+    name.or(what).unwrap_or_else(|| value.to_owned())
 }
 
 /// The recommended answer, if it is another one.
@@ -544,16 +550,16 @@ fn other_recommendation(
         }
         // These lists begin with the entry that loses the least.
         (RecordedAnswer::Picked { entry, .. }, InputKind::Pick { value: member, .. }) => {
-            let value = str_member(entry, member)?;
+            let value = entry[member].as_str()?;
             let entries = context.pick_entries(input);
             let usable = entries
                 .iter()
                 .filter(|entry| is_usable(entry, happened))
                 .min_by_key(|entry| !session::is_advised(entry))?;
-            let usable_value = str_member(usable, member)?;
+            let usable_value = usable[member].as_str()?;
             // Nobody could know that a surprise had damaged the first entry.
             let seemed_best = entries.first().is_some_and(|first| {
-                str_member(first, member) == Some(value) && is_damaged(first, happened)
+                first[member].as_str() == Some(value) && is_damaged(first, happened)
             });
             (usable_value != value && !seemed_best).then(|| entry_name(usable, usable_value))
         }
@@ -563,14 +569,15 @@ fn other_recommendation(
 
 /// True if an entry of a list, such as a backup, can be restored.
 fn is_usable(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
-    str_member(entry, "fit").is_none_or(|fit| fit == "yes") && !is_damaged(entry, happened)
+    session::is_usable(entry) && !is_damaged(entry, happened)
 }
 
 /// True if a surprise damaged the file of this entry.
 fn is_damaged(entry: &Value, happened: &[TriggeredSurprise]) -> bool {
-    let names = ["name", "path"].map(|member| str_member(entry, member));
-    let mut names = names.into_iter().flatten();
-    names.any(|name| happened.iter().any(|surprise| surprise.has_damaged(name)))
+    let EntryName { name, path, .. } = EntryName::read(entry);
+    name.iter()
+        .chain(&path)
+        .any(|name| happened.iter().any(|surprise| surprise.has_damaged(name)))
 }
 
 fn compute_outage(state: &State, system: &DrillSystem, fault: &DrillFault) -> Outage {

@@ -5,6 +5,8 @@ use std::slice::from_ref;
 use super::surprise::{SurpriseKind, TriggeredSurprise};
 use engine::journal::JournalRecord;
 use runbook::model::HostName;
+use runbook::output::Output as _;
+use session::shared_outputs::{Advice, EntryName};
 use session::{AttemptId, Cause, Event, Finding, Outcome, RecordedAnswer, State, old_journals};
 
 /// Something that happened during the drill, and how long it took until someone reacted.
@@ -248,15 +250,18 @@ fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurpris
             }
             Outcome::InDoubt { why } => (host_of(records, *attempt), None, why.as_str()),
             Outcome::Done(report) => {
-                let mut unfit = super::rules::array_member(&report.outputs, "backups")
-                    .iter()
-                    .filter(|entry| entry["fit"] == "no");
-                return happened.file.is_some() && report.outputs.get("differs").is_some()
-                    || unfit.any(|entry| {
-                        entry["name"]
-                            .as_str()
-                            .is_some_and(|name| happened.has_damaged(name))
-                    });
+                let lists = report
+                    .outputs
+                    .as_object()
+                    .into_iter()
+                    .flat_map(|all| all.values());
+                let mut unfit = lists
+                    .filter_map(|list| list.as_array())
+                    .flatten()
+                    .filter(|entry| !session::is_usable(entry))
+                    .filter_map(|entry| EntryName::read(entry).name);
+                return happened.file.is_some() && Advice::read(&report.outputs).differs.is_some()
+                    || unfit.any(|name| happened.has_damaged(&name));
             }
             Outcome::Cancelled { .. } => return false,
         },

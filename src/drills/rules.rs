@@ -3,14 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use serde_json::Value;
 
 use crate::practice_clusters::{
     PracticeCluster,
     scripted::{PracticeSystem, RunningSystem},
 };
 use driver::{headless::AnswersFile, locate::RunbookSource};
-use session::State;
+use session::{LossExtent, State};
 
 pub use super::{
     debrief::DrillLoss,
@@ -52,13 +51,12 @@ pub trait DrillRules: Sync {
     }
 
     /// The loss of a session that has changed something.
-    fn loss(&self, _: &State) -> DrillLoss {
-        DrillLoss::Unknown
-    }
-
-    /// The part of that loss that Firstlight did not predict. It is not the trainee's fault.
-    fn unpredicted_loss(&self, _: &State) -> Option<u64> {
-        None
+    fn loss(&self, state: &State) -> DrillLoss {
+        match state.loss_extent() {
+            LossExtent::Counted { all, .. } => DrillLoss::Counted(all),
+            LossExtent::Predicted(all) => DrillLoss::Predicted(all),
+            LossExtent::Unknown => DrillLoss::Unknown,
+        }
     }
 
     /// False if the restored state still has the mistake that users have reported.
@@ -71,8 +69,8 @@ pub trait DrillRules: Sync {
         None
     }
 
-    /// The smallest loss among everything that the session found.
-    fn smallest_loss(&self, _: &State, _is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
+    /// The smallest loss among everything that the session found. The function takes the name or the path of a file.
+    fn smallest_loss(&self, _: &State, _is_damaged: &dyn Fn(&str) -> bool) -> Option<u64> {
         None
     }
 }
@@ -117,28 +115,4 @@ impl DrillRules for PracticeSystem {
     fn answers(&self, fault: &DrillFault) -> Result<AnswersFile> {
         self.answers(&fault.name)
     }
-}
-
-/// The outputs of a register on every host.
-pub fn register_outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
-    let by_host = state.outputs.get(&register.into());
-    by_host.into_iter().flat_map(|hosts| hosts.values())
-}
-
-pub fn str_member<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
-    value.get(member)?.as_str()
-}
-
-pub fn u64_member(value: &Value, member: &str) -> Option<u64> {
-    value
-        .get(member)?
-        .as_u64()
-        .or_else(|| str_member(value, member)?.parse().ok())
-}
-
-pub fn array_member<'a>(value: &'a Value, member: &str) -> &'a [Value] {
-    value
-        .get(member)
-        .and_then(Value::as_array)
-        .map_or(&[], Vec::as_slice)
 }

@@ -150,7 +150,7 @@ fn table_opener(dir: &SessionDir) -> ui::OpenTableFn {
     let place = dir.path().to_owned();
     Arc::new(move |value| {
         let bytes = evidence.read(value).map_err(|error| error.to_string())?;
-        let file = value["file"].as_str().unwrap_or_default();
+        let file = &value.file;
         text::table::read(&mut bytes.as_slice())
             .map_err(|error| format!("{}: {error}", place.join(file).display()))
     })

@@ -3,20 +3,18 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use serde_json::Value;
 
 use super::{Etcd, NAME};
 use crate::{
-    drills::rules::{
-        DrillFault, DrillLoss, DrillRules, LeastLoss, SurpriseNames, array_member,
-        register_outputs, u64_member,
-    },
+    drills::rules::{DrillFault, DrillLoss, DrillRules, LeastLoss, SurpriseNames},
     practice_clusters::{
         PracticeCluster,
         scripted::{PracticeSystem, RunningSystem, ShippedScripts, files},
     },
 };
 use driver::{headless::AnswersFile, locate::RunbookSource};
+use etcd_kinds::{DiagnosisOutputs, SourceEntry, SourcesOutputs};
+use runbook::output::Output as _;
 use session::{RecordedAnswer, RenderContext, State};
 
 const ALL_LOST: &str = "all-lost";
@@ -118,32 +116,41 @@ impl DrillRules for Etcd {
     }
 
     fn was_up(&self, state: &State) -> Option<bool> {
-        let members = register_outputs(state, "seen").next()?;
-        let majority = u64_member(members, "majority")?;
+        let members: DiagnosisOutputs = state.results("seen").next()?;
         // Members without data can elect a leader, and then serve an empty cluster.
-        let has_data = u64_member(members, "with_their_data").is_none_or(|count| count >= majority);
-        Some(has_data && u64_member(members, "with_a_leader")? >= majority)
+        let has_data = members
+            .with_their_data
+            .is_none_or(|count| count >= members.majority);
+        Some(has_data && members.with_a_leader >= members.majority)
     }
 
     fn loss(&self, state: &State) -> DrillLoss {
-        let source = state.runbook().input(&"source".into());
-        match source.and_then(|(_, input)| RenderContext::local(state).answer(input)) {
-            Some(RecordedAnswer::Picked { entry, .. }) => {
-                u64_member(&entry, "lacks").map_or(DrillLoss::Unknown, DrillLoss::Counted)
-            }
-            _ => DrillLoss::Unknown,
-        }
+        restored(state)
+            .and_then(|entry| entry.lacks)
+            .map_or(DrillLoss::Unknown, |lacks| DrillLoss::Counted(lacks.0))
     }
 
     fn answers_complaint(&self, state: &State) -> bool {
-        matches!(state.answers.get(&"source".into()), Some(RecordedAnswer::Picked { entry, .. }) if entry["brings_back"].as_str().is_some_and(|names| names.contains("billing")))
+        restored(state)
+            .and_then(|entry| entry.brings_back)
+            .is_some_and(|names| names.contains("billing"))
     }
 
-    fn smallest_loss(&self, state: &State, is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
-        register_outputs(state, "found")
-            .flat_map(|output| array_member(output, "files"))
-            .filter(|file| is_usable(file))
-            .filter_map(|file| u64_member(file, "lacks"))
+    fn smallest_loss(&self, state: &State, is_damaged: &dyn Fn(&str) -> bool) -> Option<u64> {
+        state
+            .results::<SourcesOutputs>("found")
+            .flat_map(|found| found.files)
+            .filter(|file| !is_damaged(&file.path))
+            .filter_map(|file| Some(file.lacks?.0))
             .min()
+    }
+}
+
+/// The entry whose loss the last page shows.
+fn restored(state: &State) -> Option<SourceEntry> {
+    let (_, input) = state.runbook().input(&"source".into())?;
+    match RenderContext::local(state).answer(input)? {
+        RecordedAnswer::Picked { entry, .. } => SourceEntry::from_json(&entry),
+        RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
     }
 }

@@ -19,6 +19,7 @@ pub mod locate;
 pub mod markdown;
 pub mod model;
 mod names;
+pub mod output;
 pub mod overview;
 mod pasted;
 pub mod plan;
@@ -34,6 +35,7 @@ mod shared_parts;
 mod shell;
 pub mod shipped;
 mod short_form;
+mod step;
 pub mod template;
 pub mod text;
 

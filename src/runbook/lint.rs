@@ -31,6 +31,15 @@ pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
         Ok(loaded) => loaded,
         Err(problems) => return problems,
     };
+    if let Some(runbook) = &runbook
+        && shape.problems.0.is_empty()
+        && problems.0.is_empty()
+        && let Ok(node) = parse_structure(name, bytes)
+    {
+        let mut checker = Checker::new(name, &node);
+        crate::output::lint::lint_outputs(&mut checker, runbook, &node);
+        problems = checker.problems;
+    }
     let unsafe_steps = runbook
         .iter()
         .flat_map(|runbook| lint(name, bytes, runbook).0);

@@ -138,17 +138,13 @@ impl<'a> NameChecker<'a, '_> {
                     .entry(&input.id.0)
                     .or_insert((Some(position), input));
             }
-            let actions = step.actions.iter().map(|action| &action.register);
-            let registers = actions.chain(step.gates.iter().map(|gate| &gate.register));
-            for (kind, register) in step.kinds().zip(registers) {
-                if let Some(register) = register {
-                    let writer = RegisterWriter {
-                        step: position,
-                        on: &step.on,
-                        outputs: kind.outputs(),
-                    };
-                    self.registers.entry(&register.0).or_default().push(writer);
-                }
+            for (register, kind) in step.writers() {
+                let writer = RegisterWriter {
+                    step: position,
+                    on: &step.on,
+                    outputs: kind.outputs().strict_names(),
+                };
+                self.registers.entry(&register.0).or_default().push(writer);
             }
         }
     }

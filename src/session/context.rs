@@ -2,6 +2,8 @@
 
 use std::sync::LazyLock;
 
+use crate::shared_outputs::{EntryLimits, EntryMarks, EntryNotes, HostEntry};
+use runbook::output::{EvidenceFile, Output as _, Scalar};
 use serde_json::Value;
 
 use super::{
@@ -286,7 +288,7 @@ impl<'a> RenderContext<'a> {
 
     /// Returns the `host` of an entry, if that is excluded.
     pub fn excluded_host_of(&self, entry: &Value) -> Option<HostName> {
-        let host = entry["host"].as_str().map(HostName::from);
+        let host = HostEntry::read(entry).host;
         host.filter(|host| !self.results_count(host))
     }
 
@@ -354,7 +356,7 @@ impl<'a> RenderContext<'a> {
             .flat_map(|from| self.pick_entries_in(input, from))
             .map(|entry| self.state.marked_if_failed(entry))
             .collect();
-        entries.sort_by_key(rank);
+        entries.sort_by_cached_key(rank);
         entries
     }
 
@@ -375,7 +377,7 @@ impl<'a> RenderContext<'a> {
         entries
     }
 
-    fn results_count(&self, host: &HostName) -> bool {
+    pub(super) fn results_count(&self, host: &HostName) -> bool {
         self.state
             .exclusion(host)
             .is_none_or(|excluded| self.was_excluded_after_no_return(excluded))
@@ -404,22 +406,20 @@ impl<'a> RenderContext<'a> {
             .flatten()
             .cloned()
             .collect();
-        entries.sort_by_key(rank);
+        entries.sort_by_cached_key(rank);
         entries
     }
 
     /// Returns the evidence file (`file`, `path`, `sha256`, `bytes`) with the table from which an input's rows are
     /// chosen. Returns `None` if the input takes no rows, or if no table was saved.
-    pub fn evidence_table(&self, input: &Input) -> Option<&'a Value> {
+    pub fn evidence_table(&self, input: &Input) -> Option<EvidenceFile> {
         let InputKind::Rows { from, table } = &input.kind else {
             return None;
         };
         let by_host = self.state.outputs.get(from)?;
-        by_host.values().find_map(|outputs| {
-            outputs
-                .get(table.as_str())
-                .filter(|evidence| evidence.is_object())
-        })
+        by_host
+            .values()
+            .find_map(|outputs| EvidenceFile::from_json(outputs.get(table.as_str())?))
     }
 
     fn input_value(&self, id: &str, rest: &[&str]) -> Result<Value, LookupError> {
@@ -509,17 +509,8 @@ impl<'a> RenderContext<'a> {
 
     /// Returns whether a kind with these properties writes a register.
     fn is_written_by(&self, register: &str, matches: fn(&KindFacts<'_>) -> bool) -> bool {
-        self.state.runbook().all_steps().any(|step| {
-            let actions = step
-                .actions
-                .iter()
-                .map(|action| (&action.register, &action.kind));
-            let gates = step.gates.iter().map(|gate| (&gate.register, &gate.kind));
-            actions.chain(gates).any(|(name, kind)| {
-                name.as_ref().is_some_and(|name| name.as_str() == register)
-                    && matches(&kind.facts())
-            })
-        })
+        let mut writers = self.state.runbook().all_steps().flat_map(Step::writers);
+        writers.any(|(name, kind)| name.as_str() == register && matches(&kind.facts()))
     }
 
     /// Returns the reason why a condition can never be decided. Returns `None` if it can be decided now or later.
@@ -649,34 +640,31 @@ fn nested_member(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
 }
 
 fn rank(entry: &Value) -> i64 {
-    entry["rank"].as_i64().unwrap_or(0)
+    EntryMarks::read(entry).rank.unwrap_or(0)
 }
 
 /// True if an entry of a list is recommended instead of the first one.
 pub fn is_advised(entry: &Value) -> bool {
-    entry["advised"] == true
+    EntryMarks::read(entry).advised == Some(true)
 }
 
 /// False if an entry counts only when someone names it.
 pub(super) fn may_be_default(entry: &Value) -> bool {
-    entry["never_first"] != true
+    !EntryLimits::read(entry).never_first
 }
 
 /// Returns false if the member `fit` marks an entry as unusable.
 pub fn is_usable(entry: &Value) -> bool {
-    entry
-        .get("fit")
-        .is_none_or(|fit| *fit != Value::Bool(false) && fit != "no")
+    EntryMarks::read(entry).fit != Some(false)
 }
 
 /// Returns the problems that an unusable entry lists.
 pub(super) fn why_unusable(entry: &Value) -> String {
-    let problems = entry
-        .get("problems")
-        .and_then(Value::as_array)
+    let messages: Vec<_> = EntryNotes::read(entry)
+        .problems
         .into_iter()
-        .flatten();
-    let messages: Vec<String> = problems.filter_map(scalar_text).collect();
+        .map(|problem| problem.0)
+        .collect();
     if messages.is_empty() {
         "it is not fit".to_owned()
     } else {
@@ -686,15 +674,5 @@ pub(super) fn why_unusable(entry: &Value) -> String {
 
 /// Returns a member of an entry as text.
 pub(super) fn member_text(entry: &Value, name: &str) -> Option<String> {
-    scalar_text(entry.get(name)?)
-}
-
-/// A simple value as it appears in a template.
-fn scalar_text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Number(number) => Some(number.to_string()),
-        Value::Bool(flag) => Some(flag.to_string()),
-        Value::Null | Value::Array(_) | Value::Object(_) => None,
-    }
+    Some(Scalar::from_json(entry.get(name)?)?.0)
 }

@@ -56,6 +56,7 @@ mod returned_hosts;
 mod sections;
 mod service_changes;
 mod shared_hosts;
+pub mod shared_outputs;
 mod side_action;
 mod silent_hosts;
 mod state;
@@ -91,7 +92,7 @@ pub use ids::{AttemptId, UndoId};
 pub use inventory_change::inventory_differences;
 pub use irreversible::IrreversibleChange;
 pub use later_actions::needed_programs;
-pub use losses::StepLoss;
+pub use losses::{FoundLoss, LossExtent, StepLoss};
 pub use missing_values::MissingValue;
 pub use output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
@@ -107,9 +108,8 @@ pub use state::{
     StepStatus, UndoEntry, UndoStatus,
 };
 pub use step_status::{
-    Countdown, ENFORCED_OUTPUT, REPLACED_OUTPUT, StepDisplayStatus, active_countdowns,
-    awaits_recheck, block_reasons, countdowns_after_end, display_status, row_gates,
-    why_cannot_go_back,
+    Countdown, StepDisplayStatus, active_countdowns, awaits_recheck, block_reasons,
+    countdowns_after_end, display_status, row_gates, why_cannot_go_back,
 };
 pub use text::units::Stamp;
 pub use waiver::UnknownCheck;

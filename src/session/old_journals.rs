@@ -128,3 +128,13 @@ impl State {
 pub(crate) fn is_unenforced_block(report: &str) -> bool {
     report.ends_with("cannot block a start: tell everyone who could start it")
 }
+
+/// Runbooks up to release 0.4.0 put this warning into their outcome. Today's pages have a line of their own for it.
+pub fn without_warning(outcome: &str, warning: &str) -> String {
+    if warning.is_empty() {
+        return outcome.to_owned();
+    }
+    outcome
+        .replacen(&format!(", {warning}"), "", 1)
+        .replacen(warning, "", 1)
+}

@@ -7,6 +7,8 @@ use super::{
     Finding, RecordedAnswer, RenderContext, ServiceChange, State, StepState, StepStatus,
     inventory_change::first_step_to_repeat,
 };
+use crate::shared_outputs::EntryName;
+use runbook::output::Output as _;
 use runbook::{
     inventory::Inventory,
     model::{ConfirmedWith, Danger, HostName, Input, InputId, InputKind, Step, StepId, Target},
@@ -296,7 +298,7 @@ impl State {
     pub(super) fn answer_names_host(&self, input: &Input, host: &HostName) -> bool {
         match self.answers.get(&input.id) {
             Some(RecordedAnswer::Picked { entry, .. }) => {
-                entry.get("host").is_some_and(|name| name == host.as_str())
+                EntryName::read(entry).host.as_ref() == Some(host)
             }
             Some(RecordedAnswer::Text(text)) => {
                 matches!(input.kind, InputKind::Host(_)) && text == host.as_str()

@@ -1,5 +1,7 @@
 //! Finds the entry of a list that an answer means.
 
+use crate::shared_outputs::{Advice, EntryLimits, EntryMarks, EntryName, EntryNotes, LaterEntries};
+use runbook::output::{Output as _, Scalar};
 use serde_json::Value;
 
 use super::{
@@ -11,10 +13,7 @@ use runbook::model::{Input, InputKind, StepId};
 /// The answers that mean an entry without naming it, unless an entry has that name.
 const FIRST: &str = "first";
 const RECOMMENDED: &str = "recommended";
-/// The output of a preview with the entries that are still to come.
-const LATER_OUTPUT: &str = "later";
-/// The member in which an entry of a preview says why a gate of the step that picks it will fail.
-const FAILS_GATE: &str = "fails_gate";
+
 /// A refusal names this many entries.
 const NAMES_SHOWN: usize = 5;
 
@@ -39,11 +38,11 @@ pub(super) fn choose(
         .or_else(|| with_values().find(|(name, _)| text::phrase::is_same(name, text)));
     let by_name: Vec<_> = entries
         .iter()
-        .filter(|entry| entry["name"] == text)
+        .filter(|entry| EntryName::read(entry).name.as_deref() == Some(text))
         .collect();
     let first = entries
         .first()
-        .filter(|entry| may_be_default(entry) || is_last_resort(entry));
+        .filter(|entry| may_be_default(entry) || EntryLimits::read(entry).last_resort);
     let (text, entry) = match (named, first) {
         (Some(named), _) => named,
         (None, Some(first)) if text == FIRST => (text.to_owned(), first),
@@ -52,7 +51,7 @@ pub(super) fn choose(
             let allowed = || {
                 entries
                     .iter()
-                    .find(|entry| entry["never_recommended"] != true)
+                    .find(|entry| !EntryLimits::read(entry).never_recommended)
                     .filter(|entry| may_be_default(entry))
             };
             (text.to_owned(), advised.or_else(allowed).unwrap_or(first))
@@ -90,25 +89,23 @@ fn list_names(mut names: Vec<String>) -> String {
 }
 
 fn problems_of(entry: &Value) -> String {
-    match entry["problems"].as_array() {
-        Some(problems) if !problems.is_empty() => format!(". {}", why_unusable(entry)),
-        _ => String::new(),
+    if EntryNotes::read(entry).problems.is_empty() {
+        String::new()
+    } else {
+        format!(". {}", why_unusable(entry))
     }
-}
-
-/// True for an entry that is never selected for a person, but that an answers file takes as `first`, because there is
-/// nothing else.
-fn is_last_resort(entry: &Value) -> bool {
-    entry["last_resort"] == true
 }
 
 /// Returns a warning if an answer has taken a last resort without naming it.
 pub fn last_resort_warning(answer: &RecordedAnswer) -> Option<String> {
     match answer {
         RecordedAnswer::Picked { value, entry }
-            if is_last_resort(entry) && [FIRST, RECOMMENDED].contains(&value.as_str()) =>
+            if EntryLimits::read(entry).last_resort
+                && [FIRST, RECOMMENDED].contains(&value.as_str()) =>
         {
-            let name = member_text(entry, "name").unwrap_or_else(|| "the first entry".to_owned());
+            let name = EntryName::read(entry)
+                .name
+                .unwrap_or_else(|| "the first entry".to_owned());
             let problems = problems_of(entry);
             Some(format!(
                 "{name} is taken, because there is nothing else{problems}"
@@ -138,7 +135,7 @@ impl State {
             .last();
         if let Some(RecordedAnswer::Picked { entry, .. }) =
             last.and_then(|input| self.answers.get(&input.id)).cloned()
-            && entry.get("path").is_some()
+            && EntryName::read(&entry).path.is_some()
         {
             std::sync::Arc::make_mut(&mut self.failed_entries).push(entry);
         }
@@ -146,21 +143,29 @@ impl State {
 
     /// A file that has failed comes last, and is never proposed. Someone who has repaired it can still name it.
     pub(super) fn marked_if_failed(&self, mut entry: Value) -> Value {
-        let is_same = |failed: &Value| {
-            ["host", "path", "sha256"]
-                .iter()
-                .all(|member| failed.get(member) == entry.get(member))
+        let file = |entry| {
+            let EntryName {
+                host, path, sha256, ..
+            } = EntryName::read(entry);
+            (host, path, sha256)
         };
-        if self.failed_entries.iter().any(is_same)
-            && let Some(members) = entry.as_object_mut()
+        if self
+            .failed_entries
+            .iter()
+            .any(|failed| file(failed) == file(&entry))
         {
-            let marks: [(_, Value); 4] = [
-                ("fit", "no".into()),
-                ("advised", false.into()),
-                ("rank", i64::MAX.into()),
-                ("problems", ["it has failed in this session"].into()),
-            ];
-            members.extend(marks.map(|(member, value)| (member.to_owned(), value)));
+            EntryMarks {
+                fit: Some(false),
+                rank: Some(i64::MAX),
+                advised: Some(false),
+            }
+            .add_to(&mut entry);
+            let problems = vec![Scalar("it has failed in this session".to_owned())];
+            EntryNotes {
+                problems,
+                ..EntryNotes::default()
+            }
+            .add_to(&mut entry);
         }
         entry
     }
@@ -180,7 +185,7 @@ impl State {
             Some(format!(
                 "`{}: {RECOMMENDED}` would save {}",
                 input.id,
-                member_text(&better, "saves")?
+                EntryNotes::read(&better).saves?.0
             ))
         })
     }
@@ -210,10 +215,12 @@ impl State {
     }
 
     /// Returns why `recommended` will mean nothing, if a comparison of plans has said so.
-    pub fn why_none_is_recommended(&self, input: &Input, text: &str) -> Option<&str> {
-        let mut all = self.outputs.values().flat_map(|by_host| by_host.values());
-        all.find_map(|outputs| outputs["no_recommendation"].as_str())
-            .filter(|_| text == RECOMMENDED && input.agreed.is_some())
+    pub fn why_none_is_recommended(&self, input: &Input, text: &str) -> Option<String> {
+        if text != RECOMMENDED || input.agreed.is_none() {
+            return None;
+        }
+        self.all_results()
+            .find_map(|advice: Advice| advice.no_recommendation)
     }
 
     /// Returns why the answer to a pick will be refused, if the preview of its list already shows that.
@@ -224,7 +231,7 @@ impl State {
     /// Returns why a gate will fail after this answer to a pick, if the preview of its list already shows that.
     pub fn foreseen_failure(&self, input: &Input, text: &str) -> Option<String> {
         match self.foreseen_answer(input, text)?.ok()? {
-            RecordedAnswer::Picked { entry, .. } => member_text(&entry, FAILS_GATE),
+            RecordedAnswer::Picked { entry, .. } => Some(EntryNotes::read(&entry).fails_gate?.0),
             RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
         }
     }
@@ -241,8 +248,12 @@ impl State {
         let mut entries = context.pick_entries_in(input, preview);
         // Without a preview, nothing is known.
         entries.first()?;
-        let later = context.list_entries(preview, LATER_OUTPUT).into_iter();
-        entries.extend(later);
+        let previews = self
+            .outputs
+            .get(preview)?
+            .iter()
+            .filter(|(host, _)| context.results_count(host));
+        entries.extend(previews.flat_map(|(_, outputs)| LaterEntries::read(outputs).later));
         Some(choose(input, &entries, text))
     }
 }

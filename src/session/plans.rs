@@ -1,10 +1,9 @@
 //! Compares the ways to recover. A plan is a state that the cluster could have afterwards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-
-use runbook::model::HostName;
+use crate::shared_outputs::DataHosts;
+use runbook::{model::HostName, output::Output as _, outputs};
 
 /// Whether a state is readable, consistent, and from this cluster's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -61,6 +60,55 @@ pub fn recommend<Id: PartialEq>(plans: &[Plan<Id>]) -> Option<&Plan<Id>> {
     eligible().find(|plan| eligible().all(|other| other.id == plan.id || plan.is_as_good_as(other)))
 }
 
+/// The name of each thing that a plan loses, with how much of it.
+pub type NamedLosses = BTreeMap<String, u64>;
+
+outputs! {
+    /// The losses to which somebody has agreed, in a size that fits the journal.
+    pub struct AgreedLosses {
+        first: NamedLosses,
+        /// A digest of those after them in the alphabet.
+        rest: Option<String>,
+    }
+}
+
+impl AgreedLosses {
+    pub fn new(all: &NamedLosses, names_max: usize) -> Self {
+        Self {
+            first: all
+                .iter()
+                .take(names_max)
+                .map(|(name, amount)| (name.clone(), *amount))
+                .collect(),
+            rest: digest(all.iter().skip(names_max)),
+        }
+    }
+
+    /// Says what is lost beyond these. Any change among the unlisted ones counts, because it may be a new loss.
+    pub fn exceeded_by(&self, now: &NamedLosses) -> Option<String> {
+        let last = self.first.keys().next_back();
+        let (listed, rest): (Vec<_>, Vec<_>) = now
+            .iter()
+            .partition(|(name, _)| self.rest.is_none() || Some(*name) <= last);
+        let mut new = listed
+            .into_iter()
+            .filter(|(name, amount)| self.first.get(*name) < Some(amount));
+        match (new.next(), new.count()) {
+            (Some((name, _)), 0) => Some(name.clone()),
+            (Some((name, _)), more) => Some(format!("{name} and {more} more")),
+            (None, _) => (Some(digest(rest.into_iter())?) != self.rest)
+                .then(|| "other things than before".to_owned()),
+        }
+    }
+}
+
+fn digest<'a>(losses: impl Iterator<Item = (&'a String, &'a u64)>) -> Option<String> {
+    let lines: String = losses
+        .map(|(name, amount)| format!("{amount} {name}\n"))
+        .collect();
+    (!lines.is_empty()).then(|| format!("{:.16}", text::digest::sha256_hex(lines)))
+}
+
 /// The outputs with which any step can say which hosts a recovery needs. Nothing is known about a host that they do not name.
 #[derive(Debug, Default)]
 pub(crate) struct DataLocations {
@@ -75,19 +123,17 @@ pub(crate) struct DataLocations {
 impl DataLocations {
     pub fn of_plan(outputs: &serde_json::Value) -> Option<Self> {
         Some(Self {
-            best_on: Vec::deserialize(outputs.get("file_on")?).ok()?,
+            best_on: DataHosts::read(outputs).file_on?,
             ..Self::default()
         })
     }
 
     pub fn read(outputs: &serde_json::Value) -> Self {
-        let hosts = |name: &str| Vec::deserialize(&outputs[name]).unwrap_or_default();
-        let mut best_on = hosts("best_on");
-        best_on.extend(outputs["only_copy"].as_str().map(HostName::from));
+        let hosts = DataHosts::read(outputs);
         Self {
-            best_on,
-            useless: [hosts("useless"), hosts("also_read")].concat(),
-            copied_to: hosts("copied_to"),
+            best_on: hosts.best_on.into_iter().chain(hosts.only_copy).collect(),
+            useless: [hosts.useless, hosts.also_read].concat(),
+            copied_to: hosts.copied_to,
         }
     }
 }

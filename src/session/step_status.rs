@@ -358,8 +358,3 @@ fn render_countdown(state: &State, clock: &runbook::model::RunbookClock) -> Opti
         consequences: means,
     })
 }
-
-/// The output in which an undo names the new path of what it found in its way.
-pub const REPLACED_OUTPUT: &str = "replaced";
-/// The output that is `false` if a start was to be blocked, but only a file says so.
-pub const ENFORCED_OUTPUT: &str = "enforced";

@@ -74,7 +74,8 @@ pub type StoreSecretFn = Box<dyn Fn(&InputId, String) + Send>;
 
 /// Reads a saved table. The argument is its entry in the step's output (`file`, `sha256`). It runs on its own
 /// thread and may be slow.
-pub type OpenTableFn = Arc<dyn Fn(&serde_json::Value) -> Result<Table, String> + Send + Sync>;
+pub type OpenTableFn =
+    Arc<dyn Fn(&runbook::output::EvidenceFile) -> Result<Table, String> + Send + Sync>;
 
 /// Makes the preview of a step, as lines. It runs on its own thread and may be slow.
 pub type PreviewFn = Arc<dyn Fn(&State, &StepId) -> Vec<String> + Send + Sync>;

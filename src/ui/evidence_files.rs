@@ -1,6 +1,7 @@
 //! Lists the files that steps have saved, and which of them are tables. This reads only the outputs of the steps, not
 //! the files.
 
+use runbook::output::{EvidenceFile, Output as _};
 use serde_json::Value;
 
 use super::model;
@@ -19,8 +20,7 @@ pub struct SavedFile {
     pub name: String,
     pub path: String,
     pub bytes: u64,
-    /// The part of the output that identifies it: `file`, `sha256`, `bytes`.
-    pub evidence: Value,
+    pub evidence: EvidenceFile,
 }
 
 impl SavedFile {
@@ -32,7 +32,7 @@ impl SavedFile {
     /// True for the same file, even under another name.
     pub fn is_same_file(&self, other: &Self) -> bool {
         let (this, other) = (&self.evidence, &other.evidence);
-        this.get("file") == other.get("file") && this.get("sha256") == other.get("sha256")
+        this.file == other.file && this.sha256 == other.sha256
     }
 }
 
@@ -110,15 +110,15 @@ fn collect_files(name: &str, value: &Value, depth: usize, files: &mut Vec<SavedF
     let Some(members) = value.as_object() else {
         return;
     };
-    if let (Some(Value::String(file)), Some(Value::String(_))) =
-        (members.get("file"), members.get("sha256"))
-    {
-        let path = members.get("path").and_then(Value::as_str);
+    let evidence = EvidenceFile::read(value);
+    if !evidence.file.is_empty() && !evidence.sha256.is_empty() {
         files.push(SavedFile {
             name: name.to_owned(),
-            path: path.unwrap_or(file).to_owned(),
-            bytes: members.get("bytes").and_then(Value::as_u64).unwrap_or(0),
-            evidence: value.clone(),
+            path: crate::compose::non_empty(&evidence.path)
+                .unwrap_or(&evidence.file)
+                .to_owned(),
+            bytes: evidence.bytes,
+            evidence,
         });
         return;
     }

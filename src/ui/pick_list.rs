@@ -1,6 +1,8 @@
 //! Lays out a list from a step's outputs, such as backups, as a table for a given width, and describes the selected entry.
 
+use runbook::output::Output as _;
 use serde_json::Value;
+use session::shared_outputs::{EntryLimits, EntryMarks, EntryNotes};
 use unicode_width::UnicodeWidthStr;
 
 use super::{
@@ -15,15 +17,16 @@ use text::truncate_start;
 
 /// Columns with long texts are not made narrower than this.
 const COLUMN_WIDTH_MIN: usize = 12;
-/// The member that marks an entry whose data the cluster already has.
-const CHANGES_NOTHING: &str = "changes_nothing";
+
 /// The member that marks an entry of an excluded host, and the end of its line.
 const HOST_IS_EXCLUDED: &str = "host_is_excluded";
 const EXCLUDED_MARK: &str = "  (host EXCLUDED)";
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 11] = [
+const HIDDEN_MEMBERS: [&str; 13] = [
     HOST_IS_EXCLUDED,
-    CHANGES_NOTHING,
+    "changes_nothing",
+    "problems",
+    "never_recommended",
     "advised",
     "counts",
     "last_resort",
@@ -34,20 +37,13 @@ const HIDDEN_MEMBERS: [&str; 11] = [
     "path",
     "framework_id",
 ];
-/// The member that lists why an entry is unusable or suspicious.
-const PROBLEMS: &str = "problems";
-/// The member that lists which others the details show, if not all.
-const DETAIL_MEMBERS: &str = "detail_members";
+
 /// Members whose names do not say what they are.
-const LABELS: [(&str, &str); 10] = [
-    ("active", "active tasks"),
+const LABELS: [(&str, &str); 6] = [
     ("bytes", "size"),
     ("changes", "changed:"),
-    ("first", "kills"),
     ("fit", "usable"),
     ("holds", "has"),
-    ("impact", "running tasks"),
-    ("later", "+later"),
     ("loss", "you lose"),
     ("version", "written by version"),
 ];
@@ -64,12 +60,18 @@ pub fn entries(state: &State, input: &Input) -> Vec<Value> {
             && let Some(members) = entry.as_object_mut()
         {
             members.insert(HOST_IS_EXCLUDED.to_owned(), true.into());
-            members.shift_remove("advised");
+            EntryMarks {
+                advised: Some(false),
+                ..EntryMarks::default()
+            }
+            .add_to(entry);
         }
     }
     entries.sort_by_key(|entry| !is_advised(entry));
     // One is enough for a training.
-    entries.dedup_by(|one, other| one[CHANGES_NOTHING] == true && other[CHANGES_NOTHING] == true);
+    entries.dedup_by(|one, other| {
+        EntryLimits::read(one).changes_nothing && EntryLimits::read(other).changes_nothing
+    });
     entries
 }
 
@@ -248,15 +250,15 @@ fn fit_to(columns: &mut Vec<ListColumn>, space: usize) {
 /// The details of an entry that its line does not show, problems first.
 pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String, TextRole)> {
     let mut lines = Vec::new();
-    let problems = entry.get(PROBLEMS).and_then(Value::as_array);
+    let notes = EntryNotes::read(entry);
     let role = if is_usable(entry) {
         TextRole::Warn
     } else {
         TextRole::Bad
     };
-    for problem in problems.into_iter().flatten() {
+    for problem in notes.problems {
         let prefix = only_if(!is_usable(entry), "not usable: ");
-        lines.push((format!("{prefix}{}", value_text(problem)), role));
+        lines.push((format!("{prefix}{}", problem.0), role));
     }
     let Some(members) = entry.as_object() else {
         return lines;
@@ -271,11 +273,10 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
             TextRole::Plain,
         ));
     }
-    let wanted = entry.get(DETAIL_MEMBERS).and_then(Value::as_array);
+    let wanted = notes.detail_members.as_ref();
     let mut others: Vec<String> = Vec::new();
     for (name, value) in members {
         let is_hidden = HIDDEN_MEMBERS.contains(&name.as_str())
-            || name == PROBLEMS
             || value.is_object()
             || wanted.is_some_and(|wanted| wanted.iter().all(|one| one != name));
         let text = cell(entry, name);
@@ -307,7 +308,10 @@ pub fn describe(entry: &Value, show: &[String]) -> String {
 
 /// The name of a member for people.
 fn label(name: &str) -> String {
-    let entry = LABELS.iter().find(|(member, _)| *member == name);
+    let entry = LABELS
+        .iter()
+        .chain(runbook::kind::MemberLabels::all())
+        .find(|(member, _)| *member == name);
     entry.map_or_else(|| name.replace('_', " "), |(_, label)| (*label).to_owned())
 }
 

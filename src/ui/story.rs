@@ -11,6 +11,8 @@ use crate::{
     view,
 };
 use runbook::model::{Input, InputKind, Step};
+use runbook::output::Output as _;
+use session::shared_outputs::EntryName;
 use session::{Event, RecordedAnswer, RenderContext, Stamp, State, StepDisplayStatus};
 
 const WIDTH: u16 = 80;
@@ -125,7 +127,7 @@ fn answer_text(state: &State, input: &Input) -> Option<String> {
     match (RenderContext::local(state).answer(input)?, &input.kind) {
         (RecordedAnswer::Picked { entry, .. }, InputKind::Pick { show, .. }) => {
             let recommended = only_if(session::is_advised(&entry), " (recommended)");
-            let name = entry.get("name").and_then(|name| name.as_str());
+            let name = EntryName::read(&entry).name;
             let name = name.map(text::clean::line);
             Some(name.unwrap_or_else(|| crate::pick_list::describe(&entry, show)) + recommended)
         }

@@ -6,6 +6,7 @@
 use crate::{needs, prelude::*, program::sh};
 use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 use runbook::kind::{CaptureMode, Command, ExpectedOutput};
+use serde_json::{Map, json};
 
 /// Maximum size of standard output for outputs.
 const CAPTURE_BYTES_MAX: usize = 1024 * 1024;

@@ -72,7 +72,7 @@ impl Probe for OneOf {
             let report = check_once(context, check).await;
             if report.finding == Finding::Holds {
                 let mut outputs = report.outputs.as_object().cloned().unwrap_or_default();
-                outputs.insert("which".to_owned(), json!((index + 1).to_string()));
+                outputs.insert("which".to_owned(), (index + 1).to_string().into());
                 return Ok(report.with_outputs(Value::Object(outputs)));
             }
             if report.finding == Finding::Unknown {

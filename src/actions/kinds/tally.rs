@@ -4,6 +4,8 @@ use std::{cmp::Ordering, collections::BTreeMap};
 
 use crate::prelude::*;
 use runbook::compare::{self, Comparison, Operand};
+use runbook::output::Shape;
+use serde_json::{Map, json};
 use text::units::meaning;
 
 fields! {
@@ -35,15 +37,27 @@ const FIXED_OUTPUTS: [&str; 4] = ["hosts", "majority", "silent", "rows"];
 const HIGHEST_OUTPUTS: [&str; 3] = ["best", "most", "tied"];
 
 impl Spec for Tally {
-    fn outputs(&self) -> Option<Vec<String>> {
+    fn outputs(&self) -> OutputType {
         let fixed = FIXED_OUTPUTS
             .iter()
             .chain(HIGHEST_OUTPUTS.iter().filter(|_| self.most.is_some()));
-        let counted = self
-            .count
-            .keys()
-            .flat_map(|name| [name.clone(), format!("{name}_on")]);
-        Some(fixed.map(ToString::to_string).chain(counted).collect())
+        let counted = self.count.keys().flat_map(|name| {
+            [
+                (name.clone(), Shape::NUMBER),
+                (format!("{name}_on"), Shape::Text),
+            ]
+        });
+        let shape = |name: &str| match name {
+            "tied" => bool::shape().or([UNKNOWN]),
+            "best" | "most" => Shape::Text,
+            "rows" => Vec::<Value>::shape(),
+            _ => Shape::NUMBER,
+        };
+        let fixed = fixed.map(|name| ((*name).to_owned(), shape(name)));
+        OutputType {
+            shape: Shape::Map(fixed.chain(counted).collect()),
+            is_strict: true,
+        }
     }
 
     fn describe(&self) -> String {

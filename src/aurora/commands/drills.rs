@@ -3,19 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use serde_json::Value;
 
 use super::{
     Aurora,
     practice_cluster::{scenario_answers, start_new},
 };
 use crate::{
-    drills::rules::{
-        DrillFault, DrillLoss, DrillRules, LeastLoss, SurpriseNames, array_member,
-        register_outputs, str_member, u64_member,
-    },
+    drills::rules::{DrillFault, DrillRules, LeastLoss, SurpriseNames},
     practice_clusters::PracticeCluster,
 };
+use aurora_kinds::outputs::{BackupList, MasterOutputs, PlansOutputs, RebuiltOutputs};
 use driver::{
     headless::AnswersFile,
     locate::{self, RunbookSource},
@@ -121,17 +118,12 @@ impl DrillRules for Aurora {
     }
 
     fn loss_by_guessing(&self, state: &State) -> Option<u64> {
-        u64_member(
-            register_outputs(state, "plans").next()?.get("adopt")?,
-            "kills",
-        )
-    }
-
-    fn unpredicted_loss(&self, state: &State) -> Option<u64> {
-        u64_member(
-            register_outputs(state, "happened").next()?,
-            "gone_unpredicted",
-        )
+        state
+            .results::<PlansOutputs>("plans")
+            .next()?
+            .adopt?
+            .facts?
+            .kills
     }
 
     fn surprise_names(&self) -> Option<SurpriseNames> {
@@ -151,50 +143,27 @@ impl DrillRules for Aurora {
     }
 
     fn was_up(&self, state: &State) -> Option<bool> {
-        Some(str_member(register_outputs(state, "before").next()?, "registered")? == "yes")
+        Some(state.results::<MasterOutputs>("before").next()?.registered)
     }
 
-    fn loss(&self, state: &State) -> DrillLoss {
-        if let Some(impact) = register_outputs(state, "happened").next() {
-            if str_member(impact, "unknown").is_some() {
-                return DrillLoss::Unknown;
-            }
-            // The numbers of the confirmation, the later kills, and surprises.
-            let parts = ["killed", "killed_besides", "gone_unpredicted"]
-                .map(|part| u64_member(impact, part).unwrap_or(0));
-            return DrillLoss::Counted(parts.iter().sum());
-        }
-        let predicted = register_outputs(state, "unknown")
-            .next()
-            .and_then(predicted_kills);
-        predicted.map_or(DrillLoss::Unknown, DrillLoss::Predicted)
-    }
-
-    fn smallest_loss(&self, state: &State, is_usable: &dyn Fn(&Value) -> bool) -> Option<u64> {
+    fn smallest_loss(&self, state: &State, is_damaged: &dyn Fn(&str) -> bool) -> Option<u64> {
         // The last comparison knew the most. Sessions of earlier releases have none.
         let mut comparisons = ["replayed", "repaired", "plans"]
             .into_iter()
-            .flat_map(|register| register_outputs(state, register));
-        if let Some(first) = comparisons.find_map(|outputs| outputs.get("first")) {
-            return u64_member(first, "kills");
+            .flat_map(|register| state.results::<PlansOutputs>(register));
+        if let Some(first) = comparisons.find_map(|plans| plans.first.facts) {
+            return first.kills;
         }
-        let rebuilt = register_outputs(state, "rebuilt")
-            .filter(|output| str_member(output, "fit") == Some("yes"))
-            .filter_map(predicted_kills);
+        let rebuilt = state
+            .results::<RebuiltOutputs>("rebuilt")
+            .filter(|log| log.fit)
+            .filter_map(|log| log.start.killed.in_all());
         let backups = ["early", "found", "replayed"]
             .into_iter()
-            .flat_map(|register| register_outputs(state, register))
-            .flat_map(|output| array_member(output, "backups"))
-            .filter(|backup| is_usable(backup))
-            .filter_map(|backup| u64_member(backup, "kills"));
+            .flat_map(|register| state.results::<BackupList>(register))
+            .flat_map(|list| list.backups)
+            .filter(|backup| backup.fit && !is_damaged(&backup.path))
+            .filter_map(|backup| backup.kills);
         rebuilt.chain(backups).min()
     }
-}
-
-/// The tasks that a prediction kills, now or later.
-fn predicted_kills(predicted: &Value) -> Option<u64> {
-    let per_job = array_member(predicted, "killed_jobs")
-        .iter()
-        .filter_map(|job| u64_member(job, "kills"));
-    Some(u64_member(predicted, "kills")?.max(per_job.sum()))
 }

@@ -151,17 +151,17 @@ outputs! {
 
 outputs! {
     struct StagedTasks {
-        counts: TaskCounts,
+        counts: TaskCounts as Flat,
         ids: Vec<String>,
         digest: String,
-        evidence: Option<Value>,
-        table: Option<Value>,
+        evidence: Option<EvidenceFile>,
+        table: Option<EvidenceFile>,
     }
 }
 
 outputs! {
     struct StoredTasks {
-        counts: TaskCounts,
+        counts: TaskCounts as Flat,
         roles: usize,
     }
 }
@@ -212,11 +212,11 @@ impl Spec for Aurora {
         })
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
+    fn outputs(&self) -> OutputType {
         match self {
-            Self::Staged { .. } => Some(StagedTasks::names()),
-            Self::Ready { .. } => Some(StoredTasks::names()),
-            _ => None,
+            Self::Staged { .. } => OutputType::of::<StagedTasks>(),
+            Self::Ready { .. } => OutputType::of::<StoredTasks>(),
+            _ => OutputType::ANY,
         }
     }
 
@@ -716,15 +716,14 @@ async fn check_staged(
     if expected.is_none() {
         let details = &mut report.details;
         let bytes = serde_json::to_vec(&StagedIds::new(tasks)).unwrap_or_default();
-        outputs.evidence = Some(context.save_as_output("staged.json", bytes, details).await);
-        let table = save_table(
+        outputs.evidence = context.save_as_output("staged.json", bytes, details).await;
+        outputs.table = save_table(
             context,
             "staged",
             tasks.table.clone().ok_or("no table of tasks was made")?,
             details,
         )
         .await;
-        outputs.table = Some(table.unwrap_or_default());
     }
     Ok(report.with_outputs(outputs.into()))
 }
@@ -841,11 +840,11 @@ async fn check_ready(
         "tasks in the storage, which is ready",
     )?;
     if let Some(register) = staged {
-        let earlier = context.first_result(register);
+        let earlier = context.first_result::<StagedTasks>(register);
         let earlier = earlier.ok_or_else(|| format!("{register} has no staged tasks"))?;
         // The digest also works on a machine that does not have the list.
-        if earlier["digest"] != tasks.value.digest {
-            let staged = StagedIds::load(context, earlier).await?;
+        if earlier.digest != tasks.value.digest {
+            let staged = StagedIds::load(context, earlier.evidence.as_ref()).await?;
             match staged.compare(&tasks.value) {
                 Ok(changes) => report.seen += &phrase("; ", [changes], ""),
                 Err(difference) => report = Report::fails(difference),

@@ -18,6 +18,10 @@ fields! {
 }
 
 impl Spec for Backup {
+    fn outputs(&self) -> OutputType {
+        OutputType::lenient::<crate::outputs::BackupEntry>()
+    }
+
     fn describe(&self) -> String {
         let digest = phrase(", SHA-256 ", &self.sha256, "");
         let age = phrase(", stale if older than ", &self.max_age, "");
@@ -62,7 +66,7 @@ async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
         .is_none_or(|expected| expected.as_str().eq_ignore_ascii_case(sha256));
     let stale = max_age.is_some_and(|limit| is_stale(report.age_ms, limit));
     let mut outputs = output_entry(context, &report, "");
-    add_member(&mut outputs, "stale", yes_no(stale).into());
+    outputs.stale = Some(stale);
     let changed = text_if(
         !has_digest,
         format!("; the file has changed since it was listed (SHA-256 {sha256})"),
@@ -70,5 +74,5 @@ async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
     let result = passes_if(has_digest && report.fit, summary_line(&report) + &changed);
     Ok(result
         .with_details(first_problems(&report))
-        .with_outputs(outputs))
+        .with_outputs(outputs.into()))
 }

@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use crate::outputs::{BackupEntry, BackupList};
 use tokio::{io::AsyncReadExt as _, sync::mpsc};
 
 use super::{
@@ -44,19 +45,13 @@ fields! {
     }
 }
 
-outputs! {
-    struct Outputs {
-        backups: Vec<Value>,
-    }
-}
-
 impl Spec for Backups {
     fn needed_registers(&self) -> Vec<&str> {
         Vec::from_iter(self.frameworks.as_deref())
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<BackupList>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -92,25 +87,32 @@ impl Probe for Backups {
         // All hosts begin together, so they share one reading of the master.
         let live =
             async { Some(impact::fetch_live_side(context, self.master.as_ref()?.as_str()).await) };
-        match tokio::join!(list(context, self), live) {
-            (Ok(report), Some(live)) => {
-                Ok(impact::add_to_backup_list(context, &live, report).await)
-            }
-            (report, _) => report,
+        let (listed, live) = tokio::join!(list(context, self), live);
+        let (mut report, mut backups) = listed?;
+        if let Some(live) = live {
+            report.seen += &phrase(
+                ": ",
+                impact::add_to_backup_list(context, &live, &mut backups).await,
+                "",
+            );
         }
+        Ok(report.with_outputs(BackupList { backups }.into()))
     }
 }
 
-async fn list(context: &Context<'_>, backups: &Backups) -> CheckResult {
+async fn list(
+    context: &Context<'_>,
+    backups: &Backups,
+) -> Result<(Report, Vec<BackupEntry>), String> {
     let directory = backups.dir.as_str().trim_end_matches('/');
     if unless_stalled(directory, STALL_MAX, context.host.stat(directory))
         .await??
         .is_none()
     {
-        return Ok(
-            Report::passes(format!("{directory} does not exist: no backups"))
-                .with_outputs(Outputs::default().into()),
-        );
+        return Ok((
+            Report::passes(format!("{directory} does not exist: no backups")),
+            Vec::new(),
+        ));
     }
     let (files, skipped, _) = list_files(&*context.host, directory).await?;
     let (mut reports, mut unread) = (Vec::new(), Vec::new());
@@ -181,9 +183,7 @@ async fn list(context: &Context<'_>, backups: &Backups) -> CheckResult {
         details.push(summary_line(report) + &text_if(!changes.is_empty(), since));
     }
     details.extend(unread);
-    Ok(Report::passes(message)
-        .with_details(details)
-        .with_outputs(Outputs { backups: entries }.into()))
+    Ok((Report::passes(message).with_details(details), entries))
 }
 
 /// Reads a file of a host for the decoders, chunk by chunk, so that a large file needs no more memory.
@@ -380,11 +380,6 @@ pub(super) async fn describe_changes(context: &Context<'_>, before: &str, after:
     }
 }
 
-/// Returns the number, or the word "unknown".
-pub(super) fn count_or_unknown(count: Option<u64>) -> Value {
-    count.map_or(json!("unknown"), Value::from)
-}
-
 /// Returns the first problems and warnings of a backup.
 pub(super) fn first_problems(report: &BackupReport) -> Vec<String> {
     let all = report.problems.iter().chain(&report.warnings);
@@ -393,30 +388,42 @@ pub(super) fn first_problems(report: &BackupReport) -> Vec<String> {
         .collect()
 }
 
-pub(super) fn output_entry(context: &Context<'_>, report: &BackupReport, changes: &str) -> Value {
+pub(super) fn output_entry(
+    context: &Context<'_>,
+    report: &BackupReport,
+    changes: &str,
+) -> BackupEntry {
     let newest_first = -report.timestamp_ms.unwrap_or(0);
     let rank = match (report.fit, report.counts.tasks) {
         (false, _) => i64::MAX,
         (true, Some(0)) => newest_first.saturating_add(EMPTY_BACKUP_PENALTY),
         (true, _) => newest_first,
     };
-    json!({
-        "host": context.host_name.0,
-        "name": file_name(&report.path),
-        "path": report.path,
-        "sha256": report.sha256.clone().unwrap_or_default(),
-        "bytes": report.size,
-        "timestamp_ms": report.timestamp_ms,
-        "age": words::age(report.age_ms),
-        "fit": yes_no(report.fit),
-        "tasks": count_or_unknown(report.counts.tasks),
-        "active": count_or_unknown(report.counts.active_tasks),
-        "jobs": count_or_unknown(report.counts.jobs),
-        "framework_id": report.framework_id.clone().unwrap_or_default(),
-        "version": report.written_by.as_ref().and_then(|writer| writer.version.clone()).unwrap_or_default(),
-        "changes": text_if(!changes.is_empty(), format!("{changes} since the previous one")),
-        "problems": first_problems(report),
-        "rank": rank})
+    BackupEntry {
+        host: context.host_name.clone(),
+        name: file_name(&report.path).to_owned(),
+        path: report.path.clone(),
+        sha256: report.sha256.clone(),
+        bytes: report.size,
+        timestamp_ms: report.timestamp_ms,
+        age: words::age(report.age_ms),
+        fit: report.fit,
+        tasks: report.counts.tasks,
+        active: report.counts.active_tasks,
+        jobs: report.counts.jobs,
+        framework_id: report.framework_id.clone(),
+        version: report
+            .written_by
+            .as_ref()
+            .and_then(|writer| writer.version.clone()),
+        changes: text_if(
+            !changes.is_empty(),
+            format!("{changes} since the previous one"),
+        ),
+        problems: first_problems(report),
+        rank,
+        ..BackupEntry::default()
+    }
 }
 
 fn describe_count(number: Option<u64>, noun: &str) -> String {

@@ -1,6 +1,7 @@
 //! `elections`: lists who led when, according to the logs of all hosts.
 
-use super::earlier_outputs::{combine_with_watched, elections_in, log_summaries, watched_output};
+use super::earlier_outputs::{combine_with_watched, elections_in, log_summaries};
+use crate::leadership::LeadershipOutputs;
 use actions::{declare::register_names, prelude::*};
 use aurora::backups::words;
 use logs::{
@@ -24,10 +25,19 @@ fields! {
     }
 }
 
+output_words! {
+    StabilityWord for LeaderStability {
+        Stable = "stable",
+        Flapping = "flapping",
+        NotRegistering = "not_registering",
+        Unknown = "unknown",
+    }
+}
+
 outputs! {
     struct Outputs {
-        leadership: Value,
-        recent: Value,
+        leadership: Option<LeaderStability> as StabilityWord,
+        recent: u64,
         leader: String,
         story: Vec<String>,
         page: Vec<String>,
@@ -35,8 +45,8 @@ outputs! {
 }
 
 impl Spec for Elections {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn describe(&self) -> String {
@@ -60,24 +70,25 @@ const TIMELINE_MAX: usize = 40;
 
 impl Probe for Elections {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let Some(results) = context.register(&self.logs) else {
+        if !context.has_register(&self.logs) {
             return Err(format!("{} has no result yet", self.logs));
-        };
+        }
         let mut elections: Vec<(&HostName, LeaderTerm)> = Vec::new();
-        for (host, outputs) in results {
-            for election in elections_in(context, outputs) {
+        for (host, outputs) in context.results(&self.logs) {
+            for election in elections_in(context, &outputs) {
                 elections.push((host, election));
             }
         }
         elections.sort_by_key(|(_, election)| election.started_ms);
         let summaries = log_summaries(context, &self.logs);
         let (by_logs, _) = judge_leadership(&summaries);
-        let leadership = combine_with_watched(by_logs, context, self.watched.as_deref());
+        let leadership = combine_with_watched(by_logs, context, self.watched.as_ref());
         let recent = count_recent_elections(&summaries);
-        let watched = watched_output(context, self.watched.as_deref(), "says");
+
         let mut timeline = timeline_lines(&elections);
-        if !watched.is_empty() {
-            timeline.push(format!("ZooKeeper, watched: {watched}"));
+        if let Some(LeadershipOutputs { says, .. }) = context.optional_result(self.watched.as_ref())
+        {
+            timeline.push(format!("ZooKeeper, watched: {says}"));
         }
         let leader = phrase("", elections.last().map(|(host, _)| host), "");
         let headline = match leadership {
@@ -91,11 +102,11 @@ impl Probe for Elections {
         let message = format!(
             "{headline}: {} elections in the logs of {} hosts, {recent} of them recent",
             elections.len(),
-            results.len()
+            summaries.len()
         );
         let outputs = Outputs {
-            leadership: json!(leadership),
-            recent: json!(recent),
+            leadership: Some(leadership),
+            recent,
             leader,
             story: timeline.clone(),
             page: timeline.clone(),

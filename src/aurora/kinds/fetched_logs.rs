@@ -1,5 +1,6 @@
 //! Brings the intact entries of the hosts' replicas to this machine, to read them together.
 
+use crate::outputs::SavedLog;
 use futures_util::future::join_all;
 
 use super::{earlier_outputs::replica_path, progress::read_replica, restored_log::renamed_path};
@@ -21,11 +22,11 @@ pub(super) async fn fetch_logs(
     replicas: &str,
     which: WhichLog,
 ) -> (Vec<FetchedLog>, Vec<String>) {
-    let hosts = context.results(replicas).map(|(host, _)| host);
+    let hosts = context.hosts_in(replicas);
     let hosts: Vec<_> = hosts.filter(|host| !context.is_excluded(host)).collect();
     let fetched = join_all(hosts.iter().map(async |host| {
         let path = replica_path(context, replicas, host.as_str());
-        fetch_readable_entries(context, host, path.ok_or("its log is unknown")?, which).await
+        fetch_readable_entries(context, host, &path.ok_or("its log is unknown")?, which).await
     }))
     .await;
     let (mut logs, mut unread) = (Vec::new(), Vec::new());
@@ -65,7 +66,7 @@ impl FetchedLog {
     }
 
     /// Saves it with the session's evidence, and returns what [`Self::load`] needs.
-    pub async fn save(&self, context: &Context<'_>, details: &mut Vec<String>) -> Option<Value> {
+    pub async fn save(&self, context: &Context<'_>, details: &mut Vec<String>) -> Option<SavedLog> {
         let (_, wal) = self
             .files
             .files()
@@ -74,17 +75,17 @@ impl FetchedLog {
         let file = context
             .save_as_output(&format!("log-{}.bin", self.host), wal.clone(), details)
             .await;
-        (!file.is_null())
-            .then(|| json!({ "host": self.host, "entries": file, "losses": self.losses }))
+        Some(SavedLog {
+            host: self.host.as_str().into(),
+            entries: file?,
+            losses: Some(self.losses.clone()),
+        })
     }
 
     /// `None` if the file is on another machine, or has changed.
-    pub async fn load(context: &Context<'_>, saved: &Value) -> Option<Self> {
-        let (host, losses) = (
-            saved["host"].as_str()?,
-            serde_json::from_value(saved["losses"].clone()).ok()?,
-        );
-        let wal = context.read_evidence(&saved["entries"]).await.ok()?;
+    pub async fn load(context: &Context<'_>, saved: &SavedLog) -> Option<Self> {
+        let (host, losses) = (saved.host.as_str(), saved.losses.clone()?);
+        let wal = context.read_evidence(Some(&saved.entries)).await.ok()?;
         let sha256 = sha256_hex(&wal);
         Some(Self::new(host, host, ReplicaCopy { wal, losses }, sha256))
     }
@@ -142,6 +143,14 @@ pub(super) async fn fetch_readable_entries(
     }
 }
 
+outputs! {
+    struct Transfer {
+        /// `None` if the replica has no entry.
+        sha256: Option<String> as OrNone,
+        losses: Option<Losses> as Serde,
+    }
+}
+
 enum TransferError {
     Truncated,
     Unreadable(String),
@@ -149,22 +158,16 @@ enum TransferError {
 
 /// Checks that the data of a host arrived completely, and returns it with its digest.
 fn verify_transfer(result: FileReport) -> Result<Option<(ReplicaCopy, String)>, TransferError> {
-    let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
-    match (digest, result.values) {
-        (Some("none"), _) => Ok(None),
-        (Some(expected), Some(wal)) if sha256_hex(&wal) == expected => {
-            let losses = result
-                .report
-                .outputs
-                .get("losses")
-                .cloned()
-                .unwrap_or_default();
-            // Without them, a damaged end would look intact.
-            let losses = serde_json::from_value(losses).map_err(|_| TransferError::Truncated)?;
-            Ok(Some((ReplicaCopy { wal, losses }, expected.to_owned())))
+    let Some(sent) = Transfer::from_json(&result.report.outputs) else {
+        return Err(TransferError::Unreadable(result.report.seen));
+    };
+    match (sent.sha256, sent.losses, result.values) {
+        (None, ..) => Ok(None),
+        // Without the losses, a damaged end would look intact.
+        (Some(sha256), Some(losses), Some(wal)) if sha256_hex(&wal) == sha256 => {
+            Ok(Some((ReplicaCopy { wal, losses }, sha256)))
         }
-        (Some(_), _) => Err(TransferError::Truncated),
-        (None, _) => Err(TransferError::Unreadable(result.report.seen)),
+        _ => Err(TransferError::Truncated),
     }
 }
 
@@ -183,10 +186,9 @@ pub(crate) async fn read_entries_on_host(
         .map(|copy| (copy.wal, copy.losses))
         .unzip();
     let (message, sha256) = match &values {
-        Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
-        None => ("no entry".to_owned(), "none".to_owned()),
+        Some(log) => (format!("{} bytes", log.len()), Some(sha256_hex(log))),
+        None => ("no entry".to_owned(), None),
     };
-    let report =
-        Report::passes(message).with_outputs(json!({ "sha256": sha256, "losses": losses }));
+    let report = Report::passes(message).with_outputs(Transfer { sha256, losses }.into());
     Ok(FileReport { report, values })
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::outputs::BackupList;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -44,14 +45,23 @@ fields! {
     }
 }
 
+output_words! {
+    enum Orphaned {
+        None = "none",
+        Few = "few",
+        Many = "many",
+        Most = "most",
+    }
+}
+
 outputs! {
     struct Outputs {
-        orphans: Value,
-        orphaned: Value,
+        orphans: Option<u64> as OrUnknown,
+        orphaned: Option<Orphaned> as OrUnknown,
         warning: Option<String>,
         reminder: Option<String>,
         several: bool,
-        cluster_frameworks: Value,
+        cluster_frameworks: Option<ClusterFrameworks> as Serde,
     }
 }
 
@@ -185,9 +195,10 @@ pub struct ClusterFrameworks {
 
 impl ClusterFrameworks {
     /// A kind gets only the registers that it names, so this finds the one in its field `frameworks`.
-    pub fn recorded(earlier: &session::EarlierOutputs) -> Self {
-        let mut all = earlier.values().flat_map(BTreeMap::values);
-        all.find_map(|outputs| Self::deserialize(outputs.get("cluster_frameworks")?).ok())
+    pub fn recorded(context: &Context<'_>) -> Self {
+        context
+            .all_results()
+            .find_map(|outputs: Outputs| outputs.cluster_frameworks)
             .unwrap_or_default()
     }
 
@@ -225,8 +236,8 @@ pub async fn assign_frameworks(
 }
 
 impl Spec for Frameworks {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -254,9 +265,9 @@ impl Spec for Frameworks {
 
 impl Probe for Frameworks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let earlier = ClusterFrameworks::recorded(context.earlier_outputs);
+        let earlier = ClusterFrameworks::recorded(context);
         let mut identity = earlier.identity.clone();
-        if context.register(&self.replicas).is_some() {
+        if context.has_register(&self.replicas) {
             // An old log has been renamed, and now counts as a backup does.
             identity.in_backups.extend(std::mem::replace(
                 &mut identity.in_logs,
@@ -286,9 +297,8 @@ impl Probe for Frameworks {
 }
 
 pub(crate) fn ids_in_logs(context: &Context<'_>, register: &str) -> Vec<String> {
-    let ids = context.results(register).filter_map(|(host, _)| {
-        replica_summary(context, register, host)
-            .ok()??
+    let ids = context.hosts_in(register).filter_map(|host| {
+        replica_summary(context, register, host)?
             .content
             .held
             .framework_id
@@ -297,14 +307,10 @@ pub(crate) fn ids_in_logs(context: &Context<'_>, register: &str) -> Vec<String> 
 }
 
 pub(crate) fn ids_in_backups(context: &Context<'_>, register: &str) -> Vec<String> {
-    let entries = context
-        .results(register)
-        .filter_map(|(_, outputs)| outputs["backups"].as_array())
-        .flatten();
-    entries
-        .filter_map(|entry| entry["framework_id"].as_str())
-        .filter(|id| !id.is_empty())
-        .map(str::to_owned)
+    context
+        .results::<BackupList>(register)
+        .flat_map(|(_, list)| list.backups)
+        .filter_map(|entry| entry.framework_id)
         .collect()
 }
 
@@ -322,7 +328,7 @@ impl Frameworks {
             .iter()
             .flat_map(|register| context.results(register));
         let terms = logs
-            .flat_map(|(_, outputs)| elections_in(context, outputs))
+            .flat_map(|(_, outputs)| elections_in(context, &outputs))
             .filter(|term| {
                 term.registered
                     && term.started_ms.is_some_and(|at| {
@@ -371,18 +377,22 @@ impl Frameworks {
                 } else {
                     Report::fails(found.with_advice())
                 },
-                json!(found.tasks()),
-                json!(found.share),
+                Some(found.tasks()),
+                Some(match found.share {
+                    OrphanShare::Few => Orphaned::Few,
+                    OrphanShare::Many => Orphaned::Many,
+                    OrphanShare::Most => Orphaned::Most,
+                }),
             ),
             (None, Some(why)) => (
                 Report::passes(format!("it is unknown whether tasks are orphaned: {why}")),
-                json!("unknown"),
-                json!("unknown"),
+                None,
+                None,
             ),
             (None, None) => (
                 Report::passes("no task is orphaned"),
-                json!(0),
-                json!("none"),
+                Some(0),
+                Some(Orphaned::None),
             ),
         };
         let listed = state
@@ -396,10 +406,10 @@ impl Frameworks {
             warning: orphans.as_ref().map(Orphans::describe),
             reminder: orphans.as_ref().map(|found| found.with_advice() + "."),
             several,
-            cluster_frameworks: json!(ClusterFrameworks {
+            cluster_frameworks: Some(ClusterFrameworks {
                 identity,
                 listed,
-                orphans
+                orphans,
             }),
         };
         report.with_outputs(outputs.into())

@@ -5,6 +5,7 @@
 //! evidence, in forms that can be sent to others; the outputs contain what the next steps and the engineer
 //! need.
 
+use std::sync::Arc;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -23,15 +24,22 @@ use super::{
     task_list::TaskList,
 };
 use crate::inventory_values::MASTER_URLS;
+use crate::losses::TaskLoss;
+use crate::outputs::{
+    AffectedJob, AffectedOwner, AffectedRole, BackupEntry, CountedJob, ImpactFiles, ImpactOutputs,
+    JobFate, KilledJob, LossTotals, PlansOutputs, PredictedKills,
+};
 use actions::prelude::*;
 use aurora::{
     impact::{
         BackupSide, CsvRows, ImpactPrediction, JobGroup, LiveSide, MasterAnswer,
-        RestoreImpact as Assessment, RevertedChange, TaskFate, TaskTable, assess, predict,
+        RestoreImpact as Assessment, Reverted, RevertedChange, TaskFate, TaskTable, assess,
+        predict,
     },
     mesos::state::FrameworkStatus,
     replay::Setback,
 };
+use runbook::kind::loss::Loss;
 
 fields! {
     /// Compares a backup, or its staged tasks, with the tasks that the Mesos master knows. It fails if the backup must not
@@ -86,63 +94,9 @@ fields! {
     }
 }
 
-outputs! {
-    struct Outputs {
-        besides: String,
-        gone: Vec<String>,
-        gone_text: String,
-        killed_jobs: Vec<Value>,
-        killed_jobs_omitted: usize,
-        totals: Value,
-        to_act: Vec<String>,
-        setbacks_text: String,
-        orphans_text: String,
-        messages_file: Option<Value>,
-        goes_on_if_paused: String,
-        verdict: Value,
-        headline: String,
-        kills: Value,
-        kills_text: String,
-        total: String,
-        messages: Vec<Value>,
-        updates: String,
-        updated_jobs: String,
-        drain_commands: String,
-        unknown_text: String,
-        goes_on: String,
-        starts: u64,
-        kept: u64,
-        unknown: u64,
-        running: Value,
-        counts: Value,
-        roles: Vec<Value>,
-        jobs: Vec<Value>,
-        owners: Vec<Value>,
-        owners_text: String,
-        framework_id: String,
-        warnings: Vec<String>,
-        reverted: Value,
-        master_lists: bool,
-        file_on: Option<Vec<String>>,
-        files: Option<SavedFiles>,
-    }
-}
-
-outputs! {
-    struct SavedFiles {
-        table: Option<Value>,
-        list: Value,
-        tasks_csv: Value,
-        jobs_csv: Value,
-        text: Value,
-        evidence: Value,
-        prediction: Value,
-    }
-}
-
 impl Spec for Impact {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<ImpactOutputs>()
     }
 
     fn needed_registers(&self) -> Vec<&str> {
@@ -188,8 +142,8 @@ impl Spec for Impact {
         }
     }
 
-    fn loss(&self, outputs: &Value, _: Option<&Value>) -> Option<runbook::kind::loss::Loss> {
-        Some(super::losses::predicted(outputs))
+    fn loss(&self, outputs: &Value, _: Option<&Value>) -> Option<Arc<dyn Loss>> {
+        Some(Arc::new(TaskLoss::predicted(Output::read(outputs))))
     }
 
     fn report_role(&self) -> Option<ReportRole> {
@@ -256,17 +210,22 @@ impl Probe for Impact {
         let report = summary_report(&impact, kills, confirmed.transpose()?);
         let mut details = Vec::new();
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
-        outputs.master_lists = master_lists;
+        outputs.master_lists = Some(master_lists);
         outputs.orphans_text = describe_left_orphaned(orphans);
-        let setbacks = self.setbacks(context).await.unwrap_or_default();
-        let log_has_gap = self
-            .plan_entry(context)
-            .is_some_and(|entry| entry.pointer("/amended/log_has_gap") == Some(&Value::Bool(true)));
-        outputs.setbacks_text = describe_setbacks(&setbacks, log_has_gap);
+        let plans: PlansOutputs = context
+            .optional_result(self.plans.as_ref())
+            .unwrap_or_default();
+        let setbacks = self.setbacks(context, &plans).await.unwrap_or_default();
+        let made = plans
+            .backups
+            .into_iter()
+            .find(|entry| entry.sha256.as_deref() == self.sha256.as_ref().map(Text::as_str));
+        let amended = made.and_then(|entry| entry.amended).unwrap_or_default();
+        outputs.setbacks_text = describe_setbacks(&setbacks, amended.log_has_gap);
         let messages = OwnerMessages::new(
             &context.env.inventory.cluster,
             &impact,
-            &self.adopted_jobs(context),
+            &amended.deploy_again,
             &setbacks,
         );
         (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
@@ -276,11 +235,9 @@ impl Probe for Impact {
         if self.kills_at_most.is_none() {
             outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
             if !outputs.messages.is_empty() {
-                outputs.messages_file = Some(
-                    context
-                        .save_as_output("messages.txt", messages.file().into(), &mut details)
-                        .await,
-                );
+                outputs.messages_file = context
+                    .save_as_output("messages.txt", messages.file().into(), &mut details)
+                    .await;
             }
         }
         let text = impact.to_text(TEXT_WIDTH);
@@ -291,10 +248,8 @@ impl Probe for Impact {
 
 impl Impact {
     /// The changes in the log that this file lacks, if a comparison of plans has included the file.
-    async fn setbacks(&self, context: &Context<'_>) -> Option<Vec<Setback>> {
-        let saved = context
-            .first_result(self.plans.as_ref()?)?
-            .get("setbacks")?;
+    async fn setbacks(&self, context: &Context<'_>, plans: &PlansOutputs) -> Option<Vec<Setback>> {
+        let saved = plans.setbacks.as_ref();
         let all: Vec<(Text, Vec<Setback>)> =
             serde_json::from_slice(&context.read_evidence(saved).await.ok()?).ok()?;
         Some(
@@ -302,27 +257,6 @@ impl Impact {
                 .find(|(sha256, _)| Some(sha256) == self.sha256.as_ref())?
                 .1,
         )
-    }
-
-    /// The entry of this file, if `recovery_plans` has made it.
-    fn plan_entry<'a>(&'a self, context: &'a Context<'_>) -> Option<&'a Value> {
-        let made = self
-            .plans
-            .as_ref()
-            .and_then(|plans| context.first_result(plans)?["backups"].as_array());
-        made.into_iter()
-            .flatten()
-            .find(|entry| entry["sha256"].as_str() == self.sha256.as_ref().map(Text::as_str))
-    }
-
-    fn adopted_jobs<'a>(&'a self, context: &'a Context<'_>) -> Vec<&'a str> {
-        let jobs = self
-            .plan_entry(context)
-            .and_then(|entry| entry.pointer("/amended/deploy_again")?.as_array());
-        jobs.into_iter()
-            .flatten()
-            .filter_map(Value::as_str)
-            .collect()
     }
 }
 
@@ -362,7 +296,7 @@ async fn save_evidence(
     impact: &Assessment,
     prediction: &ImpactPrediction,
     details: &mut Vec<String>,
-) -> SavedFiles {
+) -> ImpactFiles {
     let tasks = impact.to_csv(CsvRows::Tasks);
     let table = save_table(context, "impact", impact_table::encode(&tasks), details).await;
     let tasks_csv = context
@@ -371,12 +305,12 @@ async fn save_evidence(
     let (jobs, text) = (impact.to_csv(CsvRows::Jobs), impact.to_text(TEXT_WIDTH));
     let json = serde_json::to_vec(impact).unwrap_or_default();
     let predicted = serde_json::to_vec(prediction).unwrap_or_default();
-    SavedFiles {
+    ImpactFiles {
         table,
         list: tasks_csv
-            .get("path")
-            .cloned()
-            .unwrap_or(json!("nowhere: no file is saved")),
+            .as_ref()
+            .map_or("nowhere: no file is saved", |file| &file.path)
+            .to_owned(),
         tasks_csv,
         jobs_csv: context
             .save_as_output("impact-jobs.csv", jobs.into(), details)
@@ -438,11 +372,11 @@ pub(super) fn framework_refusal(id: Option<&str>, live: &LiveSide) -> Option<Str
     refusal(&assess(&side, live))
 }
 
-fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Outputs {
-    let counts: BTreeMap<&str, u64> = impact
+fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> ImpactOutputs {
+    let counts = impact
         .counts
         .nonzero()
-        .map(|(fate, count)| (fate.name(), count))
+        .map(|(fate, count)| (fate.name().to_owned(), count))
         .collect();
     let mut jobs: Vec<_> = impact.affected_jobs().collect();
     jobs.sort_by_key(|job| Reverse(job.counts.kills()));
@@ -453,42 +387,35 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Output
         .collect();
     roles.sort_by_key(|role| Reverse(role.counts.kills()));
     let affected = jobs_with_kills(impact);
-    let reverted = serde_json::to_value(&impact.reverted)
-        .map(truncate_sections)
-        .unwrap_or_default();
-    let owners = group_by_owner(&affected);
-    let owner_list: Vec<Value> = owners
-        .iter()
-        .take(GROUPS_MAX)
-        .map(|(owner, (_, jobs))| json!({ "owner": owner, "jobs": jobs.iter().take(GROUPS_MAX).collect::<Vec<_>>() }))
-        .collect();
+    let owners =
+        group_by_owner(&affected)
+            .into_iter()
+            .take(GROUPS_MAX)
+            .map(|(owner, (_, jobs))| AffectedOwner {
+                owner,
+                jobs: jobs.into_iter().take(GROUPS_MAX).collect(),
+            });
     let (later, going_on) = impact.describe_other_kills();
     let gone = lost_jobs(impact);
-    let roles = roles
-        .iter()
-        .take(GROUPS_MAX)
-        .map(|role| json!({ "name": clean::line(&role.name), "kills": role.counts.kills() }));
-    let jobs = jobs.iter().take(GROUPS_MAX).map(|job| {
-        json!({
-            "job": clean::line(&job.job),
-            "kills": job.counts.kills(),
-            "starts": job.counts.sum(TaskFate::starts_new_task),
-            "owners": job.owners,
-        })
+    let roles = roles.iter().take(GROUPS_MAX).map(|role| AffectedRole {
+        name: clean::line(&role.name),
+        kills: role.counts.kills(),
+    });
+    let jobs = jobs.iter().take(GROUPS_MAX).map(|job| AffectedJob {
+        job: clean::line(&job.job),
+        kills: job.counts.kills(),
+        starts: job.counts.sum(TaskFate::starts_new_task),
+        owners: job.owners.clone(),
     });
     let updates = resumed(&impact.reverted.updates);
-    let (killed_jobs, totals) = killed_jobs_output(&affected, &gone);
     let paused = |which| describe_paused(&impact.reverted.updates, which);
-    Outputs {
+    ImpactOutputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
         gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
         gone_text: describe_lost_jobs(&gone),
-        killed_jobs_omitted: affected.len() - killed_jobs.len(),
-        killed_jobs,
-        totals,
-        verdict: json!(impact.verdict),
+        killed: predicted_kills(impact),
+        verdict: Some(impact.verdict),
         headline: clean::line(impact.headline()),
-        kills: kills.to_output(),
         total: kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
 
         updated_jobs: updates
@@ -497,33 +424,28 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Output
             .joined(", "),
         updates: updates.join(","),
         drain_commands: drain_commands(cluster, &resumed(&impact.reverted.maintenance)),
-        kills_text: impact.describe_kills(),
-        unknown_text: describe_unknowns(impact),
+        unknown_text: Some(describe_unknowns(impact)),
         goes_on_if_paused: impact.describe_resumed(true)
             + &paused(&[RevertedChange::Stays, RevertedChange::Resumes]),
         goes_on: (going_on + &paused(&[RevertedChange::Stays]))
             .trim()
             .to_owned(),
-        starts: impact.counts.sum(TaskFate::starts_new_task),
-        kept: impact.counts.sum(TaskFate::is_kept),
-        unknown: impact.counts.unknown(),
-        running: json!(impact.live.running),
-        counts: json!(counts),
+        starts: Some(impact.counts.sum(TaskFate::starts_new_task)),
+        kept: Some(impact.counts.sum(TaskFate::is_kept)),
+        unknown: Some(impact.counts.unknown()),
+        running: impact.live.running,
+        counts,
         roles: roles.collect(),
         jobs: jobs.collect(),
-        owners: owner_list,
-        owners_text: match kills {
-            KillCount::Unknown if affected.is_empty() => "unknown".to_owned(),
-            _ => describe_owners(&affected),
-        },
-        framework_id: impact.framework.id.clone().unwrap_or_default(),
+        owners: owners.collect(),
+        framework_id: impact.framework.id.clone(),
         warnings: impact
             .warnings
             .iter()
             .map(|note| clean::line(&note.message))
             .collect(),
-        reverted,
-        ..Outputs::default()
+        reverted: truncate_sections(impact.reverted.clone()),
+        ..ImpactOutputs::default()
     }
 }
 
@@ -587,33 +509,44 @@ fn describe_lost_jobs(gone: &[String]) -> String {
     }
 }
 
-/// Converts the jobs with kills to the outputs `killed_jobs` and `totals`. Lost jobs come first.
-pub(super) fn killed_jobs_output(
-    affected: &[(&JobGroup, u64)],
-    gone: &[String],
-) -> (Vec<Value>, Value) {
-    let is_gone = |job: &JobGroup| gone.binary_search(&clean::line(&job.job)).is_ok();
-    let mut affected = affected.to_vec();
-    affected.sort_by_key(|(job, _)| !is_gone(job));
-    let listed = affected.iter().map(|(job, kills)| {
-        json!({
-            "job": clean::line(&job.job),
-            "after": text_if(is_gone(job), "GONE"),
-            "kills": kills,
-            "killed": job.counts.kills(),
-            "later": kills - job.counts.kills(),
-            "first": job.counts.kills(),
-            "owners": job.owners,
-        })
+/// Lost jobs come first.
+pub(super) fn predicted_kills(impact: &Assessment) -> PredictedKills {
+    let (affected, gone, kills) = (
+        jobs_with_kills(impact),
+        lost_jobs(impact),
+        KillCount::new(impact),
+    );
+    let listed = affected.iter().map(|(job, kills)| KilledJob {
+        job: clean::line(&job.job),
+        after: gone
+            .binary_search(&clean::line(&job.job))
+            .is_ok()
+            .then_some(JobFate::Gone),
+        kills: *kills,
+        killed: job.counts.kills(),
+        later: kills - job.counts.kills(),
+        first: job.counts.kills(),
+        owners: job.owners.clone(),
     });
     let mut listed: Vec<_> = listed.collect();
-    let totals = super::losses::predicted_totals(&listed);
+    listed.sort_by_key(|job| job.after.is_none());
+    let totals = LossTotals::of(&listed.iter().map(CountedJob::from).collect::<Vec<_>>());
     listed.truncate(GROUPS_MAX);
-    (listed, totals)
+    PredictedKills {
+        kills: Some(kills),
+        kills_text: impact.describe_kills(),
+        killed_jobs_omitted: Some(affected.len() - listed.len()),
+        killed_jobs: listed,
+        totals: Some(totals),
+        owners_text: match kills {
+            KillCount::Unknown if affected.is_empty() => "unknown".to_owned(),
+            _ => describe_owners(&affected),
+        },
+    }
 }
 
 /// Returns the owners in one line, each with the number of tasks.
-pub(super) fn describe_owners(affected: &[(&JobGroup, u64)]) -> String {
+fn describe_owners(affected: &[(&JobGroup, u64)]) -> String {
     let without_owner = affected
         .iter()
         .filter(|(job, _)| job.owners.is_empty())
@@ -639,18 +572,18 @@ fn group_by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTree
 }
 
 /// Shortens long lists; each section says how many items are missing.
-fn truncate_sections(mut reverted: Value) -> Value {
-    for section in reverted
-        .as_object_mut()
-        .into_iter()
-        .flat_map(|sections| sections.values_mut())
-    {
-        let Some(items) = section.get_mut("items").and_then(Value::as_array_mut) else {
-            continue;
-        };
-        let omitted = items.len().saturating_sub(ITEMS_MAX);
-        items.truncate(ITEMS_MAX);
-        section["more"] = json!(section["more"].as_u64().unwrap_or(0) + omitted as u64);
+fn truncate_sections(mut reverted: Reverted) -> Reverted {
+    let Reverted {
+        jobs,
+        cron_jobs,
+        quotas,
+        updates,
+        maintenance,
+        locks,
+    } = &mut reverted;
+    for section in [jobs, cron_jobs, quotas, updates, maintenance, locks] {
+        section.more += section.items.len().saturating_sub(ITEMS_MAX) as u64;
+        section.items.truncate(ITEMS_MAX);
     }
     reverted
 }
@@ -669,54 +602,38 @@ pub(super) fn join_owners(mut owners: Vec<String>, without_owner: usize) -> Stri
     owners.iter().joined_or(", ", "nobody")
 }
 
-/// Adds to the list of backups what restoring each of the newest ones would do.
+/// Adds to the list of backups what restoring each of the newest ones would do. Returns that for the newest one.
 pub(super) async fn add_to_backup_list(
     context: &Context<'_>,
     live: &LiveSide,
-    mut report: Report,
-) -> Report {
-    let Some(entries) = report
-        .outputs
-        .get_mut("backups")
-        .and_then(Value::as_array_mut)
-    else {
-        return report;
-    };
-    let mut compared = 0;
-    for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
-        if entry["fit"] == "yes"
-            && framework_refusal(entry["framework_id"].as_str(), live).is_some()
+    entries: &mut [BackupEntry],
+) -> Option<String> {
+    let mut costs = Vec::new();
+    for entry in entries {
+        let framework = entry.framework_id.as_deref();
+        if entry.fit && framework_refusal(framework, live).is_some() {
+            entry.rank = entry.rank.saturating_add(REFUSED_BACKUP_PENALTY);
+        }
+        entry.never_recommended = live.is_usurper(framework).then_some(true);
+        let cost = entry.impact.insert(String::new());
+        if entry.fit
+            && costs.len() < LISTED_BACKUPS_MAX
+            && entry
+                .bytes
+                .is_some_and(|bytes| bytes * (costs.len() as u64 + 1) <= LISTED_BACKUP_BYTES_MAX)
         {
-            let rank = entry["rank"].as_i64().unwrap_or_default();
-            entry["rank"] = rank.saturating_add(REFUSED_BACKUP_PENALTY).into();
+            let result =
+                kills_and_restarts(context, &entry.path, entry.sha256.as_deref(), live).await;
+            *cost = describe_listed_kills(&result)
+                + &text_if(
+                    result.is_ok(),
+                    describe_orphans(live.orphans_with(framework)),
+                );
+            entry.kills = result.ok().map(|(kills, ..)| kills);
+            costs.push(cost.clone());
         }
-        let orphans = describe_orphans(live.orphans_with(entry["framework_id"].as_str()));
-        if live.is_usurper(entry["framework_id"].as_str()) {
-            entry["never_recommended"] = true.into();
-        }
-        let is_compared = entry["fit"] == "yes"
-            && compared < LISTED_BACKUPS_MAX
-            && entry["bytes"]
-                .as_u64()
-                .is_some_and(|bytes| bytes * (compared as u64 + 1) <= LISTED_BACKUP_BYTES_MAX);
-        let Some(path) = entry["path"].as_str().filter(|_| is_compared) else {
-            entry["impact"] = "".into();
-            continue;
-        };
-        let result = kills_and_restarts(context, path, entry["sha256"].as_str(), live).await;
-        if let Ok((kills, ..)) = result {
-            entry["kills"] = kills.into();
-        }
-        let cost = describe_listed_kills(&result) + &text_if(result.is_ok(), orphans);
-        entry["impact"] = cost.as_str().into();
-        if compared == 0 {
-            // The cost of restoring the newest backup is shown next to its age.
-            report.seen += ": ";
-            report.seen += &cost;
-        }
-        compared += 1;
     }
-    report
+    costs.into_iter().next()
 }
 
 /// Returns how many tasks a restore would kill and restart, and whether that is exact; or why there are no numbers.

@@ -40,13 +40,13 @@ pub(super) async fn save_table(
     name: &str,
     table: Result<Vec<u8>, String>,
     details: &mut Vec<String>,
-) -> Option<Value> {
+) -> Option<EvidenceFile> {
     match table {
-        Ok(bytes) => Some(
+        Ok(bytes) => {
             context
                 .save_as_output(&format!("{name}{}", table::FILE_SUFFIX), bytes, details)
-                .await,
-        ),
+                .await
+        }
         Err(why) => {
             details.push(format!("the task table: {why}"));
             None

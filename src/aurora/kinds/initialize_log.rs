@@ -9,6 +9,7 @@
 //! configuration manager may have initialized it in the meantime. This action never empties a directory.
 
 use super::{rebuilt_log::recovered_log, restored_log};
+use crate::outputs::ReplicaOutputs;
 use crate::{Replica, ReplicaStatus};
 use actions::{
     foreign_data::DataOwner,
@@ -74,8 +75,8 @@ impl Spec for InitializeLog {
         Some(ChangeSpec::new("creates a new log"))
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn owned_path(&self) -> Option<&Text> {
@@ -310,10 +311,10 @@ async fn report_if_initialized(
         .await
         .ok()
         .filter(|report| report.finding == Finding::Holds)?;
-    let promised = report
-        .outputs
-        .pointer("/summary/mesos_view/promised")?
-        .as_u64()?;
+    let promised = ReplicaOutputs::read(&report.outputs)
+        .summary?
+        .mesos_view
+        .promised?;
     (promised == begin.map_or(0, FirstPosition::promised)).then(|| {
         Report::passes(format!(
             "another program has already initialized the log in {path}, with the same result: VOTING, blank, owned \

@@ -58,6 +58,13 @@ fields! {
     }
 }
 
+outputs! {
+    struct Trial {
+        isolated: Option<bool> as OrUnknown,
+        seen: String,
+    }
+}
+
 impl Spec for Isolation {
     fn change(&self) -> Option<ChangeSpec> {
         match self {
@@ -67,10 +74,12 @@ impl Spec for Isolation {
         }
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        let is_try = matches!(self, Self::Try { .. });
-        let names = ["isolated", "seen"].into_iter().filter(|_| is_try);
-        Some(names.map(str::to_owned).collect())
+    fn outputs(&self) -> OutputType {
+        if matches!(self, Self::Try { .. }) {
+            OutputType::of::<Trial>()
+        } else {
+            OutputType::NONE
+        }
     }
 
     fn describe(&self) -> String {
@@ -122,19 +131,16 @@ impl ActionImpl for Isolation {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Self::Tried(register) => {
-                let output = |name| {
-                    context
-                        .output_of(register, context.host_name, name)?
-                        .as_str()
-                };
-                let seen = output("seen").unwrap_or("Firstlight has not started it");
-                Ok(match output("isolated") {
-                    Some("yes") => Report::passes(seen),
-                    Some("no") => Report::fails(format!(
+                let Trial { isolated, seen } = context
+                    .result_of(register, context.host_name)
+                    .ok_or("Firstlight has not started it")?;
+                Ok(match isolated {
+                    Some(true) => Report::passes(seen),
+                    Some(false) => Report::fails(format!(
                         "{seen}, so it does not use the flags file of the inventory. With a new log it would orphan every \
                          task. Abort, correct flags_file, and start again"
                     )),
-                    _ => Report::unknown(seen),
+                    None => Report::unknown(seen),
                 })
             }
             Self::Running {
@@ -169,11 +175,10 @@ impl ActionImpl for Isolation {
                 Service::Start(service.clone()).act(context).await?;
                 let found = wait_for_flags(context, service, url, log, logged_before).await;
                 let (isolated, seen) = match found {
-                    Ok(started) => (yes_no(started.is(master)), started.describe()),
-                    Err(why) => ("unknown", format!("it did not show its flags: {why}")),
+                    Ok(started) => (Some(started.is(master)), started.describe()),
+                    Err(why) => (None, format!("it did not show its flags: {why}")),
                 };
-                let outputs = json!({ "isolated": isolated, "seen": seen });
-                Ok(Report::passes(seen).with_outputs(outputs))
+                Ok(Report::passes(&seen).with_outputs(Trial { isolated, seen }.into()))
             }
             Self::Clear { path, user } => {
                 remove_unused_log(context, path, user).await?;

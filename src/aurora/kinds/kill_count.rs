@@ -12,11 +12,12 @@ const UNKNOWN_NUMBER: &str = "an unknown number of";
 const AT_LEAST: &str = "at least ";
 
 /// The number of tasks that Aurora kills at its first implicit reconciliation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum KillCount {
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum KillCount {
     Exact(u64),
     /// The master's list of running tasks is incomplete.
     AtLeast(u64),
+    #[default]
     Unknown,
 }
 
@@ -30,7 +31,7 @@ impl KillCount {
         }
     }
 
-    /// Reads what [`Self::to_output`] wrote.
+    /// Reads its output from a template.
     pub fn parse(text: &str) -> Result<Self, String> {
         let number = |text| parse_number(text, "a number of tasks");
         match text.strip_prefix(AT_LEAST) {
@@ -49,10 +50,30 @@ impl KillCount {
         }
     }
 
-    /// Returns the number, or words that fit in its place in "kill … tasks".
-    pub fn to_output(self) -> Value {
+    pub fn exact(self) -> Option<u64> {
         match self {
-            Self::Exact(kills) => kills.into(),
+            Self::Exact(kills) => Some(kills),
+            Self::AtLeast(_) | Self::Unknown => None,
+        }
+    }
+}
+
+/// The number, or words that fit in its place in "kill … tasks".
+impl Output for KillCount {
+    fn shape() -> runbook::output::Shape {
+        runbook::output::Shape::Text
+    }
+
+    fn from_json(value: &Value) -> Option<Self> {
+        value
+            .as_u64()
+            .map(Self::Exact)
+            .or_else(|| Self::parse(value.as_str()?).ok())
+    }
+
+    fn to_json(&self) -> Value {
+        match self {
+            Self::Exact(kills) => (*kills).into(),
             Self::AtLeast(kills) => format!("{AT_LEAST}{kills}").into(),
             Self::Unknown => UNKNOWN_NUMBER.into(),
         }

@@ -56,8 +56,8 @@ outputs! {
 }
 
 impl Spec for Leader {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {

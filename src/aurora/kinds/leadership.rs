@@ -46,9 +46,18 @@ fields! {
     }
 }
 
+output_words! {
+    pub(crate) enum Watched {
+        Changing = "changing",
+        HandedOver = "handed_over",
+        Nobody = "nobody",
+        Steady = "steady",
+    }
+}
+
 outputs! {
-    struct Outputs {
-        watched: &'static str,
+    pub(crate) struct LeadershipOutputs {
+        watched: Option<Watched> as OrUnknown,
         elections: u32,
         leader: String,
         says: String,
@@ -58,8 +67,8 @@ outputs! {
 }
 
 impl Spec for Leadership {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<LeadershipOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -173,11 +182,11 @@ fn period_report(history: &LeaderHistory, window: Duration) -> Report {
     let no_contact = Duration::from_millis(history.gap_ms());
     let watched = classify_period(history, &last.status);
     let headline = match watched {
-        "changing" => format!("the leader keeps changing: {elections} changes"),
-        "handed_over" => "the leader changed once".to_owned(),
-        "nobody" => "no scheduler stood for election".to_owned(),
-        "steady" => "no change of the leader".to_owned(),
-        _ => "it is unknown who led all the time".to_owned(),
+        Some(Watched::Changing) => format!("the leader keeps changing: {elections} changes"),
+        Some(Watched::HandedOver) => "the leader changed once".to_owned(),
+        Some(Watched::Nobody) => "no scheduler stood for election".to_owned(),
+        Some(Watched::Steady) => "no change of the leader".to_owned(),
+        None => "it is unknown who led all the time".to_owned(),
     };
     let gap = text_if(
         !no_contact.is_zero(),
@@ -193,7 +202,7 @@ fn period_report(history: &LeaderHistory, window: Duration) -> Report {
         LeaderStatus::Advertised(name) | LeaderStatus::Elected(name) => clean::line(name),
         _ => String::new(),
     };
-    let outputs = Outputs {
+    let outputs = LeadershipOutputs {
         watched,
         elections,
         leader,
@@ -207,22 +216,20 @@ fn period_report(history: &LeaderHistory, window: Duration) -> Report {
 }
 
 /// Summarizes the period in one word. With a gap, the leader does not count as steady.
-fn classify_period(history: &LeaderHistory, last: &LeaderStatus) -> &'static str {
+fn classify_period(history: &LeaderHistory, last: &LeaderStatus) -> Option<Watched> {
     match (history.elections(), last) {
-        (FLAPPING_ELECTIONS_MIN.., _) => "changing",
-        (_, LeaderStatus::Unknown(_) | LeaderStatus::Unclear(_) | LeaderStatus::Several(_)) => {
-            "unknown"
-        }
-        _ if history.gap_ms() > 0 => "unknown",
-        (1, _) => "handed_over",
+        (FLAPPING_ELECTIONS_MIN.., _) => Some(Watched::Changing),
+        (_, LeaderStatus::Unknown(_) | LeaderStatus::Unclear(_) | LeaderStatus::Several(_)) => None,
+        _ if history.gap_ms() > 0 => None,
+        (1, _) => Some(Watched::HandedOver),
         (_, LeaderStatus::Advertised(_) | LeaderStatus::Elected(_))
             if history.leader_count() == 1 =>
         {
-            "steady"
+            Some(Watched::Steady)
         }
-        (_, LeaderStatus::Nobody) if history.leader_count() == 0 => "nobody",
+        (_, LeaderStatus::Nobody) if history.leader_count() == 0 => Some(Watched::Nobody),
         // The leader appeared or disappeared within the period.
-        _ => "handed_over",
+        _ => Some(Watched::HandedOver),
     }
 }
 

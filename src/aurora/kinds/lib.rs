@@ -33,6 +33,7 @@ mod master;
 mod newest_backup;
 mod other_restore;
 mod outcome;
+pub mod outputs;
 mod owner_messages;
 pub mod plans;
 mod progress;

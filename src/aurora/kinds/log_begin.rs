@@ -9,6 +9,7 @@ use super::{
     earlier_outputs::{old_ends, sorted_hosts},
     roster::build_roster,
 };
+use crate::{log_group::GroupState, outputs::LogLinesOutputs, quorum::QuorumOutputs};
 use actions::{declare::register_names, prelude::*};
 use logs::replog::{OldEnds, group_size};
 
@@ -37,7 +38,7 @@ fields! {
 
 outputs! {
     struct Outputs {
-        at: String,
+        at: Option<Digits> as OrNone,
         old: String,
         sure: bool,
         page: Vec<String>,
@@ -45,8 +46,8 @@ outputs! {
 }
 
 impl Spec for LogBegin {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn describe(&self) -> String {
@@ -71,20 +72,16 @@ impl Probe for LogBegin {
         let mut old: Vec<String> = hosts
             .iter()
             .filter(|host| match &self.aside {
-                Some(aside) => context.results(aside).all(|(moved, _)| moved != *host),
+                Some(aside) => context.hosts_in(aside).all(|moved| moved != *host),
                 None => context.is_excluded(host),
             })
             .map(|host| format!("{host}, whose old log was not renamed"))
             .collect();
-        let quorum_outputs = self
-            .quorum
-            .as_deref()
-            .and_then(|register| context.first_result(register));
-        let strangers = unknown_replicas(context, quorum_outputs, &hosts).await;
+        let quorum_outputs = context.optional_result::<QuorumOutputs>(self.quorum.as_ref());
+        let strangers = unknown_replicas(context, quorum_outputs.as_ref(), &hosts).await;
         let all_in_inventory = strangers.is_empty();
         old.extend(strangers);
-        let quorum =
-            quorum_outputs.and_then(|outputs| usize::try_from(outputs["quorum"].as_u64()?).ok());
+        let quorum = quorum_outputs.and_then(|outputs| outputs.quorum);
         let unnamed = quorum.map_or(0, |quorum| group_size(quorum).saturating_sub(hosts.len()));
         if unnamed > 0 {
             old.push(format!(
@@ -94,7 +91,7 @@ impl Probe for LogBegin {
         if old.is_empty() {
             let message = "at the start: every old log was renamed";
             let outputs = Outputs {
-                at: "none".into(),
+                at: None,
                 old: "nowhere".into(),
                 sure: true,
                 page: vec![message.into()],
@@ -102,7 +99,7 @@ impl Probe for LogBegin {
             return Ok(Report::passes(message).with_outputs(outputs.into()));
         }
         let written = last_written_positions(context, self.logs.as_deref());
-        let mut ends: OldEnds = old_ends(context, &self.replicas)?;
+        let mut ends: OldEnds = old_ends(context, &self.replicas);
         ends.highest = ends.highest.max(written.values().copied().max());
         // A quorum accepted every write, and any two quorums share a host. Therefore the included hosts know,
         // together, every position that the others can have, and the new log can begin right after. If an
@@ -136,7 +133,7 @@ impl Probe for LogBegin {
             ends,
         ];
         let outputs = Outputs {
-            at: at.to_string(),
+            at: Some(Digits(at)),
             old: old_replicas,
             sure,
             page,
@@ -149,14 +146,14 @@ impl Probe for LogBegin {
 /// host.
 async fn unknown_replicas(
     context: &Context<'_>,
-    counted: Option<&Value>,
+    counted: Option<&QuorumOutputs>,
     hosts: &[HostName],
 ) -> Vec<String> {
     let Some(outputs) = counted else {
         return Vec::new();
     };
-    let Some(registered) = outputs["registered"].as_array() else {
-        if outputs["group"] == "not_asked" {
+    let Some(registered) = &outputs.group.registered else {
+        if outputs.group.group == Some(GroupState::NotAsked) {
             return Vec::new();
         }
         return vec!["unknown replicas that were registered in ZooKeeper".to_owned()];
@@ -164,7 +161,6 @@ async fn unknown_replicas(
     let roster = build_roster(context.env, hosts, URL_VAR).await;
     registered
         .iter()
-        .filter_map(Value::as_str)
         .filter(|address| roster.is_unknown_name(text::units::host::split(address).0))
         .map(|address| format!("{address}, registered in ZooKeeper, but not in the inventory"))
         .collect()
@@ -195,17 +191,16 @@ pub(super) fn last_written_positions(
     context: &Context<'_>,
     logs: Option<&str>,
 ) -> BTreeMap<HostName, u64> {
-    let hosts = logs.into_iter().flat_map(|logs| context.results(logs));
+    let hosts = logs
+        .into_iter()
+        .flat_map(|logs| context.results::<LogLinesOutputs>(logs));
     hosts
         .filter_map(|(host, outputs)| {
-            let samples = outputs.get("samples")?;
             let lines = WRITE_LINE_KINDS
                 .iter()
-                .filter_map(|kind| samples.get(kind)?.as_array())
+                .filter_map(|kind| outputs.samples.get(*kind))
                 .flatten();
-            let last = lines
-                .filter_map(|line| parse_position(line.as_str()?))
-                .max()?;
+            let last = lines.filter_map(|line| parse_position(line)).max()?;
             Some((host.clone(), last))
         })
         .collect()

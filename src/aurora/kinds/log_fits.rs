@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use crate::outputs::ReplicaOutputs;
 use futures_util::future::join_all;
 
 use super::{
@@ -50,8 +51,8 @@ fields! {
 }
 
 impl Spec for LogFits {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Vec::new())
+    fn outputs(&self) -> OutputType {
+        OutputType::NONE
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -133,10 +134,7 @@ impl Probe for LogFits {
             quorum,
             answers: NOT_ASKED,
             excluded: context.excluded_hosts(),
-            known_frameworks: super::frameworks::ClusterFrameworks::recorded(
-                context.earlier_outputs,
-            )
-            .known_ids(),
+            known_frameworks: super::frameworks::ClusterFrameworks::recorded(context).known_ids(),
             running_tasks: running_task_count(context, self.running.as_deref()),
             accepted_losses: known_lost_positions(context, self.brought_back.as_deref()),
             ..VerdictInput::default()
@@ -245,8 +243,8 @@ async fn is_unchanged_since_verdict(
     name: &HostName,
 ) -> bool {
     let judged = context
-        .output_of(&check.judged, name, "state")
-        .and_then(Value::as_str);
+        .result_of::<ReplicaOutputs>(&check.judged, name)
+        .and_then(|read| read.state);
     let Some((judged, (host, path))) = judged.zip(locate_replica(context, name, &check.path_var))
     else {
         return false;
@@ -265,14 +263,9 @@ pub(super) async fn read_host_replica(
     let Some((host, path)) = locate_replica(context, name, path_var) else {
         return verdict::ReplicaEvidence::new(name.0.clone(), None);
     };
-    let mut remote = Context::new(
-        context.env,
-        name,
-        host,
-        context.earlier_outputs,
-        context.time_left().mul_f64(READ_TIME_SHARE),
-    );
-    remote.stop = context.stop.clone();
+    let mut remote = context.for_host(name, host);
+    remote.sink = actions::Sink::none();
+    remote.deadline = tokio::time::Instant::now() + context.time_left().mul_f64(READ_TIME_SHARE);
     let result = remote_check::read(&remote, FileProbe::Replica(Replica::at(&path))).await;
     replica::replica_evidence(name, &result.report.outputs, result.values)
 }

@@ -25,8 +25,17 @@ fields! {
     }
 }
 
+output_words! {
+    pub(super) enum GroupState {
+        Strangers = "strangers",
+        Whole = "whole",
+        Part = "part",
+        NotAsked = "not_asked",
+    }
+}
+
 outputs! {
-    struct Outputs {
+    pub struct LogGroupOutputs {
         count: usize,
         registered: Vec<String>,
     }
@@ -35,24 +44,14 @@ outputs! {
 outputs! {
     /// The part of the outputs of `quorum` that comes from ZooKeeper.
     pub(super) struct GroupOutputs {
-        group: &'static str,
-        registered: Value,
-    }
-}
-
-impl GroupOutputs {
-    /// Returns the outputs for a group that was not read.
-    pub(super) fn without_replicas(group: &'static str) -> Self {
-        Self {
-            group,
-            registered: Value::Null,
-        }
+        group: Option<GroupState> as OrUnknown,
+        registered: Option<Vec<String>> as OrNull,
     }
 }
 
 impl Spec for LogGroup {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<LogGroupOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -115,7 +114,7 @@ impl Probe for LogGroup {
                 replicas.unrecognized.join(", ")
             ),
         };
-        let outputs = Outputs {
+        let outputs = LogGroupOutputs {
             count,
             registered: replicas.addresses,
         };
@@ -188,7 +187,7 @@ pub(super) async fn compare_group_size(
         Ok(replicas) => replicas,
         Err(why) => {
             let text = format!("it is unknown who is registered in ZooKeeper: {why}");
-            return (text, GroupOutputs::without_replicas("unknown"));
+            return (text, GroupOutputs::default());
         }
     };
     let count = replicas.addresses.len();
@@ -199,7 +198,7 @@ pub(super) async fn compare_group_size(
     };
     let (group, text) = match count.cmp(&expected) {
         Ordering::Greater => (
-            "strangers",
+            Some(GroupState::Strangers),
             format!(
                 "DANGER: {count} replicas are registered under {path}, but only {expected} belong there ({named}): an \
                  unknown replica votes. An old host is still running, or another cluster uses the same path. Find \
@@ -207,18 +206,18 @@ pub(super) async fn compare_group_size(
             ),
         ),
         Ordering::Equal => (
-            "whole",
+            Some(GroupState::Whole),
             format!("{count} replicas are registered under {path}, as expected"),
         ),
         Ordering::Less => (
-            "part",
+            Some(GroupState::Part),
             format!(
                 "{count} of {expected} replicas are registered under {path} ({named}): the others are down, or cannot \
                  reach ZooKeeper"
             ),
         ),
     };
-    let registered = replicas.addresses.into();
+    let registered = Some(replicas.addresses);
     (text, GroupOutputs { group, registered })
 }
 

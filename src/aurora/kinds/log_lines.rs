@@ -10,6 +10,7 @@
 use std::time::Duration;
 
 use super::log_source::{self, LogSources};
+use crate::outputs::{LineCounts, LogLinesOutputs};
 use crate::remote_check::{self, FileProbe};
 use actions::prelude::*;
 use aurora::backups::words;
@@ -42,6 +43,10 @@ fields! {
 }
 
 impl Spec for LogLines {
+    fn outputs(&self) -> OutputType {
+        OutputType::lenient::<LogLinesOutputs>()
+    }
+
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         vec![(&self.file, ValueFormat::Log)]
     }
@@ -269,7 +274,7 @@ fn scan_report(
     let message = with_notes(describe_scan(scan), notes);
     let report =
         passes_if(is_within_bounds(check, scan.matched), message).with_details(detail_lines(scan));
-    report.with_outputs(build_outputs(scan, from_ms))
+    report.with_outputs(build_outputs(scan, from_ms).into())
 }
 
 /// Reports how many lines contain the text.
@@ -282,7 +287,11 @@ fn search_report(check: &LogLines, finder: LineFinder, notes: &[String]) -> Repo
         ),
         notes,
     );
-    let outputs = json!({ "count": finder.matched, "lines": finder.lines });
+    let outputs = LineCounts {
+        count: finder.matched,
+        lines: finder.lines,
+    }
+    .into();
     passes_if(is_within_bounds(check, finder.matched), message)
         .with_details(finder.matches)
         .with_outputs(outputs)
@@ -373,8 +382,8 @@ fn page_lines(scan: &LogScan) -> Vec<String> {
     lines.iter().map(clean::line).collect()
 }
 
-fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> Value {
-    let samples: Map<String, Value> = scan
+fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> LogLinesOutputs {
+    let samples = scan
         .counts
         .iter()
         .map(|(kind, count)| {
@@ -386,15 +395,17 @@ fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> Value {
         })
         .collect();
 
-    json!({
-        "count": scan.matched,
-        "lines": scan.lines,
-        "counts": HostLogSummary::from_scan(scan).counts,
-        "samples": samples,
-        "elections": last_items(&scan.elections, ELECTIONS_MAX),
-        "from_ms": from_ms,
-        "bad_lines": scan.count_bad_lines(),
-        "diagnoses": scan.diagnoses(),
-        "page": page_lines(scan),
-    })
+    LogLinesOutputs {
+        read: LineCounts {
+            count: scan.matched,
+            lines: scan.lines,
+        },
+        counts: HostLogSummary::from_scan(scan).counts,
+        samples,
+        elections: last_items(&scan.elections, ELECTIONS_MAX).to_vec(),
+        from_ms,
+        bad_lines: scan.count_bad_lines(),
+        diagnoses: serde_json::json!(scan.diagnoses()),
+        page: page_lines(scan),
+    }
 }

@@ -31,14 +31,14 @@ fields! {
 }
 
 outputs! {
-    struct LoginOutputs {
+    pub struct LoginOutputs {
         tested: bool,
     }
 }
 
 impl Spec for AuroraLogin {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(LoginOutputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<LoginOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {

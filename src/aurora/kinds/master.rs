@@ -53,12 +53,12 @@ fields! {
 }
 
 outputs! {
-    struct Outputs {
-        tasks: Value,
-        at_least: Option<usize>,
+    pub struct MasterOutputs {
+        tasks: Option<u64> as OrUnknown,
+        at_least: Option<u64>,
         continue_text: String,
         ids: Vec<String>,
-        evidence: Option<Value>,
+        evidence: Option<EvidenceFile>,
         by_job: BTreeMap<String, u64>,
         framework_id: String,
         registered: bool,
@@ -72,13 +72,24 @@ outputs! {
         new_count: usize,
         lost: Vec<String>,
         new: Vec<String>,
-        now: Outputs,
+        now: MasterOutputs as Flat,
+    }
+
+    /// The file `evidence`.
+    struct AllIds {
+        lost: Option<Vec<String>>,
+        new: Option<Vec<String>>,
+        ids: Vec<String>,
     }
 }
 
 impl Spec for Master {
-    fn outputs(&self) -> Option<Vec<String>> {
-        self.since.is_none().then(Outputs::names)
+    fn outputs(&self) -> OutputType {
+        if self.since.is_some() {
+            OutputType::lenient::<ComparedOutputs>()
+        } else {
+            OutputType::of::<MasterOutputs>()
+        }
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -105,6 +116,7 @@ impl Spec for Master {
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
             needs_own_stops: self.among.is_some(),
+            lost_unit: Some("running task"),
             ..KindFacts::default()
         }
     }
@@ -124,8 +136,12 @@ impl Spec for Master {
         }
     }
 
+    fn is_uncounted(&self, outputs: &Value) -> bool {
+        MasterOutputs::from_json(outputs).is_some_and(|outputs| outputs.tasks.is_none())
+    }
+
     fn report_role(&self) -> Option<ReportRole> {
-        Some(ReportRole::RunningTasks)
+        Some(ReportRole::Workload)
     }
 }
 
@@ -197,7 +213,7 @@ impl Probe for Master {
         let framework = chosen.map(|framework| format!("framework {}", clean::line(&framework.id)));
         let jobs = by_job.iter().map(|(job, count)| format!("{count} {job}"));
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
-        let (mut evidence, mut changes) = (json!({}), None);
+        let (mut evidence, mut changes) = (AllIds::default(), None);
         if let Some(register) = &self.since {
             let earlier = earlier_task_ids(context, register).await?;
             let (lost, new) = (&earlier - &ids, &ids - &earlier);
@@ -208,12 +224,13 @@ impl Probe for Master {
                     .take(LOST_SHOWN_MAX)
                     .map(|id| format!("lost: {id}")),
             );
-            evidence = json!({ "lost": lost, "new": new });
+            [evidence.lost, evidence.new] =
+                [&lost, &new].map(|ids| Some(Vec::from_iter(ids.clone())));
             changes = Some((lost, new));
         }
         let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
-        let mut now = Outputs {
-            at_least: unlisted.is_some().then_some(ids.len()),
+        let mut now = MasterOutputs {
+            at_least: unlisted.is_some().then_some(ids.len() as u64),
             ids: first_ids(&ids),
             by_job,
             framework_id,
@@ -228,13 +245,11 @@ impl Probe for Master {
         }
         // A check that only asks whether a scheduler is registered keeps no evidence.
         if self.registered.is_none() || self.since.is_some() {
-            add_member(&mut evidence, "ids", json!(ids));
-            let bytes = serde_json::to_vec(&evidence).unwrap_or_default();
-            now.evidence = Some(
-                context
-                    .save_as_output("running.json", bytes, &mut details)
-                    .await,
-            );
+            evidence.ids.extend(ids);
+            let bytes = evidence.to_json().to_string().into_bytes();
+            now.evidence = context
+                .save_as_output("running.json", bytes, &mut details)
+                .await;
         }
         let outputs = match changes {
             Some((lost, new)) => ComparedOutputs {
@@ -315,9 +330,9 @@ impl Master {
 }
 
 /// Returns the outputs that follow from the number of running tasks, if it is known.
-fn counted_outputs(tasks: Option<usize>, registered: bool) -> Outputs {
-    Outputs {
-        tasks: tasks.map_or(json!("unknown"), Value::from),
+fn counted_outputs(tasks: Option<usize>, registered: bool) -> MasterOutputs {
+    MasterOutputs {
+        tasks: tasks.map(|tasks| tasks as u64),
         continue_text: match tasks {
             None => "Running tasks continue; their number is unknown.".to_owned(),
             Some(0) => "The Mesos master knows no running task.".to_owned(),
@@ -325,7 +340,7 @@ fn counted_outputs(tasks: Option<usize>, registered: bool) -> Outputs {
             Some(tasks) => format!("The {tasks} running tasks continue."),
         },
         registered,
-        ..Outputs::default()
+        ..MasterOutputs::default()
     }
 }
 
@@ -412,7 +427,7 @@ pub(super) async fn fetch_within_deadline(
     let mut state = fetch_shared(context, base).await?;
     assign_frameworks(
         context.env,
-        &ClusterFrameworks::recorded(context.earlier_outputs).identity,
+        &ClusterFrameworks::recorded(context).identity,
         &mut state,
     )
     .await;
@@ -466,32 +481,20 @@ async fn earlier_task_ids(
     context: &Context<'_>,
     register: &str,
 ) -> Result<BTreeSet<String>, String> {
-    let Some((_, outputs)) = context
-        .results(register)
-        .find(|(_, outputs)| outputs.get("ids").is_some())
-    else {
-        return Err(format!("{register} has no result to compare with"));
-    };
-    if outputs["tasks"].is_string() {
-        return Err(format!("the tasks of {register} are unknown"));
+    let earlier = context
+        .first_result::<MasterOutputs>(register)
+        .ok_or_else(|| format!("{register} has no result to compare with"))?;
+    let tasks = earlier
+        .tasks
+        .ok_or_else(|| format!("the tasks of {register} are unknown"))?;
+    if tasks == earlier.ids.len() as u64 {
+        return Ok(BTreeSet::from_iter(earlier.ids));
     }
-    let mut ids = outputs["ids"].clone();
-    let shown = ids.as_array().map_or(0, Vec::len) as u64;
-    if outputs["tasks"]
-        .as_u64()
-        .is_some_and(|count| count != shown)
-    {
-        let bytes = context
-            .read_evidence(&outputs["evidence"])
-            .await
-            .map_err(error_text);
-        let evidence =
-            bytes.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).map_err(error_text));
-        let evidence = evidence.map_err(|error| format!("the tasks of {register}: {error}"))?;
-        ids = evidence.get("ids").cloned().unwrap_or_default();
-    }
-    let ids = ids.as_array().into_iter().flatten();
-    Ok(ids
-        .filter_map(|id| id.as_str().map(str::to_owned))
-        .collect())
+    let bytes = context
+        .read_evidence(earlier.evidence.as_ref())
+        .await
+        .map_err(error_text);
+    let evidence = bytes.and_then(|bytes| serde_json::from_slice(&bytes).map_err(error_text));
+    let evidence = evidence.map_err(|error| format!("the tasks of {register}: {error}"))?;
+    Ok(BTreeSet::from_iter(AllIds::read(&evidence).ids))
 }

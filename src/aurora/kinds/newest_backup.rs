@@ -10,7 +10,6 @@ use super::{
 use crate::inventory_values::MASTER_URLS;
 use actions::prelude::*;
 use aurora::backups::words;
-use session::is_usable;
 
 fields! {
     /// Compares the age of the newest usable backup of all hosts with a limit. Without `master`, it always passes.
@@ -35,31 +34,31 @@ fields! {
 }
 
 outputs! {
-    struct Outputs {
-        usable: &'static str,
+    pub(crate) struct NewestOutputs {
+        usable: Option<bool> as OrUnknown,
         host: Option<String>,
         name: Option<String>,
         age: Option<String>,
-        stale: &'static str,
+        stale: Option<bool> as OrUnknown,
         warning: Option<String>,
         size_factor: Option<u64>,
     }
 }
 
 /// Reports that there is no backup to compare.
-fn without_backup(answer: &'static str, message: &str, warning: &str) -> CheckResult {
-    let outputs = Outputs {
+fn without_backup(answer: Option<bool>, message: &str, warning: &str) -> CheckResult {
+    let outputs = NewestOutputs {
         usable: answer,
         stale: answer,
         warning: Some(warning.to_owned()),
-        ..Outputs::default()
+        ..NewestOutputs::default()
     };
     Ok(Report::passes(message).with_outputs(outputs.into()))
 }
 
 impl Spec for NewestBackup {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<NewestOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -84,26 +83,20 @@ impl Spec for NewestBackup {
 impl Probe for NewestBackup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let limit = text::units::duration::parse(self.max_age.as_str())?;
-        let Some(results) = context.register(&self.backups) else {
+        if !context.has_register(&self.backups) {
             // If that step was skipped, this check passes with a warning.
             let advice =
                 "No list of backups was read, so it is unknown whether there is a usable one.";
-            return without_backup("unknown", "no list of backups was read", advice);
-        };
-        let listed = results
-            .iter()
-            .filter(|(host, _)| !context.is_excluded(host));
-        let listed = listed
-            .filter_map(|(_, outputs)| outputs.get("backups")?.as_array())
-            .flatten();
-        let mut usable: Vec<&Value> = listed.filter(|entry| is_usable(entry)).collect();
+            return without_backup(None, "no list of backups was read", advice);
+        }
+        let mut usable = crate::plans::listed_backups(context, &self.backups);
         // The order in which the backups are offered.
-        usable.sort_by_key(|entry| entry["rank"].as_i64().unwrap_or(i64::MAX));
+        usable.sort_by_key(|entry| entry.rank);
         if let Some(master) = &self.master {
             let live = fetch_live_side(context, master.as_str()).await;
             let refusals = usable
                 .iter()
-                .map(|entry| framework_refusal(entry["framework_id"].as_str(), &live));
+                .map(|entry| framework_refusal(entry.framework_id.as_deref(), &live));
             let all_refused: Option<Vec<String>> = refusals.collect();
             if let Some(why) = all_refused.iter().flatten().next() {
                 return Ok(Report::fails(format!("no backup can be restored: {why}")));
@@ -111,13 +104,12 @@ impl Probe for NewestBackup {
         }
         let Some(newest) = usable.first() else {
             let advice = "No scheduler host has a usable backup, so nothing can be restored. Look for one elsewhere first.";
-            return without_backup("no", "no host has a usable backup", advice);
+            return without_backup(Some(false), "no host has a usable backup", advice);
         };
         let now_ms = jiff::Timestamp::now().as_millisecond();
-        let age_ms = newest["timestamp_ms"].as_i64().map(|then| now_ms - then);
+        let age_ms = newest.timestamp_ms.map(|then| now_ms - then);
         let stale = is_stale(age_ms, limit);
-        let [host, name] =
-            ["host", "name"].map(|member| clean::line(newest[member].as_str().unwrap_or_default()));
+        let [host, name] = [&newest.host.0, &newest.name].map(clean::line);
         let (age, limit) = (words::age(age_ms), self.max_age.as_str().trim());
         let how_old = words::how_old(age_ms);
         let (relation, verdict) = match age_ms {
@@ -132,14 +124,14 @@ impl Probe for NewestBackup {
         let report = Report::passes(format!(
             "{how_old}, on {host}: {relation} the limit of {limit}"
         ));
-        let outputs = Outputs {
-            usable: "yes",
+        let outputs = NewestOutputs {
+            usable: Some(true),
             host: Some(host),
             name: Some(name),
             age: Some(age),
-            stale: yes_no(stale),
+            stale: Some(stale),
             warning: stale.then_some(warning),
-            size_factor: newest["bytes"].as_u64().map(|bytes| 1 + bytes / 50_000_000),
+            size_factor: newest.bytes.map(|bytes| 1 + bytes / 50_000_000),
         };
         Ok(report.with_outputs(outputs.into()))
     }

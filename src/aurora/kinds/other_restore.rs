@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::outputs::{BackupList, ReplicaOutputs};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -9,7 +10,7 @@ use tokio::time::timeout;
 use super::{
     frameworks::{ClusterFrameworks, ids_in_backups, ids_in_logs},
     log_fits::{locate_replica, read_host_replica},
-    replica::{files_fingerprint, replica_evidence},
+    replica::files_fingerprint,
     verdict::parse_quorum,
 };
 use actions::{
@@ -58,13 +59,13 @@ outputs! {
         tasks: u64,
         hosts: String,
         has_quorum: bool,
-        logs: Value,
+        logs: BTreeMap<String, ReadLog> as Serde,
     }
 }
 
 impl Spec for OtherRestore {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -96,7 +97,7 @@ struct Restore {
     tasks: u64,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct ReadLog {
     /// Identifies its files.
     state: String,
@@ -137,10 +138,9 @@ impl OtherRestore {
     async fn read(&self, context: &Context<'_>, name: &HostName) -> Option<ReadLog> {
         let (host, path) = locate_replica(context, name, &self.path_var)?;
         let state = files_fingerprint(&*host, &path).await.ok()?;
-        let earlier = self.earlier.as_ref().and_then(|register| {
-            let log = context.first_result(register)?.get("logs")?;
-            ReadLog::deserialize(log.get(name.as_str())?).ok()
-        });
+        let earlier = context
+            .optional_result::<Outputs>(self.earlier.as_ref())
+            .and_then(|mut earlier| earlier.logs.remove(name.as_str()));
         if let Some(unchanged) = earlier.filter(|log| log.state == state) {
             return Some(unchanged);
         }
@@ -148,12 +148,11 @@ impl OtherRestore {
             .await
             .summary?;
         let before: Option<Vec<_>> = (self.kept.as_str() == "yes").then(|| {
-            let stopped = context.results(&self.stopped);
-            let logs =
-                stopped.filter_map(|(host, read)| replica_evidence(host, read, None).summary);
+            let stopped = context.results::<ReplicaOutputs>(&self.stopped);
+            let logs = stopped.filter_map(|(_, read)| read.summary);
             logs.flat_map(|log| log.content.snapshots).collect()
         });
-        let mut known = ClusterFrameworks::recorded(context.earlier_outputs).known_ids();
+        let mut known = ClusterFrameworks::recorded(context).known_ids();
         if known.is_empty() {
             known.extend(
                 [
@@ -171,12 +170,11 @@ impl OtherRestore {
         let Some(time) = restore.timestamp_ms else {
             return "an unknown backup".to_owned();
         };
-        let lists = context.results(&self.backups);
-        let mut backups = lists
-            .filter_map(|(_, list)| list.get("backups")?.as_array())
-            .flatten();
-        let name = backups.find(|backup| backup["timestamp_ms"] == time);
-        name.and_then(|backup| backup.get("name")?.as_str())
+        let mut backups = context
+            .results::<BackupList>(&self.backups)
+            .flat_map(|(_, list)| list.backups);
+        backups
+            .find_map(|backup| (backup.timestamp_ms == Some(time)).then_some(backup.name))
             .map_or_else(|| format!("a backup of {}", utc_time(time)), clean::line)
     }
 }
@@ -187,19 +185,19 @@ impl Probe for OtherRestore {
         let limit = context.time_left().mul_f64(0.9);
         let reading = hosts.iter().map(|name| async move {
             let log = timeout(limit, self.read(context, name)).await.ok()??;
-            Some((name.as_str(), log))
+            Some((name.0.clone(), log))
         });
         let logs: BTreeMap<_, _> = join_all(reading).await.into_iter().flatten().collect();
         let with = |restore| {
             let logs = logs
                 .iter()
                 .filter(move |(_, log)| log.restore == Some(restore));
-            logs.map(|(host, _)| *host)
+            logs.map(|(host, _)| host)
         };
         let found = logs.values().filter_map(|log| log.restore);
         let mut outputs = Outputs {
             id: "none".to_owned(),
-            logs: json!(logs),
+            logs: logs.clone(),
             ..Outputs::default()
         };
         let report = if let Some(restore) = found.max_by_key(|one| (with(*one).count(), *one)) {
@@ -248,7 +246,7 @@ mod tests {
     use super::*;
 
     fn snapshot(position: u64, time: i64, restored: bool) -> LogSnapshot {
-        let snapshot = json!({
+        let snapshot = serde_json::json!({
             "positions": { "first": position, "last": position },
             "timestamp_ms": time, "tasks": 5, "bytes": 1, "restored": restored,
         });

@@ -4,13 +4,19 @@
 //! are reported.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::impact::{fetch_live_side, join_owners};
 use crate::inventory_values::MASTER_URLS;
+use crate::losses::TaskLoss;
+use crate::outputs::{
+    CountedJob, CountedTasks, ImpactOutputs, LossTotals, OutcomeOutputs, Restarts,
+};
 use actions::prelude::*;
 use aurora::impact::{
     ImpactPrediction, LostJob, RestoreImpact, RestoreOutcome as Observed, outcome,
 };
+use runbook::kind::loss::Loss;
 
 fields! {
     /// Compares the prediction of `impact` with the tasks that the Mesos master knows now. It passes when all tasks that
@@ -38,37 +44,9 @@ fields! {
     }
 }
 
-outputs! {
-    struct Outputs {
-        as_predicted: bool,
-        killed: u64,
-        killed_besides: u64,
-        killed_later: u64,
-        lost_text: String,
-        again: u64,
-        for_good: u64,
-        lost_jobs: Vec<Value>,
-        totals: Value,
-        awaited: u64,
-        undecided: u64,
-        still_alive: u64,
-        kept: u64,
-        ended: u64,
-        gone_unpredicted: u64,
-        restarted: u64,
-        not_restarted: u64,
-        new: u64,
-        lost: Vec<String>,
-        differences: Vec<String>,
-        owners_text: String,
-        unknown: Option<String>,
-        evidence: Option<Value>,
-    }
-}
-
 impl Spec for Outcome {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<OutcomeOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -94,12 +72,18 @@ impl Spec for Outcome {
         checker.check_http_url(&self.master, &path.key("master"));
     }
 
-    fn loss(
-        &self,
-        outputs: &Value,
-        predicted: Option<&Value>,
-    ) -> Option<runbook::kind::loss::Loss> {
-        Some(super::losses::counted(outputs, predicted))
+    fn loss(&self, outputs: &Value, predicted: Option<&Value>) -> Option<Arc<dyn Loss>> {
+        Some(Arc::new(TaskLoss::counted(
+            Output::read(outputs),
+            predicted.map(Output::read).unwrap_or_default(),
+        )))
+    }
+
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            lost_unit: Some("running task"),
+            ..KindFacts::default()
+        }
     }
 
     fn report_role(&self) -> Option<ReportRole> {
@@ -114,22 +98,21 @@ const JOBS_MAX: usize = 200;
 
 impl Probe for Outcome {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let Some((_, predicted)) = context
-            .results(&self.prediction)
-            .find(|(_, outputs)| outputs.get("prediction").is_some())
+        let Some((files, predicted)) = context
+            .results::<ImpactOutputs>(&self.prediction)
+            .find_map(|(_, mut outputs)| Some((outputs.files.take()?, outputs)))
         else {
             return Err(format!("there is no prediction in {}", self.prediction));
         };
-        let unpredicted = predicted["unknown_text"].as_str();
-        let unpredicted = unpredicted.filter(|text| !text.is_empty());
+        let unpredicted = predicted.unknown_text.as_deref();
         // Without the tasks that ran before, every comparison would find that none is gone.
-        let is_blind = predicted["running"].is_null()
-            && predicted["kept"] == 0
-            && predicted["killed_jobs"] == json!([]);
+        let is_blind = predicted.running.is_none()
+            && predicted.kept == Some(0)
+            && predicted.killed.killed_jobs.is_empty();
         if let Some(why) = unpredicted.filter(|_| is_blind) {
             return Ok(unknown_outcome(&format!("There was no prediction. {why}")));
         }
-        let bytes = context.read_evidence(&predicted["prediction"]).await.map_err(|error| {
+        let bytes = context.read_evidence(files.prediction.as_ref()).await.map_err(|error| {
             format!(
                 "the prediction is on the machine that ran this session at that time, and cannot be read: {error}. \
                  Skip this step: the report shows the prediction, and the Mesos master shows the running tasks"
@@ -148,7 +131,7 @@ impl Probe for Outcome {
             return Err(format!("it is unknown what happened to the tasks: {why}"));
         }
         // The prediction knows the owners best.
-        let owners = match context.read_evidence(&predicted["evidence"]).await {
+        let owners = match context.read_evidence(files.evidence.as_ref()).await {
             Ok(bytes) => serde_json::from_slice::<RestoreImpact>(&bytes)
                 .map(|impact| owners_by_job(&impact))
                 .unwrap_or_default(),
@@ -157,15 +140,17 @@ impl Probe for Outcome {
         let registered = observed.framework == outcome::FrameworkOutcome::AsPredicted;
         let passes = registered && observed.still_alive.count == 0;
         let mut details: Vec<String> = observed.describe().iter().map(clean::line).collect();
-        let mut outputs = observed_outputs(&observed, &prediction, &owners);
-        outputs.unknown = unpredicted.map(str::to_owned);
+        let mut outputs = OutcomeOutputs {
+            as_predicted: Some(observed.is_as_predicted()),
+            counted: Some(count_tasks(&observed, &prediction, &owners)),
+            unknown: unpredicted.map(str::to_owned),
+            evidence: None,
+        };
         if passes {
             let bytes = serde_json::to_vec(&observed).unwrap_or_default();
-            outputs.evidence = Some(
-                context
-                    .save_as_output("outcome.json", bytes, &mut details)
-                    .await,
-            );
+            outputs.evidence = context
+                .save_as_output("outcome.json", bytes, &mut details)
+                .await;
         }
         Ok(passes_if(
             passes,
@@ -179,8 +164,13 @@ impl Probe for Outcome {
 /// Reports that nothing could be compared. `why` is a sentence.
 fn unknown_outcome(why: &str) -> Report {
     let why = clean::line(why);
-    Report::passes(format!("it is unknown what happened to the tasks. {why}"))
-        .with_outputs(json!({ "as_predicted": "unknown", "unknown": why }))
+    Report::passes(format!("it is unknown what happened to the tasks. {why}")).with_outputs(
+        OutcomeOutputs {
+            unknown: Some(why),
+            ..OutcomeOutputs::default()
+        }
+        .into(),
+    )
 }
 
 /// Summarizes how many tasks are gone and how many were restarted; before that, only differences.
@@ -217,11 +207,11 @@ fn owners_by_job(impact: &RestoreImpact) -> BTreeMap<String, Vec<String>> {
         .collect()
 }
 
-fn observed_outputs(
+fn count_tasks(
     observed: &Observed,
     prediction: &ImpactPrediction,
     owners: &BTreeMap<String, Vec<String>>,
-) -> Outputs {
+) -> CountedTasks {
     let differing: BTreeSet<&str> = [
         &observed.gone_unpredicted,
         &observed.still_alive,
@@ -260,41 +250,43 @@ fn observed_outputs(
         let gone = differing.iter().take(IDS_MAX).map(clean::line);
         observed.describe().into_iter().chain(gone).collect()
     };
-    let lost_jobs = observed.lost_jobs.iter().map(|lost| {
-        json!({
-            "job": clean::line(&lost.job),
-            "tasks": lost.tasks,
-            "again": lost.again,
-            "since_ms": lost.since_ms,
-            "awaited": lost.awaited,
-            "for_good": lost.lost_for_good(),
-            "unknown": lost.unknown,
-            "owners": owners.get(&lost.job).into_iter().flatten().map(clean::line).collect::<Vec<_>>(),
-        })
+    let lost_jobs = observed.lost_jobs.iter().map(|lost| CountedJob {
+        job: clean::line(&lost.job),
+        tasks: lost.tasks,
+        restarts: Some(Restarts {
+            again: lost.again,
+            since_ms: lost.since_ms,
+            awaited: lost.awaited,
+            for_good: lost.lost_for_good(),
+            unknown: lost.unknown,
+        }),
+        owners: owners
+            .get(&lost.job)
+            .into_iter()
+            .flatten()
+            .map(clean::line)
+            .collect(),
     });
-    Outputs {
-        as_predicted: observed.is_as_predicted(),
+    CountedTasks {
         killed: observed.killed.count,
         killed_besides: observed.killed_besides.count,
         killed_later: observed.killed_later.count,
-        lost_text: observed.describe_lost(),
-        again: observed.lost_sum(|job| job.again),
-        for_good: observed.lost_sum(LostJob::lost_for_good),
-        totals: super::losses::counted_totals(&lost_jobs.clone().collect::<Vec<_>>()),
-        awaited: observed.lost_sum(|job| job.awaited),
-        undecided: observed.lost_sum(|job| job.unknown),
+        lost_text: Some(observed.describe_lost()),
+        again: Some(observed.lost_sum(|job| job.again)),
+        for_good: Some(observed.lost_sum(LostJob::lost_for_good)),
+        totals: Some(LossTotals::of(&lost_jobs.clone().collect::<Vec<_>>())),
+        awaited: Some(observed.lost_sum(|job| job.awaited)),
+        undecided: Some(observed.lost_sum(|job| job.unknown)),
         lost_jobs: lost_jobs.take(JOBS_MAX).collect(),
-        still_alive: observed.still_alive.count,
-        kept: observed.kept,
+        still_alive: Some(observed.still_alive.count),
+        kept: Some(observed.kept),
         ended: observed.ended,
         gone_unpredicted: observed.gone_unpredicted.count,
         restarted: observed.restarted.count,
         not_restarted: observed.not_restarted.count,
-        new: observed.new.count,
+        new: Some(observed.new.count),
         lost,
         differences,
         owners_text: join_owners(contacts.into_iter().cloned().collect(), without_owner),
-        unknown: None,
-        evidence: None,
     }
 }

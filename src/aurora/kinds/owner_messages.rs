@@ -8,6 +8,7 @@ use aurora::{
     impact::{RestoreImpact, RevertedChange, TaskFate},
     replay::Setback,
 };
+use session::shared_outputs::Message;
 use text::words::count;
 
 /// The journal keeps this many messages, and lines of each. The saved file has all.
@@ -63,7 +64,7 @@ impl<'a> OwnerMessages<'a> {
     pub fn new(
         cluster: &'a str,
         impact: &RestoreImpact,
-        adopted: &[&str],
+        adopted: &[String],
         setbacks: &[Setback],
     ) -> Self {
         let mut gone = BTreeSet::from_iter(lost_jobs(impact));
@@ -109,7 +110,7 @@ impl<'a> OwnerMessages<'a> {
             Setback::Quota(role) => Some((role.as_str(), Duty::SetQuota)),
             Setback::Job(_) | Setback::RevivedJob(_) => None,
         }));
-        duties.extend(adopted.iter().map(|job| (*job, Duty::Deploy)));
+        duties.extend(adopted.iter().map(|job| (job.as_str(), Duty::Deploy)));
 
         let owners: BTreeMap<_, _> = impact
             .by_job
@@ -151,12 +152,19 @@ impl<'a> OwnerMessages<'a> {
     }
 
     /// The output `messages`.
-    pub fn listed(&self) -> Vec<Value> {
+    pub fn listed(&self) -> Vec<Message> {
         let first = self.by_owner.iter().take(LISTED_MAX);
-        let first =
-            first.map(|(to, duties)| json!({ "to": to, "text": self.text(duties, LISTED_MAX) }));
+        let first = first.map(|(to, duties)| Message {
+            to: to.clone(),
+            text: self.text(duties, LISTED_MAX),
+        });
         let more = self.by_owner.len().saturating_sub(LISTED_MAX) as u64;
-        first.chain((more > 0).then(|| json!({ "to": count(more, "more owner"), "text": "The file has their messages." }))).collect()
+        first
+            .chain((more > 0).then(|| Message {
+                to: count(more, "more owner"),
+                text: "The file has their messages.".to_owned(),
+            }))
+            .collect()
     }
 
     /// The output `to_act`. The largest lost jobs come first.
@@ -238,7 +246,7 @@ mod tests {
         setbacks.push(Setback::Job("www/prod/shop".to_owned()));
         let messages = OwnerMessages::new("west", &impact, &[], &setbacks);
         assert_eq!(messages.file().matches("To the role ").count(), 61);
-        assert_eq!(messages.listed().last().unwrap()["to"], "11 more owners");
+        assert_eq!(messages.listed().last().unwrap().to, "11 more owners");
         let to_act = messages.to_act();
         assert_eq!(
             (&*to_act[0], &*to_act[8]),

@@ -1,9 +1,10 @@
 //! `quorum`: counts the votes of all known replicas, and compares them with the replicas that are registered.
 
 use super::{
-    earlier_outputs::{LogEndOutputs, end_outputs, load_replicas},
+    earlier_outputs::{end_outputs, load_replicas},
     log_group::{self, GroupOutputs},
 };
+use crate::outputs::LogEnds;
 use actions::{kinds::zookeeper::NO_ENSEMBLE, prelude::*};
 use logs::replog::{VotingStatus, group_size, verdict::describe_replica};
 
@@ -32,23 +33,23 @@ fields! {
 }
 
 outputs! {
-    struct Outputs {
+    pub(crate) struct QuorumOutputs {
         voting: usize,
         unknown: usize,
         replicas: usize,
-        quorum: usize,
-        has_quorum: &'static str,
-        restart: &'static str,
+        quorum: Option<usize>,
+        has_quorum: Option<bool> as OrUnknown,
+        restart: String,
         rows: Vec<String>,
         page: Vec<String>,
-        group: GroupOutputs,
-        ends: LogEndOutputs,
+        group: GroupOutputs as Flat,
+        ends: LogEnds as Flat,
     }
 }
 
 impl Spec for Quorum {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<QuorumOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -93,17 +94,17 @@ impl Probe for Quorum {
             .count();
         let (has_quorum, restart) = if voting >= quorum {
             (
-                "yes",
+                Some(true),
                 "a quorum votes; the other replicas copy the log from it and then vote too",
             )
         } else if voting + unknown >= quorum {
             (
-                "unknown",
+                None,
                 "it is unknown whether a quorum votes, because some replicas could not be read",
             )
         } else {
             (
-                "no",
+                Some(false),
                 "no quorum votes: if you start the schedulers now, they wait forever and elect no leader",
             )
         };
@@ -142,22 +143,28 @@ impl Probe for Quorum {
                 .await;
                 (Some(message), group)
             }
-            _ => (None, GroupOutputs::without_replicas("not_asked")),
+            _ => (
+                None,
+                GroupOutputs {
+                    group: Some(log_group::GroupState::NotAsked),
+                    registered: None,
+                },
+            ),
         };
         let message = message + &phrase("; ", &registered, "");
         let mut details = vec![restart.to_owned()];
         details.extend(registered.into_iter().chain(rows.clone()));
-        let outputs = Outputs {
+        let outputs = QuorumOutputs {
             voting,
             unknown,
             replicas: replicas.len(),
-            quorum,
+            quorum: Some(quorum),
             has_quorum,
-            restart,
+            restart: restart.to_owned(),
             rows,
             page: details.clone(),
             group,
-            ends: end_outputs(context, &self.replicas)?,
+            ends: end_outputs(context, &self.replicas),
         };
         Ok(Report::passes(message)
             .with_details(details)

@@ -6,10 +6,10 @@
 //! That file is only on the machine that built it. After a take-over, the same log is built again, from the old logs
 //! under their new names if the session has renamed them.
 
+use crate::outputs::{KillsAtStart, RebuiltOutputs, UsedReplica};
 use futures_util::future::join_all;
 
 use super::{
-    backups::count_or_unknown,
     fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
     impact::fetch_live_side,
     log_begin::{last_written_positions, parse_begin},
@@ -60,18 +60,8 @@ fields! {
 }
 
 impl Spec for RebuiltLog {
-    fn outputs(&self) -> Option<Vec<String>> {
-        // The order of the members depends on the result, so no struct can describe them.
-        let own = [
-            "fit", "why", "log", "begin", "from", "loses", "whole", "end", "newer", "replicas",
-            "starts", "page",
-        ];
-        Some(
-            own.iter()
-                .chain(&unknown_tasks::OUTPUTS)
-                .map(ToString::to_string)
-                .collect(),
-        )
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<RebuiltOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -95,8 +85,6 @@ impl Spec for RebuiltLog {
 
 /// Name of the saved file: the write-ahead log of the new database with all entries.
 const SAVED_LOG_NAME: &str = "rebuilt-log.bin";
-/// Value for "keep the positions of the old log".
-const IN_PLACE: &str = "none";
 
 impl Probe for RebuiltLog {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
@@ -112,7 +100,7 @@ impl Probe for RebuiltLog {
             };
         let written = last_written_positions(context, self.logs.as_deref());
         let loses = describe_loss(&built.report, written.into_values().max());
-        let mut outputs = predict_impact(context, self.master.as_str(), &inspection).await;
+        let (mut start, starts) = predict_impact(context, self.master.as_str(), &inspection).await;
         let mut details = vec![
             format!("the new log: {}", describe_replica(&inspection)),
             format!("lost: {loses}"),
@@ -139,24 +127,27 @@ impl Probe for RebuiltLog {
         let saved = context
             .save_as_output(SAVED_LOG_NAME, log, &mut details)
             .await;
-        if saved.is_null() {
+        if saved.is_none() {
             return Ok(unusable_report(
                 "the log cannot be saved in the session's directory",
                 details,
             ));
         }
-        add_log_outputs(
-            &mut outputs,
-            &built.report,
-            &loses,
-            &super::verdict::unread_hosts(context, self.verdict.as_deref()),
-            saved,
-            &details,
-        );
+        let unread = super::verdict::unread_hosts(context, self.verdict.as_ref());
+        start.costs = describe_costs(&unread, start.costs, starts);
         let message = format!("{}; loses {loses}", describe_replica(&inspection));
+        let outputs = RebuiltOutputs {
+            start,
+            starts,
+            log: saved,
+            loses,
+            newer: !unread.is_empty(),
+            page: details.clone(),
+            ..log_outputs(&built.report)
+        };
         Ok(Report::passes(message)
             .with_details(details)
-            .with_outputs(outputs))
+            .with_outputs(outputs.into()))
     }
 }
 
@@ -178,12 +169,12 @@ pub(super) async fn recovered_log(
 ) -> Result<Vec<u8>, ActionError> {
     /// All hosts ask at the same time, and one of them builds the log for the others.
     static BUILDING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
-    let outputs = context.first_result(register).unwrap_or(&Value::Null);
-    let Some(saved) = outputs.get("log").filter(|log| !log.is_null()) else {
+    let outputs: RebuiltOutputs = context.first_result(register).unwrap_or_default();
+    let Some(saved) = &outputs.log else {
         return refused("no log was recovered: nothing was written");
     };
     let _only_one = BUILDING.lock().await;
-    match context.read_evidence(saved).await {
+    match context.read_evidence(Some(saved)).await {
         Ok(log) => return Ok(log),
         Err(error @ (EvidenceError::NoSession | EvidenceError::NotNamed)) => {
             return refused(error.to_string());
@@ -192,15 +183,14 @@ pub(super) async fn recovered_log(
             .sink
             .note("the recovered log is not on this machine: building it again from the old logs"),
     }
-    let log = build_again(context, outputs, path).await.map_err(|why| {
+    let log = build_again(context, &outputs, saved.sha256.clone(), path).await.map_err(|why| {
         ActionError::Refused(format!(
             "the recovered log is not on this machine, and the same log cannot be built again: {why}. Nothing was \
              written. Run the step again when every host answers, or abort (A), which restores the old logs, and start again"
         ))
     })?;
-    let file = saved.get("file").and_then(Value::as_str);
-    if let Some((store, file)) = context.env.evidence.as_ref().zip(file)
-        && let Err(error) = store.import(file_name(file), &log)
+    if let Some(store) = &context.env.evidence
+        && let Err(error) = store.import(file_name(&saved.file), &log)
     {
         context.sink.note(&format!(
             "the log cannot be saved, so each host builds it again: {error}"
@@ -213,27 +203,19 @@ pub(super) async fn recovered_log(
 /// and some hosts may have it already.
 async fn build_again(
     context: &Context<'_>,
-    outputs: &Value,
+    outputs: &RebuiltOutputs,
+    sha256: String,
     path: &str,
 ) -> Result<Vec<u8>, String> {
-    let text = |pointer| {
-        outputs
-            .pointer(pointer)
-            .and_then(Value::as_str)
-            .unwrap_or_default()
-    };
-    let begin = parse_begin(&text("/begin").into())?.map(FirstPosition::new);
-    let (begin, sha256) = (
-        begin.transpose().map_err(error_text)?,
-        text("/log/sha256").to_owned(),
-    );
-    let rows = outputs
-        .get("replicas")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten();
-    let mut hosts: Vec<HostName> = rows
-        .filter_map(|row| Some(row.get("host")?.as_str()?.into()))
+    let begin = outputs
+        .begin
+        .map(|begin| FirstPosition::new(begin.0))
+        .transpose()
+        .map_err(error_text)?;
+    let mut hosts: Vec<_> = outputs
+        .replicas
+        .iter()
+        .map(|row| row.host.clone())
         .collect();
     // The first row is the host whose log counts. The replicas were read in the order of their names.
     let around = hosts.first().map(|host| host.0.clone()).unwrap_or_default();
@@ -290,18 +272,21 @@ async fn predict_impact(
     context: &Context<'_>,
     master: &str,
     inspection: &ReplicaInspection,
-) -> Value {
+) -> (KillsAtStart, Option<u64>) {
     if !inspection.content.held.complete {
-        return unknown_tasks::unknown_kills_report("the log could not be read completely").outputs;
+        return (
+            unknown_tasks::unknown_kills("the log could not be read completely"),
+            None,
+        );
     }
     let live = fetch_live_side(context, master).await;
     let framework = inspection.content.held.framework_id.clone();
     let tasks = inspection.tasks();
     let side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
-    let mut outputs = unknown_tasks::impact_report(&side, &live).outputs;
-    let starts = count_restarts(&live.master, framework.as_deref(), tasks);
-    add_member(&mut outputs, "starts", count_or_unknown(starts));
-    outputs
+    (
+        unknown_tasks::kills_at_start(&side, &live),
+        count_restarts(&live.master, framework.as_deref(), tasks),
+    )
 }
 
 /// Returns the number of tasks in the log that are no longer running.
@@ -317,18 +302,7 @@ fn count_restarts(
     Some(tasks.count_not_running(running.map(|task| task.id)))
 }
 
-/// Adds the outputs that describe the new log, and extends `costs`.
-fn add_log_outputs(
-    outputs: &mut Value,
-    report: &RebuildReport,
-    loses: &str,
-    excluded: &[String],
-    log: Value,
-    details: &[String],
-) {
-    let Some(outputs) = outputs.as_object_mut() else {
-        return;
-    };
+fn log_outputs(report: &RebuildReport) -> RebuiltOutputs {
     let contributors = report
         .replicas
         .iter()
@@ -340,17 +314,29 @@ fn add_log_outputs(
         } else {
             describe_spans(&replica.gives)
         };
-        json!({ "host": replica.name, "holds": describe_spans(&replica.holds), "gives": gives })
+        UsedReplica {
+            host: replica.name.as_str().into(),
+            holds: describe_spans(&replica.holds),
+            gives,
+        }
     });
-    let begin = report
-        .begins_at
-        .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
-    let members = json!({
-        "fit": "yes", "log": log, "begin": begin, "from": contributors.joined(" and "), "loses": loses,
-        "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
-        "whole": yes_no(report.is_whole()), "end": report.end,
-    });
-    outputs.extend(members.as_object().cloned().unwrap_or_default());
+    RebuiltOutputs {
+        fit: true,
+        begin: report.begins_at.map(Digits),
+        from: contributors.joined(" and "),
+        replicas: rows.collect(),
+        whole: Some(report.is_whole()),
+        end: Some(report.end),
+        ..RebuiltOutputs::default()
+    }
+}
+
+/// Everything to know before choosing this log.
+fn describe_costs(
+    excluded: &[String],
+    kills: Option<String>,
+    starts: Option<u64>,
+) -> Option<String> {
     let mut costs = Vec::new();
     if !excluded.is_empty() {
         let hosts = excluded.join(", ");
@@ -359,17 +345,13 @@ fn add_log_outputs(
              schedulers run with this log, entries that only {hosts} has are lost"
         ));
     }
-    if let Some(Value::String(kills)) = outputs.get("costs") {
-        costs.push(kills.clone());
-    }
-    if let Some(starts @ 1..) = outputs.get("starts").and_then(Value::as_u64) {
+    costs.extend(kills);
+    if let Some(starts @ 1..) = starts {
         costs.push(format!(
             "{starts} tasks that have ended since then are STARTED AGAIN"
         ));
     }
-    if !costs.is_empty() {
-        outputs.insert("costs".to_owned(), json!(costs.join(". ")));
-    }
+    (!costs.is_empty()).then(|| costs.join(". "))
 }
 
 /// Reports that no log can be built, and why.
@@ -377,10 +359,15 @@ fn unusable_report(why: &str, notes: Vec<String>) -> Report {
     let why = clean::line(why);
     let mut details = vec![why.clone()];
     details.extend(notes);
-    let outputs = json!({
-        "fit": "no", "whole": "no", "why": why, "from": "", "loses": "everything", "newer": "no", "begin": IN_PLACE, "kills_text": why, "page": details,
-    });
+    let mut outputs = RebuiltOutputs {
+        whole: Some(false),
+        why: Some(why.clone()),
+        loses: "everything".to_owned(),
+        page: details.clone(),
+        ..RebuiltOutputs::default()
+    };
+    outputs.start.killed.kills_text = why.clone();
     Report::passes(format!("no log can be recovered: {why}"))
         .with_details(details)
-        .with_outputs(outputs)
+        .with_outputs(outputs.into())
 }

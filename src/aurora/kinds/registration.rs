@@ -72,10 +72,9 @@ pub(super) fn leaving_time<'a>(context: &Context<'a>) -> Context<'a> {
 }
 
 fn with_timeout<'a>(context: &Context<'a>, timeout: Duration) -> Context<'a> {
-    Context {
-        deadline: Instant::now() + timeout,
-        ..context.for_host(context.host_name, context.host.clone())
-    }
+    let mut shorter = context.for_host(context.host_name, context.host.clone());
+    shorter.deadline = Instant::now() + timeout;
+    shorter
 }
 
 async fn ask_one(context: &Context<'_>, host: &HostName, url_var: &str) -> Registration {

@@ -112,13 +112,11 @@ enum HelperResponse {
 /// Checks files on the row's host, and saves the data for later comparisons.
 pub(super) async fn check(context: &Context<'_>, probe: FileProbe) -> Report {
     let FileReport { mut report, values } = read(context, probe).await;
-    if let (Some(bytes), Some(members)) = (values, report.outputs.as_object_mut()) {
-        members.insert(
-            "values".to_owned(),
-            context
-                .save_as_output(VALUES_FILE, bytes, &mut report.details)
-                .await,
-        );
+    if let Some(bytes) = values {
+        let values = context
+            .save_as_output(VALUES_FILE, bytes, &mut report.details)
+            .await;
+        crate::outputs::SavedDigests { values }.add_to(&mut report.outputs);
     }
     report
 }
@@ -314,7 +312,7 @@ async fn check_this_machine(
     notes: Option<File>,
 ) -> FileReport {
     let vars = zone
-        .map(|zone| (actions::inventory_values::ZONE_VAR.to_owned(), json!(zone)))
+        .map(|zone| (actions::inventory_values::ZONE_VAR.to_owned(), zone.into()))
         .into_iter()
         .collect();
     let host = Entry {

@@ -26,13 +26,8 @@ fields! {
 }
 
 impl Spec for ReplayedBackup {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(vec![
-            "backups".to_owned(),
-            "file".to_owned(),
-            "page".to_owned(),
-            "adoptable".to_owned(),
-        ])
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<crate::outputs::PlansOutputs>()
     }
 
     fn describe(&self) -> String {

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use crate::outputs::{FoundStatus, ReplicaOutputs};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -95,6 +96,10 @@ impl Replica {
 }
 
 impl Spec for Replica {
+    fn outputs(&self) -> OutputType {
+        OutputType::lenient::<ReplicaOutputs>()
+    }
+
     fn role(&self) -> Option<Role<'_>> {
         self.unlocked.then_some(Role::ExpectsUnlocked(&self.path))
     }
@@ -203,25 +208,25 @@ pub(crate) async fn check_with_values_on_host(
     let message =
         judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
     let details: Vec<String> = summary.findings.iter().map(describe_finding).collect();
-    let mut outputs = build_outputs(&summary, &judgement, holder.clone().ok().flatten());
-    if let Err(why) = holder {
-        add_member(&mut outputs, "lock_unknown", why.into());
-    }
-    let page = if details.is_empty() {
-        json!(["no findings"])
-    } else {
-        json!(details)
+    let outputs = ReplicaOutputs {
+        judgement,
+        lock_holder: holder.clone().ok().flatten(),
+        lock_unknown: holder.err(),
+        page: if details.is_empty() {
+            vec!["no findings".to_owned()]
+        } else {
+            details.clone()
+        },
+        state: listing.ok().map(|listing| listing.fingerprint),
+        path: Some(path.to_owned()),
+        ..build_outputs(summary)
     };
-    add_member(&mut outputs, "page", page);
-    let state = listing.ok().map(|listing| listing.fingerprint);
-    add_member(&mut outputs, "state", state.into());
-    add_member(&mut outputs, "path", path.into());
     let report = Report::new(
         findings.into_iter().fold(Finding::Holds, worse_finding),
         message,
     )
     .with_details(details)
-    .with_outputs(outputs);
+    .with_outputs(outputs.into());
     Ok(FileReport { report, values })
 }
 
@@ -231,9 +236,13 @@ pub fn replica_evidence(
     outputs: &Value,
     digests: Option<Vec<u8>>,
 ) -> verdict::ReplicaEvidence {
-    let summary = ReplicaSummary::deserialize(&outputs["summary"]).ok();
+    let ReplicaOutputs {
+        summary,
+        lock_holder,
+        ..
+    } = Output::read(outputs);
     verdict::ReplicaEvidence {
-        is_running: !outputs["lock_holder"].is_null(),
+        is_running: lock_holder.is_some(),
         digests: digests.and_then(|bytes| ValueDigests::from_bytes(&bytes).ok()),
         ..verdict::ReplicaEvidence::new(host.0.clone(), summary)
     }
@@ -425,24 +434,28 @@ async fn summarize_directory(host: &dyn Host, path: &str) -> Result<DirectorySum
     })
 }
 
-fn build_outputs(summary: &ReplicaSummary, judgement: &str, holder: Option<i32>) -> Value {
+fn build_outputs(summary: ReplicaSummary) -> ReplicaOutputs {
     let view = &summary.mesos_view;
-    let messages: Vec<&str> = summary
-        .findings
-        .iter()
-        .map(|finding| finding.message.as_str())
-        .collect();
-    json!({
-        "judgement": judgement,
-        "status": view.status.map_or_else(|| "UNKNOWN".to_owned(), |status| status.to_string()),
-        "begin": view.begin,
-        "end": view.end,
-        "last": view.end.map_or_else(|| "none".to_owned(), |end| end.to_string()),
-        "holes": view.holes,
-        "findings": messages,
-        "lock_holder": holder,
-        "start_loses": yes_no(summary.start_loses_data()),
-        "snapshot": newest_snapshot_ms(summary),
-        "summary": summary,
-    })
+    ReplicaOutputs {
+        status: match view.status {
+            Some(VotingStatus::Voting) => FoundStatus::Voting,
+            Some(VotingStatus::Recovering) => FoundStatus::Recovering,
+            Some(VotingStatus::Starting) => FoundStatus::Starting,
+            Some(VotingStatus::Empty) => FoundStatus::Empty,
+            None => FoundStatus::Unknown,
+        },
+        begin: view.begin,
+        end: view.end,
+        last: view.end.map(Digits),
+        holes: view.holes,
+        findings: summary
+            .findings
+            .iter()
+            .map(|finding| finding.message.clone())
+            .collect(),
+        start_loses: Some(summary.start_loses_data()),
+        snapshot: newest_snapshot_ms(&summary),
+        summary: Some(summary),
+        ..ReplicaOutputs::default()
+    }
 }

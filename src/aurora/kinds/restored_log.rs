@@ -7,7 +7,7 @@
 //! One such log counts for the whole group: an old log that is moved back on another host could win the next
 //! election and undo the restore.
 
-use serde::Deserialize as _;
+use crate::outputs::ReplicaOutputs;
 
 use super::roster::string_var;
 use crate::{
@@ -174,12 +174,8 @@ async fn read_log_summary(context: &Context<'_>, path: &str) -> Result<ReplicaSu
         ..Replica::at(path)
     };
     let report = remote_check::check(context, FileProbe::Replica(replica)).await;
-    let summary = report
-        .outputs
-        .get("summary")
-        .map(ReplicaSummary::deserialize);
-    let summary = summary
-        .and_then(Result::ok)
+    let summary = ReplicaOutputs::read(&report.outputs)
+        .summary
         .filter(|summary| summary.mesos_view.certain);
     summary.ok_or(report.seen)
 }

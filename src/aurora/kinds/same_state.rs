@@ -1,5 +1,6 @@
 //! `same_state`: shows whether a training has left the cluster as it was.
 
+use crate::outputs::PlansOutputs;
 use crate::plans::{best_listed_backup, read_backup};
 use actions::prelude::*;
 use aurora::{impact::LiveSide, replay::Wanted};
@@ -21,9 +22,16 @@ fields! {
     }
 }
 
+outputs! {
+    struct Outputs {
+        same: Option<bool> as OrUnknown,
+        text: String,
+    }
+}
+
 impl Spec for SameState {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(["same", "text"].map(str::to_owned).into())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn describe(&self) -> String {
@@ -39,7 +47,7 @@ impl Probe for SameState {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (same, text, differences) = match self.read(context).await {
             Err(why) => (
-                "unknown",
+                None,
                 format!("the state was NOT COMPARED with that before: {why}."),
                 Vec::new(),
             ),
@@ -65,12 +73,12 @@ impl Probe for SameState {
                         text_if(more > 0, format!(", and {more} more"))
                     )
                 };
-                (yes_no(all.is_empty()), text, all)
+                (Some(all.is_empty()), text, all)
             }
         };
         Ok(Report::passes(&text)
             .with_details(differences)
-            .with_outputs(json!({ "same": same, "text": text })))
+            .with_outputs(Outputs { same, text }.into()))
     }
 }
 
@@ -78,18 +86,22 @@ impl SameState {
     async fn read(&self, context: &Context<'_>) -> Result<(Wanted, Wanted), String> {
         let saved = context
             .first_result(&self.before)
-            .and_then(|outputs| outputs.get("state"))
+            .and_then(|plans: PlansOutputs| plans.state)
             .ok_or("the old log was not replayed")?;
-        let before =
-            serde_json::from_slice(&context.read_evidence(saved).await.map_err(error_text)?)
-                .map_err(error_text)?;
+        let before = serde_json::from_slice(
+            &context
+                .read_evidence(Some(&saved))
+                .await
+                .map_err(error_text)?,
+        )
+        .map_err(error_text)?;
         let newest = best_listed_backup(
             context,
             &self.backups,
             &LiveSide::without_answers("not asked"),
         )
         .ok_or("no backup is usable")?;
-        let bytes = read_backup(context, newest).await?;
+        let bytes = read_backup(context, &newest).await?;
         let after = tokio::task::spawn_blocking(move || Wanted::read(&bytes))
             .await
             .map_err(error_text)?;

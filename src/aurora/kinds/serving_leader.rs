@@ -24,9 +24,16 @@ fields! {
     }
 }
 
+outputs! {
+    struct Outputs {
+        name: Option<HostName>,
+        backups: Option<u64>,
+    }
+}
+
 impl Spec for ServingLeader {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(["name", "backups"].map(str::to_owned).into())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn describe(&self) -> String {
@@ -79,14 +86,19 @@ impl Probe for ServingLeader {
                 before.is_none(),
                 "no scheduler is active, so none can write a backup",
             )
-            .with_outputs(json!({})));
+            .with_outputs(Outputs::default().into()));
         };
         let seen = format!(
             "{host} leads, and has written {}",
             text::words::count(backups, "backup")
         );
-        Ok(passes_if(Some(backups) > before, seen)
-            .with_outputs(json!({ "name": host, "backups": backups })))
+        Ok(passes_if(Some(backups) > before, seen).with_outputs(
+            Outputs {
+                name: Some(host.clone()),
+                backups: Some(backups),
+            }
+            .into(),
+        ))
     }
 }
 

@@ -39,8 +39,8 @@ impl StagedIds {
     }
 
     /// Reads the file that the outputs of `staged` name.
-    pub async fn load(context: &Context<'_>, outputs: &Value) -> Result<Self, String> {
-        let bytes = context.read_evidence(&outputs["evidence"]).await;
+    pub async fn load(context: &Context<'_>, file: Option<&EvidenceFile>) -> Result<Self, String> {
+        let bytes = context.read_evidence(file).await;
         let ids = bytes
             .map_err(error_text)
             .and_then(|bytes| serde_json::from_slice(&bytes).map_err(error_text));

@@ -36,7 +36,7 @@ fields! {
 
 outputs! {
     struct Outputs {
-        at_ms: Value,
+        at_ms: Option<i64> as OrUnknown,
         at: String,
         after: String,
     }
@@ -47,8 +47,8 @@ impl Spec for Sweep {
         Vec::from_iter(self.frameworks.as_deref())
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -115,7 +115,7 @@ impl Probe for Sweep {
         let message =
             format!("the scheduler kills unknown tasks {after} after it registered, at {at}");
         let outputs = Outputs {
-            at_ms: at_ms.into(),
+            at_ms: Some(at_ms),
             at,
             after,
         };
@@ -125,7 +125,7 @@ impl Probe for Sweep {
 
 fn unknown_time_report(why: &str) -> Report {
     let outputs = Outputs {
-        at_ms: "unknown".into(),
+        at_ms: None,
         at: "unknown".into(),
         after: "unknown".into(),
     };
@@ -142,7 +142,7 @@ fn unknown_start_report(delay: Duration, why: &str) -> Report {
         "the scheduler kills unknown tasks {after} after it registered, but it is unknown when that was: {why}"
     );
     let outputs = Outputs {
-        at_ms: "unknown".into(),
+        at_ms: None,
         at: "unknown".into(),
         after,
     };

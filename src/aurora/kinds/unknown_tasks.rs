@@ -3,22 +3,25 @@
 //! A host whose replica votes says which tasks the log contains, and the Mesos master says which run. If one of
 //! them does not answer, the number of kills is reported as unknown.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::{
-    earlier_outputs::{replica_path, replica_summary},
     flags::flags_in_file,
     frameworks::describe_left_orphaned,
-    impact::{describe_owners, fetch_live_side, jobs_with_kills, killed_jobs_output, lost_jobs},
+    impact::{fetch_live_side, predicted_kills},
     kill_count::{KillCount, describe_unknowns},
     progress::read_replica,
     roster::required_var,
     sweep::delay_on_cluster,
 };
+use crate::losses::TaskLoss;
+use crate::outputs::{KillsAtStart, PredictedKills, ReplicaOutputs};
 use crate::remote_check::{self, FileProbe, FileReport};
 use actions::prelude::*;
 use aurora::impact::{BackupSide, FrameworkFate, LiveSide, RestoreImpact, assess};
 use logs::replog::{TaskIndex, VotingStatus, inspect};
+use runbook::kind::loss::Loss;
 
 fields! {
     /// Finds running tasks that the log does not have. If the schedulers start with this log, Aurora kills these tasks at
@@ -47,29 +50,19 @@ fields! {
     }
 }
 
-/// The names of the outputs. Their order depends on the result, so no struct can describe them.
-pub(super) const OUTPUTS: [&str; 9] = [
-    "orphans",
-    "killed_jobs_omitted",
-    "totals",
-    "kills",
-    "kills_text",
-    "costs",
-    "spares",
-    "killed_jobs",
-    "owners_text",
-];
-
-const WHEN_OUTPUT: &str = "when_text";
+outputs! {
+    struct HeldTasks {
+        framework_id: Option<String> as OrNull,
+    }
+}
 
 impl Spec for UnknownTasks {
-    fn outputs(&self) -> Option<Vec<String>> {
-        let names = OUTPUTS.into_iter().chain([WHEN_OUTPUT]);
-        Some(names.map(str::to_owned).collect())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<KillsAtStart>()
     }
 
-    fn loss(&self, outputs: &Value, _: Option<&Value>) -> Option<runbook::kind::loss::Loss> {
-        super::losses::at_start(outputs)
+    fn loss(&self, outputs: &Value, _: Option<&Value>) -> Option<Arc<dyn Loss>> {
+        Some(Arc::new(TaskLoss::at_start(Output::read(outputs))))
     }
 
     fn report_role(&self) -> Option<ReportRole> {
@@ -98,13 +91,13 @@ impl Spec for UnknownTasks {
 
 impl Probe for UnknownTasks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let mut report = match fetch_log_tasks(context, &self.replicas).await {
+        let mut outputs = match fetch_log_tasks(context, &self.replicas).await {
             Ok((framework, held)) => {
                 let live = fetch_live_side(context, self.master.as_str()).await;
                 let side = BackupSide::from_log(framework, &live, |id| held.status(id));
-                impact_report(&side, &live)
+                kills_at_start(&side, &live)
             }
-            Err(why) => unknown_kills_report(&why),
+            Err(why) => unknown_kills(&why),
         };
         if let Some(var) = &self.flags_var {
             let when = match self.shortest_delay(context, var).await {
@@ -118,9 +111,9 @@ impl Probe for UnknownTasks {
                 ),
                 Err(why) => format!("It is unknown when Aurora kills unknown tasks: {why}."),
             };
-            add_member(&mut report.outputs, WHEN_OUTPUT, clean::line(when).into());
+            outputs.when_text = Some(clean::line(when));
         }
-        Ok(report)
+        Ok(Report::passes(&outputs.killed.kills_text).with_outputs(outputs.into()))
     }
 }
 
@@ -129,7 +122,7 @@ impl UnknownTasks {
     /// shortest counts.
     async fn shortest_delay(&self, context: &Context<'_>, var: &str) -> Result<Duration, String> {
         let mut delays = Vec::new();
-        for (name, _) in context.results(&self.replicas) {
+        for name in context.hosts_in(&self.replicas) {
             if context.is_excluded(name) {
                 continue;
             }
@@ -151,9 +144,10 @@ async fn fetch_log_tasks(
     replicas: &str,
 ) -> Result<(Option<String>, TaskIndex), String> {
     let mut voting = Vec::new();
-    for (host, _) in context.results(replicas) {
-        let view = replica_summary(context, replicas, host)?.map(|summary| summary.mesos_view);
-        if let (Some(view), Some(path)) = (view, replica_path(context, replicas, host.as_str())) {
+    for (host, read) in context.results::<ReplicaOutputs>(replicas) {
+        if let (Some(view), Some(path)) =
+            (read.summary.map(|summary| summary.mesos_view), read.path)
+        {
             voting.extend(
                 (view.status == Some(VotingStatus::Voting)).then_some((view.end, host, path)),
             );
@@ -165,20 +159,10 @@ async fn fetch_log_tasks(
         let Some(host) = context.env.hosts.get(name) else {
             continue;
         };
-        let result = remote_check::read(
-            &context.for_host(name, host),
-            FileProbe::HeldTasks {
-                path: path.to_owned(),
-            },
-        )
-        .await;
+        let result =
+            remote_check::read(&context.for_host(name, host), FileProbe::HeldTasks { path }).await;
         if let Some(held) = result.values.as_deref().and_then(TaskIndex::from_bytes) {
-            let framework = result
-                .report
-                .outputs
-                .get("framework_id")
-                .and_then(Value::as_str);
-            return Ok((framework.map(str::to_owned), held));
+            return Ok((HeldTasks::read(&result.report.outputs).framework_id, held));
         }
         why = format!("{name}: {}", result.report.seen);
     }
@@ -195,19 +179,23 @@ pub(crate) async fn read_tasks_on_host(
         return Err(format!("{path} could not be read completely"));
     }
     let message = format!("{} tasks in {path}", inspection.content.held.tasks);
-    let report = Report::passes(message)
-        .with_outputs(json!({ "framework_id": inspection.content.held.framework_id }));
+    let report = Report::passes(message).with_outputs(
+        HeldTasks {
+            framework_id: inspection.content.held.framework_id.clone(),
+        }
+        .into(),
+    );
     Ok(FileReport {
         report,
         values: Some(inspection.tasks().to_bytes()),
     })
 }
 
-pub(super) fn impact_report(side: &BackupSide, live: &LiveSide) -> Report {
+pub(super) fn kills_at_start(side: &BackupSide, live: &LiveSide) -> KillsAtStart {
     let impact = &assess(side, live);
     let reason = match impact.framework.fate {
         _ if impact.stops.is_empty() => {
-            return adopted_report(impact, live.orphans_with(side.framework_id.as_deref()));
+            return kills_in_own_framework(impact, live.orphans_with(side.framework_id.as_deref()));
         }
         FrameworkFate::NotInBackup => {
             "the log has no framework id: the scheduler registers as a new framework"
@@ -225,16 +213,16 @@ pub(super) fn impact_report(side: &BackupSide, live: &LiveSide) -> Report {
         .sum();
     let message =
         format!("{reason}. NO RUNNING TASK IS ADOPTED: {others} continue without a scheduler");
-    uncounted_report(&message, "every owner")
+    uncounted(&message, "every owner")
 }
 
 /// Aurora keeps the framework of the log, and kills the tasks that it does not know.
-fn adopted_report(impact: &RestoreImpact, orphans: u64) -> Report {
+fn kills_in_own_framework(impact: &RestoreImpact, orphans: u64) -> KillsAtStart {
     let (kills, unknowns) = (KillCount::new(impact), describe_unknowns(impact));
     if kills == KillCount::Unknown {
-        return unknown_kills_report(unknowns.trim_end_matches('.'));
+        return unknown_kills(unknowns.trim_end_matches('.'));
     }
-    let affected = jobs_with_kills(impact);
+    let mut killed = predicted_kills(impact);
     let message = [
         impact.describe_kills() + ".",
         describe_left_orphaned(orphans),
@@ -243,30 +231,33 @@ fn adopted_report(impact: &RestoreImpact, orphans: u64) -> Report {
     .into_iter()
     .filter(|part| !part.is_empty())
     .joined(" ");
-    let is_harmless = affected.is_empty() && orphans == 0;
+    let is_harmless = killed.killed_jobs.is_empty() && orphans == 0;
     let message = message.trim_end_matches(['.', ' ']).to_owned();
-    let spares = text_if(is_harmless, format!("{message}."));
-    let (jobs, totals) = killed_jobs_output(&affected, &lost_jobs(impact));
-    let mut outputs = json!({
-        "kills": kills.to_output(), "orphans": orphans, "kills_text": message, "spares": spares,
-        "killed_jobs_omitted": affected.len() - jobs.len(), "killed_jobs": jobs, "totals": totals,
-        "owners_text": describe_owners(&affected),
-    });
-    if !is_harmless {
-        add_member(&mut outputs, "costs", json!(message));
+    killed.kills_text = message.clone();
+    KillsAtStart {
+        killed,
+        orphans: Some(orphans),
+        spares: Some(text_if(is_harmless, format!("{message}."))),
+        costs: (!is_harmless).then_some(message),
+        when_text: None,
     }
-    Report::passes(message).with_outputs(outputs)
 }
 
-pub(super) fn unknown_kills_report(why: &str) -> Report {
+pub(super) fn unknown_kills(why: &str) -> KillsAtStart {
     let why = clean::line(why);
     let message = format!("It is UNKNOWN how many running tasks Aurora will kill: {why}");
-    uncounted_report(&message, "unknown")
+    uncounted(&message, "unknown")
 }
 
-fn uncounted_report(message: &str, owners: &str) -> Report {
-    let outputs = json!({
-        "kills": "unknown", "kills_text": message, "costs": message, "spares": "", "killed_jobs": [], "owners_text": owners
-    });
-    Report::passes(message).with_outputs(outputs)
+fn uncounted(message: &str, owners: &str) -> KillsAtStart {
+    KillsAtStart {
+        killed: PredictedKills {
+            kills_text: message.to_owned(),
+            owners_text: owners.to_owned(),
+            ..PredictedKills::default()
+        },
+        costs: Some(message.to_owned()),
+        spares: Some(String::new()),
+        ..KillsAtStart::default()
+    }
 }

@@ -44,8 +44,8 @@ outputs! {
 }
 
 impl Spec for UnlistedSchedulers {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn describe(&self) -> String {

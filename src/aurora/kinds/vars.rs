@@ -29,6 +29,13 @@ fields! {
 }
 
 impl Spec for Vars {
+    fn outputs(&self) -> OutputType {
+        OutputType {
+            is_strict: false,
+            ..OutputType::named(self.has.keys().chain(self.at_least.keys()))
+        }
+    }
+
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         vec![(&self.url, ValueFormat::HostUrl)]
     }
@@ -111,7 +118,7 @@ impl Probe for Vars {
         }
         let lines: Vec<String> = lines.iter().map(clean::line).collect();
         let names = self.has.keys().chain(self.at_least.keys());
-        let outputs: Map<String, Value> = names
+        let outputs: serde_json::Map<String, Value> = names
             .filter_map(|name| Some((name.clone(), value(name)?.into())))
             .collect();
         Ok(Report::new(worst, lines.join("; "))

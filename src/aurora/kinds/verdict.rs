@@ -1,12 +1,11 @@
 //! `verdict`: weighs the replicas of all hosts, with the results of earlier steps.
 
-use serde::Deserialize as _;
-
 use super::earlier_outputs::{
-    LogEndOutputs, combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
+    combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
 };
 use super::fetched_logs::{WhichLog, fetch_logs, read_together};
 use super::frameworks::{ClusterFrameworks, Orphans};
+use crate::outputs::{Contrary, Decision, JudgedReplica, MasterOutputs, VerdictOutputs};
 use actions::{declare::register_names, prelude::*};
 use logs::{
     logscan::{judge_leadership, unusual_messages},
@@ -26,7 +25,7 @@ fields! {
     /// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
     /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
     /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
-    /// - `way`, `way_back`: `restore` or `recover the log`, and what that does
+    /// - `way`, `way_back`: `restore a backup` or `recover the log`, and what that does
     /// - `elsewhere`: a warning if a host that was not read may have more; otherwise empty
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
@@ -77,45 +76,9 @@ fields! {
     }
 }
 
-outputs! {
-    struct Outputs {
-        decision: &'static str,
-        contrary: &'static str,
-        initialize: bool,
-        reason: String,
-        host: String,
-        /// The host with the last good copy. The session recommends waiting for it.
-        only_copy: Option<String>,
-        useless: Vec<String>,
-        path: String,
-        headline: String,
-        diagnosis: Value,
-        way_back: String,
-        elsewhere: String,
-        way: &'static str,
-        unnamed: String,
-        copy_loses: Value,
-        if_left: Value,
-        because: String,
-        replicas: Value,
-        seen: String,
-        flapping: Value,
-        messages: Value,
-        damaged: Value,
-        reasons: Vec<String>,
-        missing: Vec<String>,
-        contradicted: bool,
-        challenge: String,
-        copy_first: Value,
-        verdict: Value,
-        page: Vec<String>,
-        ends: LogEndOutputs,
-    }
-}
-
 impl Spec for Verdict {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<VerdictOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -179,7 +142,7 @@ impl Probe for Verdict {
             .map(|logs| log_summaries(context, logs))
             .unwrap_or_default();
         let (leadership, leading) = judge_leadership(&summaries);
-        let frameworks = ClusterFrameworks::recorded(context.earlier_outputs);
+        let frameworks = ClusterFrameworks::recorded(context);
         let mut evidence = VerdictInput {
             known_frameworks: frameworks.known_ids(),
             replicas,
@@ -189,7 +152,7 @@ impl Probe for Verdict {
                 unusual_messages: parse_answer(&self.messages)?,
                 log_corrupt: parse_answer(&self.damaged)?,
             },
-            leadership: combine_with_watched(leadership, context, self.watched.as_deref()),
+            leadership: combine_with_watched(leadership, context, self.watched.as_ref()),
             leadership_description: leading,
             messages: unusual_messages(&summaries),
             excluded: context.excluded_hosts(),
@@ -230,17 +193,17 @@ impl Probe for Verdict {
                     .answers
                     .iter()
                     .find(|check| check.question == question);
-                answer.map(|check| check.evidence.as_str()).into()
+                answer.map(|check| check.evidence)
             });
         let report = Report::passes(format!(
             "{decision}: {reason}{}",
             context.excluded_hosts_note()
         ));
-        let unread = unread_hosts(context, self.earlier.as_deref());
+        let unread = unread_hosts(context, self.earlier.as_ref());
         let elsewhere = logs_elsewhere(&judged, &evidence, &unread);
-        let outputs = Outputs {
-            decision,
-            contrary: none_one_or_several(judged.conflicting_hosts().len()),
+        let outputs = VerdictOutputs {
+            decision: (&judged.decision).into(),
+            contrary: Some(none_one_or_several(judged.conflicting_hosts().len())),
             initialize: judged.decision == LogDecision::Reinitialize,
             reason: reason.to_owned(),
             host: host.unwrap_or_default().to_owned(),
@@ -248,25 +211,22 @@ impl Probe for Verdict {
             only_copy: host.filter(|_| is_survivor).map(str::to_owned),
             path: host
                 .and_then(|host| replica_path(context, &self.replicas, host))
-                .unwrap_or_default()
-                .to_owned(),
+                .unwrap_or_default(),
             headline: judged.headline(),
-            diagnosis: json!(describe_situation(&judged, elsewhere.is_some())),
+            diagnosis: describe_situation(&judged, elsewhere.is_some()),
             way_back: judged.describe_recovery() + &phrase(". ", &elsewhere, ""),
             elsewhere: phrase("", &elsewhere, "."),
             way: if is_survivor {
                 "recover the log"
             } else {
                 "restore a backup"
-            },
-            unnamed: match evidence.unlisted_replicas() {
-                0 => "none".to_owned(),
-                count => count.to_string(),
-            },
-            copy_loses: json!(judged.describe_copy_loss()),
-            if_left: json!(judged.describe_abort()),
+            }
+            .to_owned(),
+            unnamed: Some(Digits(evidence.unlisted_replicas() as u64)).filter(|count| count.0 > 0),
+            copy_loses: judged.describe_copy_loss(),
+            if_left: judged.describe_abort().to_owned(),
             because: reason.split(". ").next().unwrap_or_default().to_owned(),
-            replicas: json!(judged.replicas),
+            replicas: judged.replicas.iter().map(row).collect(),
             seen: describe_evidence(&judged.answers),
             flapping,
             messages,
@@ -278,10 +238,10 @@ impl Probe for Verdict {
                 .contradicted_answers()
                 .map(describe_contradiction)
                 .joined("; "),
-            copy_first: json!(judged.copy_first),
-            verdict: json!(judged),
+            copy_first: judged.copy_first.clone(),
+            verdict: Some(judged.clone()),
             page: details.clone(),
-            ends: end_outputs(context, &self.replicas)?,
+            ends: end_outputs(context, &self.replicas),
         };
         let outputs = outputs.led_by(frameworks.orphans.filter(|_| !self.stopped), &judged);
         Ok(report.with_details(details).with_outputs(outputs.into()))
@@ -302,22 +262,17 @@ fn describe_in_detail(judged: &verdict::LogVerdict, is_survivor: bool) -> Vec<St
     details
 }
 
-impl Outputs {
+impl VerdictOutputs {
     /// An intact log is no good news if it lacks the running tasks.
     fn led_by(mut self, orphans: Option<Orphans>, judged: &verdict::LogVerdict) -> Self {
         let Some(orphans) = orphans else { return self };
         if judged.decision == LogDecision::Healthy {
-            self.diagnosis = orphans.headline().into();
+            self.diagnosis = orphans.headline();
             self.headline = format!("the log is intact, but {}", orphans.headline());
             orphans.cause().clone_into(&mut self.because);
             "an intact log".clone_into(&mut self.seen);
         } else {
-            self.diagnosis = format!(
-                "{}. {}",
-                orphans.headline(),
-                self.diagnosis.as_str().unwrap_or_default()
-            )
-            .into();
+            self.diagnosis = format!("{}. {}", orphans.headline(), self.diagnosis);
         }
         self.seen = format!("{}. {}", self.seen, orphans.fate().trim_end_matches('.'));
         self
@@ -371,13 +326,16 @@ fn describe_situation(judged: &verdict::LogVerdict, may_be_elsewhere: bool) -> S
 }
 
 /// The excluded hosts that may have entries: all but those that an earlier verdict found empty.
-pub(super) fn unread_hosts(context: &Context<'_>, earlier: Option<&str>) -> Vec<String> {
-    let earlier = earlier.and_then(|register| context.first_result(register));
-    let useless = earlier
-        .filter(|found| found["decision"] == "survivor")
-        .and_then(|found| found["useless"].as_array());
+pub(super) fn unread_hosts(context: &Context<'_>, earlier: Option<&String>) -> Vec<String> {
     let mut hosts = context.excluded_hosts();
-    hosts.retain(|host| !useless.is_some_and(|useless| useless.contains(&json!(host))));
+    if let Some(VerdictOutputs {
+        decision: Decision::Survivor,
+        useless,
+        ..
+    }) = context.optional_result(earlier)
+    {
+        hosts.retain(|host| !useless.contains(host));
+    }
     hosts
 }
 
@@ -434,8 +392,8 @@ fn describe_evidence(answers: &[AnswerCheck]) -> String {
 /// Returns how many tasks the Mesos master listed, if it answered.
 pub(super) fn running_task_count(context: &Context<'_>, register: Option<&str>) -> Option<u64> {
     context
-        .results(register?)
-        .find_map(|(_, outputs)| outputs["tasks"].as_u64().or(outputs["at_least"].as_u64()))
+        .results::<MasterOutputs>(register?)
+        .find_map(|(_, outputs)| outputs.tasks.or(outputs.at_least))
 }
 
 /// Warns that a log without tasks could not be compared with the running ones.
@@ -444,7 +402,12 @@ fn unverified_empty_log(
     running: Option<&str>,
     evidence: &VerdictInput,
 ) -> Option<String> {
-    if context.first_result(running?)?["tasks"].is_u64() || evidence.running_tasks > Some(0) {
+    if context
+        .first_result::<MasterOutputs>(running?)?
+        .tasks
+        .is_some()
+        || evidence.running_tasks > Some(0)
+    {
         return None;
     }
     let empty = evidence.replicas.iter().find(|replica| {
@@ -460,11 +423,20 @@ fn unverified_empty_log(
     ))
 }
 
-fn none_one_or_several(number: usize) -> &'static str {
+fn none_one_or_several(number: usize) -> Contrary {
     match number {
-        0 => "none",
-        1 => "one",
-        _ => "several",
+        0 => Contrary::None,
+        1 => Contrary::One,
+        _ => Contrary::Several,
+    }
+}
+
+fn row(replica: &verdict::ReplicaVerdict) -> JudgedReplica {
+    JudgedReplica {
+        host: replica.host.clone(),
+        log: replica.log.clone(),
+        holds: replica.holds.clone(),
+        fit: Some(replica.fit),
     }
 }
 
@@ -473,9 +445,8 @@ pub(super) fn known_lost_positions(
     context: &Context<'_>,
     brought_back: Option<&str>,
 ) -> Vec<PositionSpan> {
-    let result = brought_back.and_then(|register| context.first_result(register));
     let judged =
-        result.and_then(|outputs| verdict::LogVerdict::deserialize(outputs.get("verdict")?).ok());
+        brought_back.and_then(|register| context.first_result::<VerdictOutputs>(register)?.verdict);
     judged.map(|judged| judged.lacks).unwrap_or_default()
 }
 

@@ -27,7 +27,7 @@ type Ids = BTreeSet<(IdOf, String)>;
 
 impl AnswersFile {
     /// Returns the answers as they count for a session.
-    pub(super) fn for_session(&self, state: &State) -> Cow<'_, Self> {
+    pub fn for_session(&self, state: &State) -> Cow<'_, Self> {
         let (runbook, named) = (state.runbook(), self.named_ids());
         let own = ids_in(runbook);
         let mut by_key = runbook

@@ -286,7 +286,7 @@ pub fn correction_hint(state: &State, step: &StepId) -> Option<String> {
         let help = context
             .render_if_known(input.help.as_ref())
             .unwrap_or_default();
-        let path = context.evidence_table(input)?.get("path")?.as_str()?;
+        let path = &context.evidence_table(input)?.path;
         let rows =
             table_lines(path).unwrap_or_else(|error| format!("{path} cannot be read: {error}\n"));
         return Some(format!(

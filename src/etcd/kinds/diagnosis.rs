@@ -1,17 +1,15 @@
 //! `etcd_diagnosis`: compares the members, and says what the cluster needs.
 
-use serde::Deserialize as _;
-
 use crate::{
+    SourcesOutputs,
     member_host::{VARS, visit_vars},
     observe,
-    unlisted::how_to_add,
+    unlisted::{UnlistedOutputs, how_to_add},
 };
 use actions::{declare::register_names, prelude::*};
 use etcd_formats::{
     diagnosis::{ComparedMembers, Course},
     member::{EtcdMemberFacts, MemberData, hosts_of},
-    unlisted::Unlisted,
 };
 
 fields! {
@@ -42,13 +40,32 @@ fields! {
     }
 }
 
+output_words! {
+    CourseWord for Course {
+        Nothing = "nothing",
+        Repair = "repair",
+        Replace = "replace",
+        Restore = "restore",
+        Undecided = "undecided",
+    }
+}
+
 outputs! {
-    struct Outputs {
-        course: &'static str,
+    pub struct MemberRow {
+        host: String,
+        state: String,
+        data: String,
+        fit: Option<bool> as OrUnknown,
+        revision: String,
+        keys: String,
+    }
+
+    pub struct DiagnosisOutputs {
+        course: Option<Course> as CourseWord,
         headline: String,
         advice: String,
-        instead: &'static str,
-        next_runbook: Option<&'static str>,
+        instead: String,
+        next_runbook: Option<String>,
         next_advice: Option<String>,
         quorum: bool,
         v2_keys: bool,
@@ -56,25 +73,25 @@ outputs! {
         hosts: usize,
         majority: usize,
         with_a_leader: usize,
-        with_their_data: usize,
+        with_their_data: Option<usize>,
         perhaps_with_data: usize,
         api_servers: usize,
         without: usize,
         without_on: String,
         suspect: Option<String>,
         best_on: Vec<String>,
-        most: String,
+        most: Option<Digits> as OrNone,
         size: u64,
         shrinks: Option<String>,
         warning: Option<String>,
-        rows: Vec<Value>,
-        facts: Value,
+        rows: Vec<MemberRow>,
+        facts: observe::MemberFacts as Flat,
     }
 }
 
 impl Spec for EtcdDiagnosis {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<DiagnosisOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -104,23 +121,17 @@ impl Probe for EtcdDiagnosis {
         if members.iter().all(|member| member.hash.is_none()) {
             observe::add_hashes(context, &mut members).await;
         }
-        let sources = self
-            .sources
-            .as_ref()
-            .and_then(|register| context.first_result(register));
+        let sources: SourcesOutputs = context
+            .optional_result(self.sources.as_ref())
+            .unwrap_or_default();
         let cluster = ComparedMembers::new(&members);
-        let mut diagnosis =
-            cluster.diagnose(sources.and_then(|outputs| outputs.get("ahead")?.as_str()));
-        if let Some(snapshot) = sources.and_then(|outputs| outputs.get("perhaps_ahead")?.as_str()) {
+        let mut diagnosis = cluster.diagnose(sources.ahead.as_deref());
+        if let Some(snapshot) = sources.perhaps_ahead.as_deref() {
             diagnosis.doubt(snapshot);
         }
         diagnosis.mind_v2_keys(&members);
-        let unlisted = self
-            .unlisted
-            .as_ref()
-            .and_then(|register| {
-                Unlisted::deserialize(context.first_result(register)?.get("unlisted")?).ok()
-            })
+        let UnlistedOutputs { unlisted, .. } = context
+            .optional_result(self.unlisted.as_ref())
             .unwrap_or_default();
         unlisted.correct(
             &mut diagnosis,
@@ -137,7 +148,7 @@ impl Probe for EtcdDiagnosis {
         );
         let report = Report::passes(&headline).with_details(vec![advice.clone()]);
         let shrinks = shrink_warning(context, &self.among);
-        let unfit = sources.and_then(|outputs| outputs.get("unfit")?.as_str());
+        let unfit = sources.unfit.as_deref();
         let v2_keys = count(|member| member.has_v2_keys) > 0;
         let others = unlisted.describe().map(clean::line);
         let warning = [
@@ -149,16 +160,17 @@ impl Probe for EtcdDiagnosis {
         .into_iter()
         .flatten()
         .joined(" ");
-        let outputs = Outputs {
-            course: diagnosis.course.as_str(),
+        let outputs = DiagnosisOutputs {
+            course: Some(diagnosis.course),
             instead: match diagnosis.course {
                 Course::Repair | Course::Undecided => "changes nothing; you repair it by hand",
                 Course::Nothing => "if nothing was deleted by mistake",
                 Course::Replace | Course::Restore => "changes nothing",
-            },
+            }
+            .to_owned(),
             next_runbook: match diagnosis.course {
-                Course::Replace => Some("etcd-replace-member"),
-                Course::Restore | Course::Undecided => Some("etcd-restore"),
+                Course::Replace => Some("etcd-replace-member".to_owned()),
+                Course::Restore | Course::Undecided => Some("etcd-restore".to_owned()),
                 Course::Nothing | Course::Repair => None,
             },
             next_advice: match diagnosis.course {
@@ -177,7 +189,7 @@ impl Probe for EtcdDiagnosis {
             hosts: members.len(),
             majority: members.len() / 2 + 1,
             with_a_leader: count(EtcdMemberFacts::has_leader),
-            with_their_data: count(|member| member.data == MemberData::Yes),
+            with_their_data: Some(count(|member| member.data == MemberData::Yes)),
             perhaps_with_data: count(|member| !member.data.is_gone() || member.revision > Some(1))
                 .saturating_sub(context.excluded_hosts().len()),
             api_servers: count(|member| member.has_api_server),
@@ -197,8 +209,7 @@ impl Probe for EtcdDiagnosis {
                 .iter()
                 .filter_map(|member| member.revision)
                 .max()
-                .iter()
-                .joined_or("", "none"),
+                .map(Digits),
             size: members
                 .iter()
                 .map(|member| member.megabytes)
@@ -213,21 +224,24 @@ impl Probe for EtcdDiagnosis {
     }
 }
 
-fn row(cluster: &ComparedMembers<'_>, member: &EtcdMemberFacts) -> Value {
+fn row(cluster: &ComparedMembers<'_>, member: &EtcdMemberFacts) -> MemberRow {
     let data = if member.data == MemberData::Yes && cluster.is_odd(member) {
         "DIFFERS"
     } else {
         member.data.as_str()
     };
     let fit = match member.data {
-        MemberData::Unknown => "unknown",
-        has => yes_no(has == MemberData::Yes && !cluster.is_odd(member)),
+        MemberData::Unknown => None,
+        has => Some(has == MemberData::Yes && !cluster.is_odd(member)),
     };
-    json!({
-        "host": member.host, "state": member.describe_state(), "data": data,
-        "fit": fit,
-        "revision": member.figure(member.revision), "keys": member.figure(member.keys),
-    })
+    MemberRow {
+        host: member.host.clone(),
+        state: member.describe_state().to_owned(),
+        data: data.to_owned(),
+        fit,
+        revision: member.figure(member.revision),
+        keys: member.figure(member.keys),
+    }
 }
 
 pub fn shrink_warning(context: &Context<'_>, group: &str) -> Option<String> {

@@ -7,6 +7,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tokio::{io::AsyncReadExt as _, time::Instant};
 
 use crate::member_host::MemberHost;

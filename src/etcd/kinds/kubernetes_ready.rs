@@ -14,6 +14,13 @@ fields! {
     pub struct KubernetesReady {}
 }
 
+outputs! {
+    pub(crate) struct Readiness {
+        ready: Option<bool> as OrUnknown,
+        seen: String,
+    }
+}
+
 impl Spec for KubernetesReady {
     fn describe(&self) -> String {
         "GET /readyz of the host's Kubernetes API server".to_owned()
@@ -49,12 +56,18 @@ pub async fn wait_for_one(context: &Context<'_>, group: &str) -> Report {
                 sleep(Duration::from_secs(1)).await;
                 continue;
             }
-            (None, None) => ("unknown", answers.first()),
-            (None, failed) => ("no", failed),
-            (ready, _) => ("yes", ready),
+            (None, None) => (None, answers.first()),
+            (None, failed) => (Some(false), failed),
+            (ready, _) => (Some(true), ready),
         };
         let seen = answer.map_or("no API server was found", |(_, seen)| seen);
-        return Report::passes(seen).with_outputs(json!({ "ready": ready, "seen": seen }));
+        return Report::passes(seen).with_outputs(
+            Readiness {
+                ready,
+                seen: seen.to_owned(),
+            }
+            .into(),
+        );
     }
 }
 

@@ -7,6 +7,7 @@ mod etcdctl;
 mod files;
 mod kubernetes_ready;
 mod limits;
+mod loss;
 mod member;
 mod member_host;
 mod observe;
@@ -18,10 +19,11 @@ mod sources;
 mod survey;
 mod unlisted;
 
+pub use diagnosis::DiagnosisOutputs;
 pub use files::serve_helper_request;
 pub use observe::{facts_output, observe_all, recorded as recorded_members};
 pub use plan::Choice;
-pub use sources::report as compare_sources;
+pub use sources::{SourceEntry, SourcesOutputs, report as compare_sources};
 pub use survey::SourceSurvey;
 
 actions::kinds! {

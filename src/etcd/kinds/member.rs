@@ -40,13 +40,23 @@ fields! {
     }
 }
 
+output_words! {
+    DataWord for MemberData {
+        Yes = "yes",
+        None = "none",
+        Damaged = "damaged",
+        Corrupt = "corrupt",
+        Unknown = "unknown",
+    }
+}
+
 outputs! {
     struct Outputs {
-        state: &'static str,
+        state: String,
         leader: bool,
         well: bool,
         gone: bool,
-        data: &'static str,
+        data: Option<MemberData> as DataWord,
         revision: String,
         keys: String,
         version: String,
@@ -54,17 +64,17 @@ outputs! {
         size: String,
         seen: String,
         in_image: bool,
-        facts: Value,
+        facts: observe::MemberFacts as Flat,
     }
 }
 
 impl Spec for EtcdMember {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(if matches!(self, Self::CanStart {}) {
-            Vec::new()
+    fn outputs(&self) -> OutputType {
+        if matches!(self, Self::CanStart {}) {
+            OutputType::NONE
         } else {
-            Outputs::names()
-        })
+            OutputType::of::<Outputs>()
+        }
     }
 
     fn describe(&self) -> String {
@@ -154,11 +164,11 @@ impl Probe for EtcdMember {
             ComparedMembers::new(alone).quorum()
         };
         let outputs = Outputs {
-            state: member.describe_state(),
+            state: member.describe_state().to_owned(),
             leader: member.has_leader(),
             well: member.has_leader() && member.data != MemberData::Corrupt,
             gone: member.data.is_gone(),
-            data: member.data.as_str(),
+            data: Some(member.data),
             revision: member.figure(member.revision),
             keys: member.figure(member.keys),
             version: member.version.as_deref().unwrap_or("unknown").to_owned(),

@@ -354,12 +354,13 @@ pub async fn add_hashes(context: &Context<'_>, members: &mut [EtcdMemberFacts]) 
 
 /// Returns the facts in a register of `etcd_member` or `etcd_diagnosis`, for each host of the group.
 pub fn recorded(context: &Context<'_>, register: &str, group: &str) -> Vec<EtcdMemberFacts> {
+    let all: Vec<_> = context.results::<MemberFacts>(register).collect();
     let of_host = |host: &HostName| {
-        let facts = context
-            .results(register)
-            .find_map(|(_, outputs)| outputs.get("facts")?.get(host.as_str()));
         let unknown = EtcdMemberFacts::unknown(host.as_str());
-        match facts.and_then(|facts| serde_json::from_value::<EtcdMemberFacts>(facts.clone()).ok())
+        match all
+            .iter()
+            .find_map(|(_, found)| found.facts.get(host.as_str()))
+            .cloned()
         {
             // Clients have seen its revision.
             Some(member) if context.is_excluded(host) => EtcdMemberFacts {
@@ -373,9 +374,17 @@ pub fn recorded(context: &Context<'_>, register: &str, group: &str) -> Vec<EtcdM
 }
 
 /// The output that [`recorded`] reads.
-pub fn facts_output(members: &[EtcdMemberFacts]) -> Value {
-    members
-        .iter()
-        .map(|member| (member.host.clone(), json!(member)))
-        .collect()
+pub fn facts_output(members: &[EtcdMemberFacts]) -> MemberFacts {
+    MemberFacts {
+        facts: members
+            .iter()
+            .map(|member| (member.host.clone(), member.clone()))
+            .collect(),
+    }
+}
+
+outputs! {
+    pub struct MemberFacts {
+        facts: std::collections::BTreeMap<String, EtcdMemberFacts> as Serde,
+    }
 }

@@ -2,22 +2,20 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use serde::{Deserialize, Serialize};
-
 use crate::{
     SourceSurvey,
     member_host::{MemberHost, VARS},
     observe::inventory_members,
     ranking::{JudgedSource, SourceRanking},
-    sources::entry_id,
+    sources::{SourcesOutputs, entry_id},
 };
 use actions::prelude::*;
 use etcd_formats::{
     database::{Database, ReadError},
-    diff::KeyChange,
     member::ListedMember,
     origin::Origin,
 };
+use session::plans::AgreedLosses;
 
 /// The outage waits this long for an excluded host.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -62,13 +60,12 @@ fields! {
 }
 
 impl Spec for EtcdPlan {
-    fn outputs(&self) -> Option<Vec<String>> {
-        let names: &[&str] = match self {
-            Self::Choose { .. } => &["file_on"],
-            Self::Returned { .. } => &["back", "newer"],
-            Self::NoNewHost { .. } | Self::NothingNewer { .. } => &[],
-        };
-        Some(names.iter().map(ToString::to_string).collect())
+    fn outputs(&self) -> OutputType {
+        match self {
+            Self::Choose { .. } => OutputType::of::<Chosen>(),
+            Self::Returned { .. } => OutputType::of::<Returned>(),
+            Self::NoNewHost { .. } | Self::NothingNewer { .. } => OutputType::NONE,
+        }
     }
 
     fn describe(&self) -> String {
@@ -113,27 +110,21 @@ impl Probe for EtcdPlan {
                 .filter(|host| context.is_excluded(host))
                 .collect::<Vec<_>>()
         };
-        let list = |register: &str, name: &str| {
-            context
-                .first_result(register)
-                .and_then(|outputs| outputs.get(name)?.as_array())
-                .into_iter()
-                .flatten()
-        };
         match self {
             Self::Choose { sources, file } => {
-                let mut choices = list(sources, "files")
-                    .filter_map(|entry| Choice::deserialize(entry.get("choice")?).ok());
-                Ok(
-                    match choices.find(|one| [&one.id, &one.name].contains(&&file.0)) {
-                        Some(one) => {
-                            Report::passes(format!("restore {}: you lose {}", one.name, one.loss))
-                                .with_outputs(json!(one))
-                        }
-                        None => Report::passes("none yet: you choose after the stop")
-                            .with_outputs(json!({})),
-                    },
-                )
+                let files = context
+                    .first_result::<SourcesOutputs>(sources)
+                    .unwrap_or_default()
+                    .files;
+                let choice = files
+                    .into_iter()
+                    .filter_map(|entry| entry.choice)
+                    .find(|one| [&one.id, &one.name].contains(&&file.0));
+                let seen = choice.as_ref().map_or_else(
+                    || "none yet: you choose after the stop".to_owned(),
+                    |one| format!("restore {}: you lose {}", one.name, one.loss),
+                );
+                Ok(Report::passes(seen).with_outputs(Chosen { choice }.into()))
             }
             Self::Returned {
                 back,
@@ -158,8 +149,9 @@ impl Probe for EtcdPlan {
                 let restored: u64 = parse_number(revision.as_str(), "revision")?;
                 let mut unread = context.excluded_hosts();
                 unread.retain(|host| {
-                    context.first_result(since).is_some()
-                        && list(since, "back").all(|known| known != host)
+                    context
+                        .first_result::<Returned>(since)
+                        .is_some_and(|then| !then.back.contains(&host.as_str().into()))
                 });
                 for host in unread {
                     if revision_on(context, &host.as_str().into(), installation.as_str())
@@ -174,9 +166,10 @@ impl Probe for EtcdPlan {
                 Ok(Report::passes("no excluded host answers with newer data"))
             }
             Self::NoNewHost { back, since } => {
+                let then: Returned = context.first_result(since).unwrap_or_default();
                 let new = returned(back)
                     .into_iter()
-                    .find(|host| list(since, "back").all(|known| known != host.as_str()));
+                    .find(|host| !then.back.contains(host));
                 Ok(new.map_or_else(
                     || Report::passes("nothing is new"),
                     |host| Report::fails(format!("{host} is back, so its data can be read")),
@@ -232,33 +225,51 @@ impl EtcdPlan {
             Err(why) => Some(format!("{host} is back, and its data is unknown: {why}")),
         });
         let newer = clean::line(found.joined(". "));
-        let back: Vec<_> = hosts.iter().map(|(host, _)| host).collect();
-        if newer.is_empty() {
-            Report::passes("no host is back with newer data").with_outputs(json!({ "back": back }))
-        } else {
-            Report::passes(&newer).with_outputs(json!({ "back": back, "newer": newer }))
-        }
+        let back = hosts.iter().map(|(host, _)| host.clone()).collect();
+        let newer = (!newer.is_empty()).then_some(newer);
+        Report::passes(
+            newer
+                .as_deref()
+                .unwrap_or("no host is back with newer data"),
+        )
+        .with_outputs(Returned { back, newer }.into())
     }
 }
 
-/// An entry of the list, with what decides whether it has to be chosen again.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Choice {
-    pub id: String,
-    pub is_best: bool,
-    pub file_on: Vec<String>,
-    name: String,
-    /// The digest of a snapshot. The data of a member changes until the stop.
-    snapshot: Option<String>,
-    revision: u64,
-    loss: String,
-    /// The number of objects or keys that it removes or sets back.
-    lost: Option<usize>,
+/// The list can have hundreds of entries, and the journal keeps this many lost keys of each.
+const NAMES_MAX: usize = 20;
+
+outputs! {
+    /// An entry of the list, with what decides whether it has to be chosen again.
+    pub struct Choice {
+        id: String,
+        is_best: bool as Flag,
+        file_on: Vec<String>,
+        name: String,
+        /// The digest of a snapshot. The data of a member changes until the stop.
+        snapshot: Option<String> as OrNull,
+        revision: u64,
+        loss: String,
+        /// The number of objects or keys that it removes or sets back.
+        lost: Option<usize> as OrNull,
+        /// Their names. Release 0.5.0 has recorded only the number.
+        loses: Option<AgreedLosses>,
+    }
+
+    struct Chosen {
+        /// `None` if the choice comes after the stop.
+        choice: Option<Choice> as Flat,
+    }
+
+    struct Returned {
+        back: Vec<HostName>,
+        newer: Option<String>,
+    }
 }
 
 impl Choice {
     pub fn recorded(context: &Context<'_>, register: &str) -> Option<Self> {
-        Self::deserialize(context.first_result(register)?).ok()
+        context.first_result::<Chosen>(register)?.choice
     }
 
     pub(crate) fn all(ranking: &SourceRanking<'_>) -> Vec<Self> {
@@ -268,7 +279,7 @@ impl Choice {
                 .then(|| one.source.database.sha256.clone())
         };
         let choice = |(rank, one): (usize, &JudgedSource<'_>)| {
-            let (source, snapshot) = (one.source, digest(one));
+            let (source, snapshot, lost) = (one.source, digest(one), one.lost_keys());
             // The diagnosis names the members with the newest data.
             let copies = ranking
                 .sources
@@ -285,20 +296,30 @@ impl Choice {
                 name: source.name.clone(),
                 snapshot,
                 revision: source.database.revision,
-                loss: one.loss.clone(),
-                lost: one.differences.as_ref().map(|all| {
-                    all.notable(KeyChange::Created)
-                        .chain(all.notable(KeyChange::Changed))
-                        .count()
-                }),
+                loss: one.describe_loss(),
+                lost: lost
+                    .as_ref()
+                    .map(|names| names.values().sum::<u64>() as usize),
+                loses: lost.map(|names| AgreedLosses::new(&names, NAMES_MAX)),
             }
         };
         ranking.sources.iter().enumerate().map(choice).collect()
     }
 
     /// Returns the entry to go on with, and why the engineer has to be asked again, if so.
-    pub(crate) fn revisit<'a>(&self, now: &'a [Self]) -> (Option<&'a Self>, Option<String>) {
+    pub(crate) fn revisit<'a>(
+        &self,
+        now: &'a [Self],
+        ranking: &SourceRanking<'_>,
+    ) -> (Option<&'a Self>, Option<String>) {
         let same = now.iter().find(|one| one.snapshot == self.snapshot);
+        let new_loss = || {
+            let (_, judged) = now
+                .iter()
+                .zip(&ranking.sources)
+                .find(|(one, _)| one.snapshot == self.snapshot)?;
+            self.loses.as_ref()?.exceeded_by(&judged.lost_keys()?)
+        };
         let (next, why) = match (same, now.iter().find(|one| one.is_best)) {
             (None, _) => (None, "It is gone, or can no longer be read".to_owned()),
             (Some(same), Some(best)) if self.is_best && !same.is_best => {
@@ -316,6 +337,7 @@ impl Choice {
                 Some(same),
                 "It loses more than was known before the stop".to_owned(),
             ),
+            _ if let Some(loss) = new_loss() => (same, clean::line(format!("It now loses {loss}"))),
             _ => return (same, None),
         };
         (next, Some(format!("You chose {}. {why}.", self.name)))

@@ -2,13 +2,14 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
+use crate::loss::{Extent, SourceLoss};
 use session::plans::{Plan, Soundness, recommend};
 use text::words::grouped;
 
 use etcd_formats::{
     database::Database,
     diagnosis::ComparedMembers,
-    diff::{KeyChange, KeyDifferences},
+    diff::KeyDifferences,
     limits,
     member::{EtcdMemberFacts, ListedMember, MemberData, hosts_of},
     origin::Origin,
@@ -72,8 +73,7 @@ pub struct JudgedSource<'a> {
     pub differences: Option<KeyDifferences>,
     /// The number of revisions that it lacks, if that is known.
     pub lacks: Option<u64>,
-    /// Completes "You lose …".
-    pub loss: String,
+    pub(crate) loss: SourceLoss<'a>,
     /// The value for `--bump-revision`.
     pub bump: u64,
     /// False if a person has to choose it.
@@ -205,7 +205,7 @@ pub fn rank<'a>(
         }
         if let Some(found) = &cluster.disagreement {
             judged.lacks = None;
-            judged.loss += "; and what only the other side of the cluster has";
+            judged.loss.has_other_side = true;
             judged.may_be_default &= !is_undecided;
             judged
                 .warnings
@@ -270,7 +270,7 @@ fn add_v2_loss(judged: &mut [JudgedSource<'_>], members: &[EtcdMemberFacts]) -> 
     }
     let was_default = judged.first().is_some_and(|first| first.may_be_default);
     for one in judged {
-        one.loss = format!("ALL v2 KEYS; of the v3 keys, {}", one.loss);
+        one.loss.has_v2_keys = true;
         one.warnings.insert(
             0,
             "It lacks all v2 keys. `firstlight manual etcd` says how to keep them".to_owned(),
@@ -383,13 +383,8 @@ fn why_first_is_not_best(judged: &[JudgedSource<'_>], given_up: Option<u64>) -> 
     ))
 }
 
-impl Baseline<'_> {
-    fn judge<'a>(
-        &self,
-        source: &'a RestoreSource,
-        origin: Origin,
-        highest: u64,
-    ) -> JudgedSource<'a> {
+impl<'a> Baseline<'a> {
+    fn judge(&self, source: &'a RestoreSource, origin: Origin, highest: u64) -> JudgedSource<'a> {
         let database = &*source.database;
         // The newest snapshot says nothing about what came after itself.
         let reference = self.current.or(self
@@ -430,26 +425,16 @@ impl Baseline<'_> {
         if !source.has_keys {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
-        let loss = match (reference, &differences) {
-            _ if origin == Origin::OtherMembers && self.current.is_none() => format!(
-                "every change after revision {}; and the snapshot may be of another cluster",
-                database.revision
-            ),
-            _ if origin >= Origin::OtherMembers => {
-                "ALL DATA of this cluster, if the snapshot is of another one".to_owned()
-            }
-            (Some(reference), Some(differences)) => {
-                self.describe_loss(differences, reference, is_complete)
-            }
-            _ => format!(
-                "every change after revision {}{}; it is unknown what they were",
-                database.revision,
-                source
-                    .written_ms
-                    .filter(|_| source.is_snapshot())
-                    .map(|ms| format!(" (file of {})", text::words::utc_time(ms)))
-                    .unwrap_or_default()
-            ),
+        let extent = match (reference, self.newer_snapshot) {
+            _ if origin == Origin::OtherMembers && self.current.is_none() => Extent::PerhapsForeign,
+            _ if origin >= Origin::OtherMembers => Extent::PerhapsEverything,
+            (None, _) => Extent::Uncompared,
+            (Some(reference), _) if is_complete => Extent::Complete {
+                reference,
+                uncompared: self.uncompared.clone(),
+            },
+            (_, Some(newer)) => Extent::UpToSnapshot(newer),
+            (Some(reference), None) => Extent::UpToRevision(reference.database.revision),
         };
         let soundness = match origin {
             Origin::Own => Soundness::Sound,
@@ -470,51 +455,16 @@ impl Baseline<'_> {
                 .had
                 .filter(|_| is_complete && is_our_past)
                 .map(|had| had.saturating_sub(database.revision)),
-            loss,
+            loss: SourceLoss {
+                extent,
+                has_other_side: false,
+                has_v2_keys: false,
+            },
             bump: highest
                 .max(database.revision)
                 .saturating_sub(database.last_change)
                 + REVISION_MARGIN,
             may_be_default: soundness != Soundness::Unsound,
-        }
-    }
-
-    fn describe_loss(
-        &self,
-        differences: &KeyDifferences,
-        reference: &RestoreSource,
-        is_complete: bool,
-    ) -> String {
-        let changed = differences
-            .describe(KeyChange::Changed)
-            .map(|keys| format!("the changes to {keys}"));
-        let mut parts: Vec<String> = differences
-            .describe(KeyChange::Created)
-            .into_iter()
-            .chain(changed)
-            .collect();
-        if parts.is_empty() && differences.routine_count() > 0 {
-            parts.push("changes to events, leases and what controllers create again".to_owned());
-        }
-        if !is_complete {
-            parts.push(match self.newer_snapshot {
-                Some(newer) => format!(
-                    "all that happened after this file; what came after {} is unknown",
-                    newer.name
-                ),
-                None => format!(
-                    "perhaps writes after revision {}, which were not read",
-                    reference.database.revision
-                ),
-            });
-        } else if parts.is_empty() {
-            parts.push(format!("nothing that {} has", reference.host));
-        }
-        let loss = parts.join(" and ");
-        if self.uncompared.is_empty() || !is_complete {
-            loss
-        } else {
-            format!("{loss} ({} could not be compared)", self.uncompared)
         }
     }
 }

@@ -49,6 +49,37 @@ fields! {
     }
 }
 
+output_words! {
+    enum ListPlace {
+        File = "file",
+        Manifest = "manifest",
+        Configuration = "configuration",
+        Elsewhere = "elsewhere",
+    }
+}
+
+outputs! {
+    struct Settings {
+        member: String,
+        client: String,
+        file: String,
+        there: bool,
+        apart: bool,
+        old: Option<String> as OrNull,
+        old_log: bool,
+        list: Option<ListPlace> as OrNone,
+    }
+}
+
+outputs! {
+    struct Joining {
+        helper: String,
+        cluster: String,
+        learner: bool,
+        promote: bool,
+    }
+}
+
 impl Spec for EtcdReplace {
     fn looks_ahead(&self) -> bool {
         matches!(self, Self::Possible { .. })
@@ -59,15 +90,12 @@ impl Spec for EtcdReplace {
             .then(|| ChangeSpec::new("changes the members of etcd"))
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        let names: &[&str] = match self {
-            Self::Settings {} => &[
-                "member", "client", "file", "there", "apart", "old", "old_log", "list",
-            ],
-            Self::Possible { .. } => &["helper", "cluster", "learner", "promote"],
-            _ => &[],
-        };
-        Some(names.iter().map(ToString::to_string).collect())
+    fn outputs(&self) -> OutputType {
+        match self {
+            Self::Settings {} => OutputType::of::<Settings>(),
+            Self::Possible { .. } => OutputType::of::<Joining>(),
+            _ => OutputType::NONE,
+        }
     }
 
     fn describe(&self) -> String {
@@ -105,16 +133,22 @@ impl ActionImpl for EtcdReplace {
                         "{named} does not exist: create it, or correct settings_file in the inventory"
                     )));
                 }
-                Ok(Report::passes(host.var("member")).with_outputs(json!({
-                    "member": host.var("member"),
-                    "client": host.var("client"),
-                    "file": printed.get("path").unwrap_or_default(),
-                    "there": yes_no(printed.has("there")),
-                    "apart": yes_no(printed.has("apart")),
-                    "old": printed.get("old"),
-                    "old_log": yes_no(printed.has("old-log")),
-                    "list": printed.get("list").unwrap_or(if named.is_empty() { "none" } else { "elsewhere" }),
-                })))
+                Ok(Report::passes(host.var("member")).with_outputs(
+                    Settings {
+                        member: host.var("member"),
+                        client: host.var("client"),
+                        file: printed.get("path").unwrap_or_default().to_owned(),
+                        there: printed.has("there"),
+                        apart: printed.has("apart"),
+                        old: printed.get("old").map(str::to_owned),
+                        old_log: printed.has("old-log"),
+                        list: printed
+                            .get("list")
+                            .and_then(|word| ListPlace::from_json(&word.into()))
+                            .or((!named.is_empty()).then_some(ListPlace::Elsewhere)),
+                    }
+                    .into(),
+                ))
             }
             Self::Possible { among, host } => {
                 Ok(possible(context, among, &HostName(host.0.clone()))
@@ -205,9 +239,15 @@ async fn possible(context: &Context<'_>, group: &str, lost: &HostName) -> Result
         "the cluster keeps its quorum, with {}",
         text::words::count(plan.serving as u64, "other member")
     );
-    Ok(Report::passes(seen).with_outputs(json!({
-        "helper": facts.host, "cluster": plan.cluster, "learner": yes_no(plan.joins_as_learner), "promote": yes_no(plan.is_promoted),
-    })))
+    Ok(Report::passes(seen).with_outputs(
+        Joining {
+            helper: facts.host.clone(),
+            cluster: plan.cluster,
+            learner: plan.joins_as_learner,
+            promote: plan.is_promoted,
+        }
+        .into(),
+    ))
 }
 
 /// Firstlight cannot change a command line. That of a stopped member is unknown, so the helper's stands in for it.

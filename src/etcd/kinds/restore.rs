@@ -101,6 +101,38 @@ fields! {
     }
 }
 
+outputs! {
+    pub(crate) struct SavedData {
+        revision: Option<Digits> as OrNone,
+        found: String,
+        replayed: bool,
+        apart: bool,
+        old: Option<String> as OrNull,
+        old_log: bool,
+    }
+}
+
+outputs! {
+    struct NewMembers {
+        cluster: String,
+        members: usize,
+        copied_to: Vec<HostName>,
+        shrinks: Option<String> as OrEmpty,
+    }
+}
+
+outputs! {
+    struct Loaded {
+        marked: bool,
+    }
+}
+
+outputs! {
+    struct LostText {
+        lost: String,
+    }
+}
+
 impl Spec for EtcdRestore {
     fn looks_ahead(&self) -> bool {
         matches!(self, Self::Possible { .. })
@@ -138,16 +170,15 @@ impl Spec for EtcdRestore {
         }
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        let names: &[&str] = match self {
-            Self::SaveData { .. } => &["revision", "found", "replayed", "apart", "old", "old_log"],
-            Self::Members { .. } => &["cluster", "members", "shrinks", "copied_to"],
-            Self::Load { .. } => &["marked"],
-            Self::WaitForKubernetes { .. } => &["ready", "seen"],
-            Self::Lost { .. } => &["lost"],
-            _ => &[],
-        };
-        Some(names.iter().map(ToString::to_string).collect())
+    fn outputs(&self) -> OutputType {
+        match self {
+            Self::SaveData { .. } => OutputType::of::<SavedData>(),
+            Self::Members { .. } => OutputType::of::<NewMembers>(),
+            Self::Load { .. } => OutputType::of::<Loaded>(),
+            Self::WaitForKubernetes { .. } => OutputType::of::<kubernetes_ready::Readiness>(),
+            Self::Lost { .. } => OutputType::of::<LostText>(),
+            _ => OutputType::NONE,
+        }
     }
 
     fn describe(&self) -> String {
@@ -263,14 +294,24 @@ impl ActionImpl for EtcdRestore {
                     .iter()
                     .filter_map(|host| context.env.inventory.host_text(host, "member"))
                     .joined(",");
-                let outputs = json!({ "cluster": cluster, "members": hosts.len(), "copied_to": hosts, "shrinks": shrink_warning(context, among).unwrap_or_default() });
+                let outputs = NewMembers {
+                    cluster,
+                    members: hosts.len(),
+                    copied_to: hosts.clone(),
+                    shrinks: shrink_warning(context, among),
+                }
+                .into();
                 Ok(Report::passes(hosts.iter().joined(", ")).with_outputs(outputs))
             }
             Self::WaitForKubernetes { among } => {
                 Ok(kubernetes_ready::wait_for_one(context, among).await)
             }
-            Self::Lost { what } => Ok(Report::passes(format!("lost: {what}"))
-                .with_outputs(json!({ "lost": what.as_str() }))),
+            Self::Lost { what } => Ok(Report::passes(format!("lost: {what}")).with_outputs(
+                LostText {
+                    lost: what.0.clone(),
+                }
+                .into(),
+            )),
             _ => not_a_check(),
         }
     }
@@ -314,7 +355,7 @@ impl ActionImpl for EtcdRestore {
                     phrase(": ", printed.get("ran"), "")
                 );
                 Ok(Report::passes(clean::line(seen))
-                    .with_outputs(json!({ "marked": yes_no(is_raised) })))
+                    .with_outputs(Loaded { marked: is_raised }.into()))
             }
             Self::Write {} => write(&host).await,
             _ => not_an_action(),
@@ -432,14 +473,17 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
         }
         None => (None, "no data".to_owned()),
     };
-    Ok(Report::passes(clean::line(seen)).with_outputs(json!({
-        "revision": revision.iter().joined_or("", "none"),
-        "found": revision.iter().joined_or("", without_revision),
-        "replayed": yes_no(revision.is_some() && !printed.has("without-log")),
-        "apart": yes_no(printed.has("apart")),
-        "old": printed.get("old"),
-        "old_log": yes_no(printed.has("old-log")),
-    })))
+    Ok(Report::passes(clean::line(seen)).with_outputs(
+        SavedData {
+            revision: revision.map(Digits),
+            found: revision.iter().joined_or("", without_revision),
+            replayed: revision.is_some() && !printed.has("without-log"),
+            apart: printed.has("apart"),
+            old: printed.get("old").map(str::to_owned),
+            old_log: printed.has("old-log"),
+        }
+        .into(),
+    ))
 }
 
 async fn write(host: &MemberHost<'_>) -> ActionResult {

@@ -9,15 +9,20 @@ use crate::{
     survey::data_name,
 };
 use actions::{declare::register_names, prelude::*};
-use etcd_formats::{
-    diff::{KeyChange, KeyDifferences},
-    member::ListedMember,
-    origin::Origin,
-};
+use etcd_formats::{diff::KeyChange, member::ListedMember, origin::Origin};
 use text::words;
 
 /// The details have the other problems.
 const PROBLEMS_SHOWN: usize = 3;
+/// The members that the wizard shows below the selected entry.
+const DETAILS: [&str; 6] = [
+    "loss",
+    "you_get_back",
+    "host",
+    "revision",
+    "written",
+    "encryption_keys",
+];
 
 fields! {
     /// Reads the snapshots of all hosts, and compares each with the newest data of a member. It keeps no value of a key.
@@ -49,10 +54,71 @@ fields! {
     }
 }
 
+output_words! {
+    pub enum Content {
+        SurvivingData = "surviving data",
+        Snapshot = "snapshot",
+        SnapshotWithoutChecksum = "snapshot without checksum",
+    }
+
+    pub enum Owner {
+        Ours = "ours",
+        Foreign = "FOREIGN",
+    }
+}
+
 outputs! {
-    struct Outputs {
-        files: Vec<Value>,
-        later: Vec<Value>,
+    /// The wizard shows the first long texts below the selected entry.
+    pub struct SourceEntry {
+        file: String,
+        problems: Vec<String>,
+        fails_gate: Option<String> as OrNull,
+        bytes: u64,
+        installation: Option<String> as OrEmpty,
+        version: Option<String> as OrEmpty,
+        loss: String,
+        you_get_back: Option<String> as OrEmpty,
+        brings_back: Option<String> as OrUnknown,
+        removes: Option<String> as OrUnknown,
+        sets_back: Option<String> as OrUnknown,
+        origin: Option<Owner> as OrUnknown,
+        host: String,
+        revision: u64,
+        keys: Option<Digits> as OrUnknown,
+        encryption_keys: Option<String> as OrEmpty,
+        age: Option<String> as OrEmpty,
+        written: Option<String> as OrEmpty,
+        lacks: Option<Digits> as OrUnknown,
+        what: Option<Content>,
+        id: String,
+        advised: bool as Flag,
+        changes_nothing: bool as Flag,
+        choice: Option<Choice>,
+        path: String,
+        sha256: String,
+        detail_members: Vec<String>,
+        name: String,
+        rank: usize,
+        never_first: bool as Flag,
+        last_resort: bool as Flag,
+        restore: RestoreValues,
+    }
+
+    pub struct RestoreValues {
+        bump: u64,
+        title: String,
+        result: String,
+        note: String,
+    }
+
+    pub struct LaterEntry {
+        id: String,
+        name: Option<String> as OrNull,
+    }
+
+    pub struct SourcesOutputs {
+        files: Vec<SourceEntry>,
+        later: Vec<LaterEntry>,
         unfit: Option<String>,
         some: bool,
         can_choose: bool,
@@ -61,15 +127,15 @@ outputs! {
         stands: bool,
         differs: Option<String>,
         highest: u64,
-        members: Vec<ListedMember>,
+        members: Vec<ListedMember> as Serde,
         ahead: Option<String>,
         perhaps_ahead: Option<String>,
     }
 }
 
 impl Spec for EtcdSources {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<SourcesOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -154,12 +220,15 @@ impl Probe for EtcdSources {
 }
 
 /// The entries that the members' data adds once it is saved. A name that the list already has is not repeated.
-fn later_entries(context: &Context<'_>, survey: &SourceSurvey) -> Result<Vec<Value>, String> {
+fn later_entries(context: &Context<'_>, survey: &SourceSurvey) -> Result<Vec<LaterEntry>, String> {
     let hosts = survey.hosts_with_data().map(|host| {
         let path = MemberHost::named(context, &host.into())?.saved_path();
         let name = data_name(host);
         let is_listed = survey.sources.iter().any(|source| source.name == name);
-        Ok(json!({ "id": entry_id(host, &path), "name": (!is_listed).then_some(name) }))
+        Ok(LaterEntry {
+            id: entry_id(host, &path),
+            name: (!is_listed).then_some(name),
+        })
     });
     hosts.collect()
 }
@@ -168,7 +237,7 @@ pub fn entry_id(host: &str, path: &str) -> String {
     format!("{host}:{path}")
 }
 
-pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>) -> Report {
+pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Choice>) -> Report {
     let mut ranking = survey.ranking();
     if let Some(((at, problem), first)) = survey.packed.as_ref().zip(ranking.sources.first_mut())
         && first.may_be_default
@@ -181,7 +250,8 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
     }
     let choices = Choice::all(&ranking);
     let best = choices.iter().find(|one| one.is_best);
-    let (agreed, differs) = chosen.map_or((best, None), |chosen| chosen.revisit(&choices));
+    let (agreed, differs) =
+        chosen.map_or((best, None), |chosen| chosen.revisit(&choices, &ranking));
     let snapshots = || {
         ranking
             .sources
@@ -228,7 +298,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
             .iter()
             .map(|text| text.trim_end_matches('.').to_owned()),
     );
-    let outputs = Outputs {
+    let outputs = SourcesOutputs {
         unfit,
         can_choose: !(choices.is_empty() || ranking.is_split),
         file_on: agreed
@@ -254,10 +324,13 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
         members: ranking.lost_members.to_vec(),
         ahead: ranking.ahead.map(|source| source.name.clone()),
     };
-    let losses = ranking
-        .sources
-        .iter()
-        .map(|judged| format!("with {}, you lose {}", judged.source.name, judged.loss));
+    let losses = ranking.sources.iter().map(|judged| {
+        format!(
+            "with {}, you lose {}",
+            judged.source.name,
+            judged.describe_loss()
+        )
+    });
     let details = survey
         .problems
         .iter()
@@ -271,29 +344,29 @@ pub fn report(survey: &SourceSurvey, later: Vec<Value>, chosen: Option<&Choice>)
         .with_outputs(outputs.into())
 }
 
-/// The wizard shows the first long texts below the selected entry.
-fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort: bool) -> Value {
+fn entry(
+    rank: usize,
+    judged: &JudgedSource<'_>,
+    choice: &Choice,
+    is_last_resort: bool,
+) -> SourceEntry {
     let (source, database) = (judged.source, &judged.source.database);
     let differences = judged.differences.as_ref();
-    let brief = |change| {
-        differences.map_or("unknown".to_owned(), |all: &KeyDifferences| {
-            all.brief(change)
-        })
-    };
+    let brief = |change| differences.map(|all| all.brief(change));
     let back = differences.and_then(|all| all.describe(KeyChange::Deleted));
     let keys = (!database.encryption_keys.is_empty())
         .then(|| database.encryption_keys.iter().joined(", "));
     let (what, title) = match (source.is_snapshot(), database.has_checksum) {
         (false, _) => (
-            "surviving data",
+            Content::SurvivingData,
             format!("surviving data of {}", source.host),
         ),
         (true, true) => (
-            "snapshot",
+            Content::Snapshot,
             format!("snapshot {} of {}", source.name, source.host),
         ),
         (true, false) => (
-            "snapshot without checksum",
+            Content::SnapshotWithoutChecksum,
             format!("{} of {}, which has no checksum", source.name, source.host),
         ),
     };
@@ -312,7 +385,7 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
     ];
     // Any other loss has a line of its own.
     let result = if judged.lacks == Some(0) {
-        format!("; lost: {}", judged.loss)
+        format!("; lost: {}", judged.describe_loss())
     } else {
         phrase("; back: ", &back, "")
     };
@@ -320,38 +393,53 @@ fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice, is_last_resort
     let now_ms = std::time::UNIX_EPOCH
         .elapsed()
         .map_or(0, |time| time.as_millis() as i64);
-    json!({
-        "file": text_if(judged.origin == Origin::Foreign, "FOREIGN ") + &text_if(!is_fit, "UNFIT ") + &source.name,
-        "problems": ([&judged.obstacles[..], &judged.warnings].concat()),
-        "fails_gate": (!is_fit).then(|| judged.obstacles.join(". ")),
-        "bytes": database.bytes,
-        "installation": database.kubernetes_uid.as_deref().unwrap_or_default(),
-        "version": database.version.as_deref().unwrap_or_default(),
-        "loss": judged.loss,
-        "you_get_back": back.unwrap_or_default(),
-        "brings_back": brief(KeyChange::Deleted),
-        "removes": brief(KeyChange::Created),
-        "sets_back": brief(KeyChange::Changed),
-        "origin": judged.origin.as_str(),
-        "host": source.host,
-        "revision": database.revision,
-        "keys": source.has_keys.then_some(database.keys.len()).iter().joined_or("", "unknown"),
-        "encryption_keys": keys.unwrap_or_default(),
-        "age": source.written_ms.map(|then| words::age(Some((now_ms - then) / 1000 * 1000))).unwrap_or_default(),
-        "written": source.written_ms.map(words::utc_time).unwrap_or_default(),
-        "lacks": judged.lacks.iter().joined_or("", "unknown"),
-        "what": what,
-        "id": choice.id,
-        "advised": choice.is_best && !judged.changes_nothing,
-    "changes_nothing": judged.changes_nothing,
-        "choice": choice,
-        "path": source.path,
-        "sha256": database.sha256,
-        "detail_members": ["loss", "you_get_back", "host", "revision", "written", "encryption_keys"],
-        "name": source.name,
-        "rank": rank,
-        "never_first": !judged.may_be_default,
-        "last_resort": is_last_resort,
-        "restore": { "bump": judged.bump, "title": title, "result": result, "note": note.concat().trim_end() },
-    })
+    SourceEntry {
+        file: text_if(judged.origin == Origin::Foreign, "FOREIGN ")
+            + &text_if(!is_fit, "UNFIT ")
+            + &source.name,
+        problems: [&judged.obstacles[..], &judged.warnings].concat(),
+        fails_gate: (!is_fit).then(|| judged.obstacles.join(". ")),
+        bytes: database.bytes,
+        installation: database.kubernetes_uid.clone(),
+        version: database.version.clone(),
+        loss: choice.loss.clone(),
+        you_get_back: back,
+        brings_back: brief(KeyChange::Deleted),
+        removes: brief(KeyChange::Created),
+        sets_back: brief(KeyChange::Changed),
+        origin: match judged.origin {
+            Origin::Own => Some(Owner::Ours),
+            Origin::Foreign => Some(Owner::Foreign),
+            _ => None,
+        },
+        host: source.host.clone(),
+        revision: database.revision,
+        keys: source
+            .has_keys
+            .then_some(Digits(database.keys.len() as u64)),
+        encryption_keys: keys,
+        age: source
+            .written_ms
+            .map(|then| words::age(Some((now_ms - then) / 1000 * 1000))),
+        written: source.written_ms.map(words::utc_time),
+        lacks: judged.lacks.map(Digits),
+        what: Some(what),
+        id: choice.id.clone(),
+        advised: choice.is_best && !judged.changes_nothing,
+        changes_nothing: judged.changes_nothing,
+        choice: Some(choice.clone()),
+        path: source.path.clone(),
+        sha256: database.sha256.clone(),
+        detail_members: DETAILS.map(str::to_owned).into(),
+        name: source.name.clone(),
+        rank,
+        never_first: !judged.may_be_default,
+        last_resort: is_last_resort,
+        restore: RestoreValues {
+            bump: judged.bump,
+            title,
+            result,
+            note: note.concat().trim_end().to_owned(),
+        },
+    }
 }

@@ -203,11 +203,8 @@ impl SourceSurvey {
         context: &Context<'_>,
         register: &str,
     ) -> Result<(), String> {
-        for (name, outputs) in context.results(register) {
-            let Some(revision) = outputs["revision"]
-                .as_str()
-                .and_then(|text| text.parse::<u64>().ok())
-            else {
+        for (name, outputs) in context.results::<crate::restore::SavedData>(register) {
+            let Some(Digits(revision)) = outputs.revision else {
                 continue;
             };
             if context.is_excluded(name) {
@@ -223,7 +220,7 @@ impl SourceSurvey {
             let read = host.read_database(&path).await.map_err(|error| {
                 format!("{name}:{path} {error}. Go back, and read the data of the members again")
             })?;
-            let kind = if outputs["replayed"] == "yes" {
+            let kind = if outputs.replayed {
                 SourceKind::MemberData
             } else {
                 SourceKind::MemberDatabase

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use serde::Deserialize as _;
 
 use crate::{
     member_host::{MemberHost, VARS, visit_vars},
@@ -42,20 +41,20 @@ fields! {
 }
 
 outputs! {
-    struct Outputs {
+    pub(crate) struct UnlistedOutputs {
         serving: bool,
         could_serve: bool,
         names: Option<String>,
         seen: Option<String>,
         how_to_add: Option<String>,
         reminder: Option<String>,
-        unlisted: Value,
+        unlisted: Unlisted as Serde,
     }
 }
 
 impl Spec for EtcdUnlisted {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<UnlistedOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -88,7 +87,7 @@ impl Spec for EtcdUnlisted {
 impl Probe for EtcdUnlisted {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let hosts = context.hosts_of(&self.among);
-        let (mut unlisted, recorded) = if context.register(&self.members).is_some() {
+        let (mut unlisted, recorded) = if context.has_register(&self.members) {
             (
                 self.find(context),
                 observe::recorded(context, &self.members, &self.among),
@@ -136,13 +135,11 @@ impl Probe for EtcdUnlisted {
 
 impl EtcdUnlisted {
     pub fn find(&self, context: &Context<'_>) -> Unlisted {
-        let of_snapshot = self.sources.as_ref().and_then(|register| {
-            Vec::deserialize(context.first_result(register)?.get("members")?).ok()
-        });
+        let sources = context.optional_result::<crate::SourcesOutputs>(self.sources.as_ref());
         Unlisted::find(
             &observe::recorded(context, &self.members, &self.among),
             &observe::inventory_members(context),
-            &of_snapshot.unwrap_or_default(),
+            &sources.unwrap_or_default().members,
         )
     }
 
@@ -183,14 +180,14 @@ impl EtcdUnlisted {
             }
             Some(seen) => Report::passes(seen),
         };
-        let outputs = Outputs {
+        let outputs = UnlistedOutputs {
             serving,
             could_serve,
             names: seen.as_ref().map(|_| clean::line(all.join(" "))),
             reminder: seen.as_ref().map(|_| clean::line(format!("Keep etcd stopped on {}. That data was NOT READ, and may be newer. To use such a host again, add it to the inventory, and run etcd-replace-member.", all.join(", ")))),
             how_to_add: seen.as_ref().map(|_| how_to_add(context, &self.among, unlisted)),
             seen,
-            unlisted: json!(unlisted),
+            unlisted: unlisted.clone(),
         };
         report.with_outputs(outputs.into())
     }

@@ -45,6 +45,18 @@ impl TableLabels {
     }
 }
 
+/// A system's words for the members of its lists whose names do not say what they are.
+pub struct MemberLabels(pub &'static [(&'static str, &'static str)]);
+
+impl MemberLabels {
+    pub fn all() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
+        inventory_registry::iter::<Self>
+            .into_iter()
+            .flat_map(|labels| labels.0)
+    }
+}
+
+inventory_registry::collect!(MemberLabels);
 inventory_registry::collect!(TableLabels);
 inventory_registry::collect!(KindTypes);
 inventory_registry::collect!(BuiltInChecks);

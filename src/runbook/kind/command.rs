@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, iter::once};
 
+use crate::output::OutputType;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -162,12 +163,12 @@ impl Spec for Command {
         })
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
+    fn outputs(&self) -> OutputType {
         match self.capture {
-            CaptureMode::Text => Some(vec!["text".to_owned()]),
-            CaptureMode::Lines => Some(vec!["lines".to_owned()]),
-            CaptureMode::Json if !self.prints.is_empty() => Some(self.prints.clone()),
-            _ => None,
+            CaptureMode::Text => OutputType::named(["text"]),
+            CaptureMode::Lines => OutputType::named(["lines"]),
+            CaptureMode::Json if !self.prints.is_empty() => OutputType::named(&self.prints),
+            _ => OutputType::ANY,
         }
     }
 

@@ -1,81 +1,90 @@
-//! What a kind tells the report about a predicted or a counted loss. The report does not read such outputs itself.
+//! A predicted or a counted loss. The pages decide on its facts, and its system chooses the words.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+pub trait Loss {
+    fn facts(&self) -> LossFacts;
 
-use serde::{Deserialize, Serialize};
+    /// Empty if there is nothing to say.
+    fn say(&self, topic: Topic) -> String;
 
-/// The outputs of a kind with a [`ReportRole`](super::ReportRole), for people.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct Loss {
-    /// How much is lost, or will be.
-    pub amount: String,
-    /// The whole finding in a few sentences.
-    pub headline: String,
-    /// Why more may be lost.
-    pub unknown: Option<String>,
-    /// How much of it is back.
-    pub restarts: Option<String>,
-    /// A warning about work that goes on, and can lose more.
-    pub goes_on: Option<String>,
-    /// The same once the engineer has taken the offer of a waiting step.
-    pub goes_on_after_offer: Option<String>,
-    /// How to end what goes on.
-    pub how_to_stop: Option<String>,
+    /// The owners who have to do something, each with that work.
+    fn to_act(&self) -> Vec<String>;
+
+    /// The file with a message for every owner.
+    fn messages_file(&self) -> Option<String>;
+
+    /// Its part of the report's first page.
+    fn section(&self, times: &LossTimes<'_>) -> Vec<LossBlock>;
+
+    /// All findings, for the appendix.
+    fn details(&self) -> Vec<LossLine>;
+
+    /// The saved files with the complete lists.
+    fn files(&self) -> Vec<crate::output::EvidenceFile>;
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct LossFacts {
+    /// How many things are lost; `None` if there may be more than were found.
+    pub count: Option<u64>,
+    /// Those that the prediction did not have.
+    pub unpredicted: u64,
+    /// True if it is known to cost nothing.
+    pub is_harmless: bool,
+    /// True if it names somebody to tell.
+    pub has_owners: bool,
+    /// True if a part of it does not come back by itself.
+    pub is_for_good: bool,
     /// Whether a count equals its prediction; `None` if they were not compared.
     pub is_as_predicted: Option<bool>,
-    /// The most affected jobs.
-    pub jobs: Vec<JobLoss>,
-    pub totals: LossTotals,
-    /// The owners who have to do something, each with that work.
-    pub to_act: Vec<String>,
-    /// The file with a message for every owner.
-    pub messages_file: Option<String>,
-    /// Jobs that somebody has to create again.
-    pub to_create: Vec<String>,
-    /// What is lost apart from tasks, in sentences.
-    pub besides: String,
-    /// Other changes that act without a person.
-    pub changes: Vec<LossLine>,
-    /// All findings, for the appendix.
-    pub details: Vec<LossLine>,
-    /// The saved files with the complete lists.
-    pub files: Vec<String>,
 }
 
-impl Loss {
-    /// The warning about work that goes on, or that is paused.
-    pub fn ongoing(&self, has_taken_offer: bool) -> Option<String> {
-        if has_taken_offer {
-            self.goes_on_after_offer.clone()
-        } else {
-            self.goes_on.clone()
-        }
-    }
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Topic {
+    /// The counted things, in one word.
+    Unit,
+    /// How much is lost, or will be.
+    Amount,
+    /// The whole finding in a few sentences.
+    Headline,
+    /// What is lost, by name.
+    Names,
+    /// What is lost apart from the counted things, in sentences.
+    Besides,
+    /// What somebody has to create again.
+    ToCreate,
+    /// Work that goes on and can lose more, or that is paused.
+    Ongoing { has_taken_offer: bool },
+    /// How to end that work.
+    HowToStop,
+    /// The first owners, with what each one loses.
+    Owners,
+    /// Follows the owners while their loss is still to come.
+    StillToCome,
+    /// Follows the owners if an abort has prevented their loss.
+    Spared,
+    /// The owners whom an abort no longer helps.
+    DespiteAbort,
+    /// Says that the predicted change was never made.
+    NotCommitted,
 }
 
-/// Tasks of a job that are or will be killed, with the people to tell.
+pub struct LossTimes<'a> {
+    /// The title of the step without an undo, once it has changed something.
+    pub no_way_back: Option<&'a str>,
+    /// A sentence that says when the loss comes, if that is still ahead.
+    pub coming: Option<&'a str>,
+    /// When it came, in milliseconds since 1970.
+    pub came_ms: Option<i64>,
+    /// Writes a time as the rest of the report does.
+    pub clock: &'a dyn Fn(i64) -> String,
+}
+
 #[derive(Debug, Clone, PartialEq)]
-pub struct JobLoss {
-    /// The job, or the id of a task whose job is unknown.
-    pub job: String,
-    pub tasks: u64,
-    pub owners: Vec<String>,
-    /// What became of them, if somebody has checked.
-    pub restarts: Option<RestartCounts>,
-}
-
-/// The fates of the killed tasks' instances: the number of each kind.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct RestartCounts {
-    /// Running again, with a new id.
-    pub restarted: u64,
-    /// When the last of these started, in milliseconds since 1970.
-    pub restarted_ms: Option<i64>,
-    /// The cluster will restart them, but they are not running yet.
-    pub awaited: u64,
-    /// Only their owners can start them again.
-    pub gone_for_good: u64,
-    pub unknown: u64,
+pub enum LossBlock {
+    Text(LossLine),
+    Warning(LossLine),
+    List(Vec<LossLine>),
+    Table(Vec<&'static str>, Vec<Vec<LossLine>>),
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -83,81 +92,6 @@ pub enum LossLine {
     Plain(String),
     /// A name between two texts.
     Named(String, String, String),
-    /// A warning, and the rest of its line.
-    Warning(String, String),
-}
-
-/// Sums over all jobs, taken before any list is cut.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct LossTotals {
-    pub tasks: u64,
-    pub jobs: usize,
-    pub owners: usize,
-    /// Owners whose tasks do not come back are first.
-    pub by_owner: Vec<OwnerLoss>,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct OwnerLoss {
-    pub owner: String,
-    pub tasks: u64,
-    pub gone_for_good: u64,
-    pub restarted: u64,
-}
-
-impl LossTotals {
-    /// The journal keeps this many owners.
-    const OWNERS_MAX: usize = 1_000;
-
-    pub fn of(jobs: &[JobLoss]) -> Self {
-        let mut owners: BTreeMap<&str, OwnerLoss> = BTreeMap::new();
-        for job in jobs {
-            let fates = job.restarts.unwrap_or_default();
-            let nobody = job.owners.is_empty().then_some("unknown owners");
-            for owner in job.owners.iter().map(String::as_str).chain(nobody) {
-                let sum = owners.entry(owner).or_insert_with(|| OwnerLoss {
-                    owner: owner.to_owned(),
-                    ..OwnerLoss::default()
-                });
-                sum.tasks += job.tasks;
-                sum.gone_for_good += fates.gone_for_good;
-                sum.restarted += fates.restarted;
-            }
-        }
-        let (owners, mut by_owner) = (owners.len(), owners.into_values().collect::<Vec<_>>());
-        by_owner.sort_by_key(|sum| Reverse(sum.gone_for_good));
-        by_owner.truncate(Self::OWNERS_MAX);
-        Self {
-            tasks: jobs.iter().map(|job| job.tasks).sum(),
-            jobs: jobs.len(),
-            owners,
-            by_owner,
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn owners_are_counted_before_their_list_is_cut() {
-        let job = |number| JobLoss {
-            job: String::new(),
-            tasks: 2,
-            owners: vec![format!("team{}", number % 1_500)],
-            restarts: None,
-        };
-        let totals = LossTotals::of(&(0..3_000).map(job).collect::<Vec<_>>());
-        assert_eq!(
-            (
-                totals.tasks,
-                totals.jobs,
-                totals.owners,
-                totals.by_owner.len()
-            ),
-            (6_000, 3_000, 1_500, 1_000)
-        );
-        assert!(totals.by_owner.iter().all(|owner| owner.tasks == 4));
-    }
+    /// Words that stand out, and the rest of their line.
+    Strong(String, String),
 }

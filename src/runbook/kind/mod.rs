@@ -15,7 +15,9 @@ mod programs;
 mod spec;
 mod undo;
 
-pub use catalog::{BuiltInChecks, Catalog, KindType, KindTypes, TableLabels, catalog};
+pub use catalog::{
+    BuiltInChecks, Catalog, KindType, KindTypes, MemberLabels, TableLabels, catalog,
+};
 pub use command::{CaptureMode, Command};
 pub use expected_output::ExpectedOutput;
 pub use field::{Fields, KindField};

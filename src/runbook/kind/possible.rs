@@ -1,5 +1,6 @@
 //! `possible`: predicts whether later steps would be refused now.
 
+use crate::output::OutputType;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -160,8 +161,8 @@ impl LaterAction {
 }
 
 impl Spec for Possible {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Vec::new())
+    fn outputs(&self) -> OutputType {
+        OutputType::NONE
     }
 
     fn describe(&self) -> String {

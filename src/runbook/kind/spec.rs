@@ -11,6 +11,7 @@ use crate::{
     describe::HostLookup,
     inventory::{HostVars, Inventory},
     model::Danger,
+    output::OutputType,
     problem::DocPath,
     text::Text,
 };
@@ -22,10 +23,9 @@ pub trait Spec: Fields + ErasedSpec {
         None
     }
 
-    /// Returns the names of its outputs, or `None` if any name is possible. A runbook that uses another name is
-    /// refused when it is loaded.
-    fn outputs(&self) -> Option<Vec<String>> {
-        None
+    /// Returns the type of its outputs.
+    fn outputs(&self) -> OutputType {
+        OutputType::ANY
     }
 
     /// Names the fields whose texts are rendered first, so that their problems are reported first. The others follow
@@ -126,14 +126,18 @@ pub trait Spec: Fields + ErasedSpec {
         KindFacts::default()
     }
 
-    /// Describes the loss in its outputs; `None` if there is nothing to report. A count also gets the outputs of the last
-    /// prediction.
+    /// Reads the loss in its outputs. A count also gets the outputs of the last prediction.
     fn loss(
         &self,
-        _outputs: &serde_json::Value,
-        _predicted: Option<&serde_json::Value>,
-    ) -> Option<super::loss::Loss> {
+        _outputs: &Value,
+        _predicted: Option<&Value>,
+    ) -> Option<Arc<dyn super::loss::Loss>> {
         None
+    }
+
+    /// For [`ReportRole::Workload`]: true if these outputs say that it could not be counted.
+    fn is_uncounted(&self, _outputs: &Value) -> bool {
+        false
     }
 
     /// Returns the role of its outputs in the report.
@@ -193,6 +197,8 @@ pub struct KindFacts<'a> {
     /// True if its one result lists the files of all hosts, each with its `host`. Nobody can choose a file of an
     /// excluded host.
     pub lists_files_of_hosts: bool,
+    /// What an entry of its output `lost` is.
+    pub lost_unit: Option<&'static str>,
     /// True if it has to know when this session had stopped services.
     pub needs_own_stops: bool,
     /// True if it compares the inventory with the cluster, also without a session. `doctor` runs such a gate.
@@ -263,7 +269,7 @@ pub enum ReportRole {
     /// They say when more is lost (`at_ms`).
     LossAt,
     /// They describe what runs on the cluster.
-    RunningTasks,
+    Workload,
 }
 
 /// The format that a value must have.

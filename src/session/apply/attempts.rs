@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use crate::shared_outputs::{Enforcement, Undone};
+use runbook::output::Output as _;
 use serde_json::Value;
 
 use super::{ApplyError, ApplyResult};
 use crate::{
-    AttemptId, Cause, Event, Finding, Outcome, REPLACED_OUTPUT, Report, ServiceChange, Stamp,
-    UnknownCheck,
+    AttemptId, Cause, Event, Finding, Outcome, Report, ServiceChange, Stamp, UnknownCheck,
     failed_answers::Failure,
     old_journals::{cause_in, replaced_path_in},
     state::{Attempt, RowStatus, State, UndoStatus},
@@ -190,7 +191,7 @@ impl State {
             .extend(attempt.kind.blocks_start().then(|| attempt.host.clone()));
         // A later block does not clear this, because its result may be lost.
         if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role()
-            && (report.outputs.get(crate::ENFORCED_OUTPUT) == Some(&Value::Bool(false))
+            && (Enforcement::read(&report.outputs).enforced == Some(false)
                 || crate::old_journals::is_unenforced_block(&report.seen))
         {
             self.unenforced_blocks
@@ -214,10 +215,9 @@ impl State {
             let seen = report.seen.clone();
             self.undo_mut(entry)?.status = match report.finding {
                 Finding::Holds => {
-                    let replaced = report.outputs.get(REPLACED_OUTPUT).and_then(Value::as_str);
-                    let replaced = replaced
-                        .or_else(|| replaced_path_in(&report.seen))
-                        .map(str::to_owned);
+                    let replaced = Undone::read(&report.outputs)
+                        .replaced
+                        .or_else(|| replaced_path_in(&report.seen).map(str::to_owned));
                     UndoStatus::Undone {
                         at,
                         message: seen,

@@ -15,6 +15,7 @@ use crate::{
     ui_state::UiState,
     view::Scene,
 };
+use runbook::kind::loss::Topic;
 use text::phrase;
 
 use session::{Command, RenderContext, State, remaining_aside_paths};
@@ -157,13 +158,13 @@ fn show_consequences(state: &State, doc: &mut Doc) {
         doc.labelled("stays     ", TextRole::Warn, &stays);
     }
     doc.labelled("then      ", TextRole::Strong, &describe_final_state(state));
-    // These tasks are killed even after an abort: undoing changes does not bring them back into the restored state.
-    let owners = report::describe_by_owner(&Losses::new(state).to_tell);
-    if !owners.is_empty() {
+    // Undoing changes does not bring back what the restored state lacks.
+    let losses = Losses::new(state);
+    if losses.facts().has_owners {
         doc.labelled(
-            "killed    ",
+            "lost      ",
             TextRole::Bad,
-            &format!("in any case: tasks of {owners}"),
+            &losses.say(Topic::DespiteAbort),
         );
     }
 }

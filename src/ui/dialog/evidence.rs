@@ -7,9 +7,11 @@ use crate::{
     theme::TextRole,
     view::{Scene, row_text, write_decision_table},
 };
+use runbook::output::Output as _;
 use runbook::{model::StepId, plan};
 use serde_json::Value;
 use session::RowStatus;
+use session::shared_outputs::EvidenceLines;
 use text::words::duration;
 
 #[derive(Clone)]
@@ -67,30 +69,20 @@ pub fn show_findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
 
 /// Adds the findings of an action. The output `page` is written for readers; without it, `samples` is shown.
 fn show_outputs(doc: &mut Doc, outputs: &Value) {
-    let has_page = outputs
-        .get("page")
-        .is_some_and(|page| show_lines(doc, page));
-    if !has_page && let Some(Value::Object(samples)) = outputs.get("samples") {
-        for (kind, lines) in samples {
+    let EvidenceLines { page, samples } = EvidenceLines::read(outputs);
+    let show = |doc: &mut Doc, lines: &[String]| {
+        for text in lines {
+            doc.marked(TextRole::Plain, "  ", TextRole::Plain, text);
+        }
+    };
+    show(doc, &page);
+    if page.is_empty() {
+        for (kind, lines) in &samples {
             doc.text(TextRole::Strong, kind);
-            show_lines(doc, lines);
+            show(doc, lines);
         }
     }
     doc.gap();
-}
-
-/// Adds the texts of a list; false if there are none.
-fn show_lines(doc: &mut Doc, lines: &Value) -> bool {
-    let before = doc.len();
-    for text in lines
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str)
-    {
-        doc.marked(TextRole::Plain, "  ", TextRole::Plain, text);
-    }
-    doc.len() > before
 }
 
 /// Adds what was found on one host or for one check, and returns a title.

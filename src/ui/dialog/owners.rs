@@ -11,12 +11,15 @@ use crate::{
     ui_state::UiState,
     view::Scene,
 };
-use session::State;
+use session::{
+    State,
+    shared_outputs::{Message, Messages},
+};
 
 const NONE: &str = "no step has written messages to owners";
 
 /// Recipients and texts, from the last step that has such an output.
-pub fn owner_messages(state: &State) -> Vec<(&str, &str)> {
+pub fn owner_messages(state: &State) -> Vec<Message> {
     // They would announce a restore that has not happened.
     if matches!(
         state.end_reason(),
@@ -25,26 +28,19 @@ pub fn owner_messages(state: &State) -> Vec<(&str, &str)> {
     {
         return Vec::new();
     }
-    let registers = state
-        .runbook()
-        .all_steps()
-        .flat_map(runbook::model::Step::registers);
-    let outputs = registers.filter_map(|register| state.outputs.get(register)?.values().next());
-    let last = outputs
-        .filter_map(|outputs| outputs.get("messages")?.as_array())
-        .last();
-    last.into_iter()
-        .flatten()
-        .filter_map(|entry| Some((entry.get("to")?.as_str()?, entry.get("text")?.as_str()?)))
-        .collect()
+    let lists = state
+        .all_results()
+        .filter_map(|found: Messages| found.messages);
+    let mut last = lists.last().unwrap_or_default();
+    last.retain(|message| !message.to.is_empty() && !message.text.is_empty());
+    last
 }
 
 fn describe_file(state: &State) -> Option<String> {
     let path = crate::report::status::Losses::new(state)
         .predicted()?
         .loss
-        .messages_file
-        .clone()?;
+        .messages_file()?;
     Some(format!("All messages are in {path}"))
 }
 
@@ -52,7 +48,7 @@ fn describe_file(state: &State) -> Option<String> {
 pub fn messages_text(state: &State) -> String {
     let all = owner_messages(state)
         .into_iter()
-        .map(|(to, text)| Theme::PLAIN_TEXT.clean(&format!("To {to}:\n{text}")));
+        .map(|Message { to, text }| Theme::PLAIN_TEXT.clean(&format!("To {to}:\n{text}")));
     non_empty(&all.chain(describe_file(state)).joined("\n\n"))
         .unwrap_or(NONE)
         .to_owned()
@@ -90,10 +86,7 @@ impl DialogContent for OwnerMessages {
             Some(PageItem::ListEntry(self.selected)),
         );
         let losses = crate::report::status::Losses::new(scene.state());
-        if losses
-            .happened()
-            .is_some_and(|happened| happened.loss.is_as_predicted == Some(false))
-        {
+        if losses.facts().is_as_predicted == Some(false) {
             doc.text(
                 TextRole::Warn,
                 "These messages come from the prediction. The result differs: see the report.",
@@ -103,7 +96,7 @@ impl DialogContent for OwnerMessages {
             doc.text(TextRole::Dim, &file);
             doc.gap();
         }
-        for (index, (to, text)) in owner_messages(scene.state()).into_iter().enumerate() {
+        for (index, Message { to, text }) in owner_messages(scene.state()).iter().enumerate() {
             doc.item(
                 PageItem::ListEntry(index),
                 TextRole::Dim,
@@ -125,7 +118,7 @@ impl DialogContent for OwnerMessages {
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        if let Some((_, text)) = owner_messages(situation.state).get(self.selected) {
+        if let Some(Message { text, .. }) = owner_messages(situation.state).get(self.selected) {
             ui.copy(Theme::PLAIN_TEXT.clean(text));
         }
     }

@@ -8,19 +8,21 @@ use std::collections::BTreeMap;
 use super::{
     decisions::choice_label,
     impact,
-    status::{Losses, SessionSummary, StatusReport, diagnosis},
+    status::{SessionSummary, StatusReport, diagnosis},
     unknowns::list_unknowns,
 };
 use crate::{
     compose::{JoinDisplay, only_if, prefixed},
     model::{self, DONE, duration_in_seconds, ms_between, steps},
 };
+use runbook::output::Output as _;
 use runbook::{
     Mode,
     inventory::Reach,
-    kind::ReportRole,
+    kind::{ReportRole, loss::Topic},
     model::{Confirm, Danger, Step},
 };
+use session::shared_outputs::EntryName;
 use session::{
     EndReason, Finding, RecordedAnswer, RenderContext, SessionLifecycle, State, StepRow,
     StepStatus, UndoStatus, active_countdowns, block_reasons, countdowns_after_end,
@@ -105,14 +107,19 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
             describe_services(state, summary, now),
         ),
         line("lost", describe_losses(state, &status, now)),
-        line("besides", losses.besides.clone()),
-        line("tasks", impact::describe_by_job(&losses.to_tell)),
-        line("to tell", describe_owners(losses)),
+        line("besides", losses.say_committed(Topic::Besides)),
+        line(&losses.say(Topic::Unit), losses.say(Topic::Names)),
+        line(
+            "to tell",
+            losses
+                .describe_spared()
+                .unwrap_or_else(|| losses.describe_whom_to_tell()),
+        ),
         line("to act", losses.to_act.join("; ")),
         line("messages", losses.messages_file.clone().unwrap_or_default()),
         line("watch", summary.watch.clone().unwrap_or_default()),
         line("to do", summary.reminders.join(" ")),
-        line("to create", losses.to_create.clone()),
+        line("to create", losses.say_committed(Topic::ToCreate)),
         line("to deploy", losses.to_deploy()),
         line("overridden", join_first_few(failed.collect())),
         line("unknown", join_first_few(list_unknowns(state, driven))),
@@ -233,11 +240,9 @@ fn describe_decisions(state: &State) -> String {
             state
                 .questions_of(model)
                 .filter_map(|input| match context.answer(input)? {
-                    RecordedAnswer::Picked { value, entry } => entry
-                        .get("name")
-                        .and_then(serde_json::Value::as_str)
-                        .or(value.rsplit('/').next())
-                        .map(str::to_owned),
+                    RecordedAnswer::Picked { value, entry } => EntryName::read(&entry)
+                        .name
+                        .or(value.rsplit('/').next().map(str::to_owned)),
                     RecordedAnswer::Text(text) => {
                         Some(choice_label(state, input, text)).filter(|text| !text.is_empty())
                     }
@@ -344,12 +349,12 @@ fn last_count(state: &State) -> Option<(Stamp, &str)> {
         let is_count = model
             .actions
             .iter()
-            .any(|action| action.kind.report_role() == Some(ReportRole::RunningTasks));
+            .any(|action| action.kind.report_role() == Some(ReportRole::Workload));
         let at = step.closed_at.or(step.started_at).filter(|_| is_count);
         for row in &step.rows {
             results.extend(at.zip(row.report.as_deref()));
             for (gate, result) in model.gates.iter().zip(&row.gates) {
-                if gate.kind.report_role() == Some(ReportRole::RunningTasks)
+                if gate.kind.report_role() == Some(ReportRole::Workload)
                     && let Some(observation) = &result.observation
                     && observation.finding != Finding::Unknown
                 {
@@ -370,7 +375,7 @@ fn describe_losses(
     now: Stamp,
 ) -> String {
     if let Some(happened) = losses.happened() {
-        return happened.loss.headline.clone();
+        return happened.loss.say(Topic::Headline);
     }
     if !summary.over {
         return String::new();
@@ -388,7 +393,7 @@ fn describe_losses(
             ))
         });
         let past = losses.at_start.as_ref();
-        let past = past.map(|impact| impact::describe_unchecked(&impact.loss));
+        let past = past.map(impact::describe_unchecked);
         return ahead.or(past).unwrap_or_default();
     }
     let clocks = countdowns_after_end(state, state.session.opened_at);
@@ -396,25 +401,17 @@ fn describe_losses(
     let Some(clock) = ahead.or(clocks.first()) else {
         return "unknown: nobody has checked since the commit".to_owned();
     };
-    let tasks = losses
+    let amount = losses
         .predicted()
-        .map(|prediction| prediction.loss.amount.as_str())
+        .map(|prediction| prediction.loss.say(Topic::Amount))
         .unwrap_or_default();
     let (title, at) = (&clock.title, utc_time(clock.at_ms));
     match ahead {
-        Some(_) => format!("nothing yet. {tasks}; the {title} comes at {at}"),
+        Some(_) => format!("nothing yet. {amount}; the {title} comes at {at}"),
         None => format!(
-            "unknown: the {title} came at {at}, and nobody has checked since. Prediction: {tasks}"
+            "unknown: the {title} came at {at}, and nobody has checked since. Prediction: {amount}"
         ),
     }
-}
-
-/// The owners to tell.
-fn describe_owners(losses: &Losses) -> String {
-    if losses.spared.jobs.is_empty() {
-        return losses.describe_whom_to_tell();
-    }
-    impact::describe_by_owner(&losses.spared) + ": these tasks will not be killed after all"
 }
 
 /// The lines about the running or blocked step, and the next decision.
@@ -523,14 +520,14 @@ fn describe_risks(
         && let Some(predicted) = losses.predicted()
     {
         if let Some(title) = &summary.no_way_back {
-            if losses.happened().is_none() && !losses.to_tell.jobs.is_empty() {
+            if losses.happened().is_none() && losses.facts().has_owners {
                 risks.push(format!(
                     "{}, since \u{201c}{title}\u{201d} was done",
-                    predicted.loss.amount
+                    predicted.loss.say(Topic::Amount)
                 ));
             }
         } else if state.end_reason().is_none()
-            && let Some(headline) = crate::compose::non_empty(&predicted.loss.headline)
+            && let Some(headline) = crate::compose::non_empty(&predicted.loss.say(Topic::Headline))
         {
             let headline = headline.trim_end_matches('.');
             risks.push(match state.pending_point_of_no_return() {

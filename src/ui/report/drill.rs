@@ -34,13 +34,13 @@ pub struct ComparedDrill {
 }
 
 pub(super) fn write(drill: &DrillSection, session: &str, blocks: &mut Vec<ReportBlock>) {
-    blocks.push(ReportBlock::Heading("Debrief"));
+    blocks.push(ReportBlock::Heading("Debrief".to_owned()));
     blocks.push(ReportBlock::Lines(drill.debrief.clone()));
     if drill.drills.len() < 2 {
         return;
     }
     blocks.push(ReportBlock::Heading(
-        "Outage of each drill with this system",
+        "Outage of each drill with this system".to_owned(),
     ));
     // Nothing is counted in drills on a system of the user.
     let is_counted = drill.drills.iter().any(|entry| entry.lost.is_some());

@@ -14,7 +14,7 @@ use super::{
     status::{Leftovers, STILL_CHANGED},
 };
 use crate::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique};
-use runbook::Mode;
+use runbook::{Mode, kind::loss::Topic};
 use session::{Availability, Finding};
 use text::words::{capitalized, clock_difference_ms, duration, utc_time};
 
@@ -60,7 +60,16 @@ pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
     page.heading("Lost, and whom to tell");
     write_losses(report, &mut page);
     if let Some(amended) = &report.losses.amended {
-        amended.write(&mut page);
+        page.heading("Added to the backup");
+        if let Some(names) = non_empty(&report.losses.to_deploy()) {
+            page.notice(
+                Tone::Warn,
+                strong("Deploy these again:").plain(format!(
+                    " {names}. They were adopted, perhaps with an outdated configuration."
+                )),
+            );
+        }
+        page.list(amended.changes.iter().map(plain).collect());
     }
     page.heading("Still changed");
     write_remaining_changes(report, &mut page);
@@ -111,7 +120,10 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
     for (label, text) in [
         ("Found:", summary.cause.clone().unwrap_or_default()),
         ("Lost:", report.losses.describe_found()),
-        ("Apart from tasks:", report.losses.besides.clone()),
+        (
+            &format!("Apart from {}:", report.losses.say(Topic::Unit)),
+            report.losses.say_committed(Topic::Besides),
+        ),
     ] {
         if !text.is_empty() {
             page.text(strong(label).plain(format!(" {}.", text.trim_end_matches('.'))));
@@ -258,13 +270,13 @@ fn write_losses(report: &SessionReport, page: &mut ReportPage) {
         page.list(lines);
     }
     if report.lost.is_empty() && reported_step.is_none() {
-        let is_spared = !report.losses.radius.is_empty() && report.summary.no_way_back.is_none();
+        let spared = report
+            .losses
+            .predicted()
+            .map(|impact| impact.loss.say(Topic::NotCommitted) + " ");
         page.text(plain(format!(
             "{}No step reported a loss{}.{}",
-            only_if(
-                is_spared,
-                "No backup was committed, so no task is killed for one. "
-            ),
+            spared.unwrap_or_default(),
             only_if(!report.summary.over, " so far"),
             only_if(
                 report

@@ -2,7 +2,9 @@
 
 use std::collections::HashMap;
 
+use runbook::output::Output as _;
 use serde_json::Value;
+use session::shared_outputs::Lost;
 
 use super::{
     decisions,
@@ -34,8 +36,6 @@ use text::{units::Stamp, words::duration};
 
 /// Version of the JSON report. New members may appear within a version, but none changes its meaning.
 const JSON_FORMAT: u32 = 1;
-/// Members of any output that list losses.
-const LOSS_MEMBERS: [&str; 3] = ["lost", "killed", "discarded"];
 
 /// Gathers everything from the records of a session and the state folded from them.
 pub fn build_report(records: &[JournalRecord], state: &State) -> SessionReport {
@@ -547,12 +547,21 @@ impl<'a> Gatherer<'a> {
     }
 
     fn add_losses(&mut self, step: &str, host: &str, gate: Option<usize>, outputs: &Value) {
-        for kind in LOSS_MEMBERS {
-            let Some(value) = outputs.get(kind) else {
+        let Lost {
+            lost,
+            killed,
+            discarded,
+        } = Lost::read(outputs);
+        for (kind, value) in [
+            ("lost", &lost),
+            ("killed", &killed),
+            ("discarded", &discarded),
+        ] {
+            let Some(value) = value else {
                 continue;
             };
             // Skips the count next to the list itself.
-            if value.is_number() && outputs.get("lost").is_some_and(Value::is_array) {
+            if value.is_number() && lost.as_ref().is_some_and(Value::is_array) {
                 continue;
             }
             let loss = LossEntry {

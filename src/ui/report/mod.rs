@@ -7,7 +7,6 @@
 //! Events contain no secrets, so reports contain none either. Texts from hosts are never treated as markup. A report
 //! only states what was found, who confirmed it, and what is unknown; it does not judge.
 
-mod amendment;
 mod appendix;
 mod brief;
 mod decisions;
@@ -30,7 +29,7 @@ pub use drill::{ComparedDrill, DrillSection};
 pub use entries::{Moment, SessionReport};
 pub use gather::build_report;
 pub use html::html;
-pub(crate) use impact::{describe_by_job, describe_by_owner, describe_unchecked};
+pub(crate) use impact::describe_unchecked;
 pub use markdown::markdown;
 pub use sentence::{EventNames, describe_event, title};
 pub use status::{StatusReport, outcome};

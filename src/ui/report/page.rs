@@ -56,7 +56,7 @@ impl ReportLine {
 /// A part of a page.
 #[derive(Debug)]
 pub enum ReportBlock {
-    Heading(&'static str),
+    Heading(String),
     Subheading(String),
     /// A short paragraph.
     Text(ReportLine),
@@ -112,8 +112,8 @@ impl ReportPage {
         self.blocks.push(block);
     }
 
-    pub fn heading(&mut self, text: &'static str) {
-        self.push(ReportBlock::Heading(text));
+    pub fn heading(&mut self, text: impl Into<String>) {
+        self.push(ReportBlock::Heading(text.into()));
     }
 
     pub fn text(&mut self, line: ReportLine) {

@@ -6,7 +6,9 @@ use runbook::{
     shipped::RUNBOOKS,
     template::quote,
 };
-use session::{EndReason, RecordedAnswer, RenderContext, SessionLifecycle, State};
+use session::{
+    EndReason, RecordedAnswer, RenderContext, SessionLifecycle, State, shared_outputs::Advice,
+};
 
 /// The recommendation.
 pub struct Recommendation {
@@ -55,17 +57,15 @@ fn named_by_a_step(state: &State) -> Option<Recommendation> {
             ..
         }
     );
-    let registers = state
-        .runbook()
-        .all_steps()
-        .flat_map(Step::registers)
-        .filter(|_| is_early && !state.has_changed_anything());
-    let outputs = registers.filter_map(|register| state.outputs.get(register)?.values().next());
-    let (advice, outputs) = outputs
-        .filter_map(|outputs| Some((outputs.get("next_advice")?.as_str()?, outputs)))
+    if !is_early || state.has_changed_anything() {
+        return None;
+    }
+    let (advice, next_runbook) = state
+        .all_results()
+        .filter_map(|found: Advice| Some((found.next_advice?, found.next_runbook)))
         .last()?;
     let cluster = shell_quote(&state.session.opened.inventory_name);
-    let command = match outputs["next_runbook"].as_str() {
+    let command = match &next_runbook {
         Some(runbook) => format!(
             "firstlight start {} --cluster {cluster}",
             shell_quote(runbook)

@@ -7,23 +7,27 @@ use serde::Serialize;
 
 use super::{
     Moment,
-    amendment::Amendment,
-    impact::{self, HAPPENED, PREDICTED, TaskImpact},
+    impact::{self, Impact, Stage},
     recommendation::{Recommendation, recommend},
     sentence::title,
 };
 use crate::{
-    compose::{JoinDisplay, non_empty, prefixed, unique},
+    compose::{JoinDisplay, non_empty, only_if, prefixed, unique},
     model,
 };
 use runbook::{
-    kind::{ReportRole, Role, loss::Loss},
+    kind::{
+        ReportRole, Role,
+        loss::{LossFacts, Topic},
+    },
     model::{Danger, DecisionScreen, HostName},
+    output::Output as _,
     plan::describe_on,
 };
 use session::{
-    Availability, ClusterHealth, Countdown, EndReason, Finding, RenderContext, SessionLifecycle,
-    State, StepLoss, StepState, StepStatus, UndoEntry, UndoStatus,
+    Availability, ClusterHealth, Countdown, EndReason, Finding, RecordedAnswer, RenderContext,
+    SessionLifecycle, State, StepLoss, StepState, StepStatus, UndoEntry, UndoStatus, old_journals,
+    shared_outputs::{Amendment, EntryNotes},
 };
 use text::units::Stamp;
 
@@ -149,19 +153,12 @@ impl SessionSummary {
             .outcome_parts
             .as_ref()
             .map(session::OutcomeParts::result_with_repairs);
-        let (ending, watch) =
-            impact::split_warning(&losses.radius, result.as_ref().unwrap_or(&outcome));
-        let watch = match losses
-            .predicted()
-            .filter(|_| state.passed_point_of_no_return().is_some())
-        {
-            Some(predicted) => predicted.loss.ongoing(state.has_taken_offer).or(watch),
-            None => watch,
-        };
-        let how_to_stop = losses
-            .predicted()
-            .and_then(|predicted| predicted.loss.how_to_stop.as_ref());
-        let watch = watch.map(|watch| watch + &prefixed(". ", how_to_stop));
+        let ongoing = |has_taken_offer| losses.say_committed(Topic::Ongoing { has_taken_offer });
+        let ending =
+            old_journals::without_warning(result.as_ref().unwrap_or(&outcome), &ongoing(false));
+        let watch = non_empty(&ongoing(state.has_taken_offer)).map(|watch| {
+            watch.to_owned() + &prefixed(". ", non_empty(&losses.say_committed(Topic::HowToStop)))
+        });
         let held_down: Vec<_> = state.hosts_left_blocked().into_iter().cloned().collect();
         let is_down = service.as_ref().is_some_and(|service| !service.is_up());
         let past_return = state.passed_point_of_no_return();
@@ -287,12 +284,12 @@ fn why_uncounted(state: &State) -> Option<String> {
         let count = model
             .actions
             .iter()
-            .find(|action| action.kind.report_role() == Some(ReportRole::RunningTasks))?;
+            .find(|action| action.kind.report_role() == Some(ReportRole::Workload))?;
         let (host, outputs) = state.outputs.get(count.register.as_ref()?)?.iter().next()?;
         step.row(host)?
             .report
             .clone()
-            .filter(|_| outputs["tasks"].is_string())
+            .filter(|_| count.kind.is_uncounted(outputs))
     })
 }
 
@@ -505,71 +502,97 @@ impl ChangeEntry {
 /// What was lost or will be lost, and whom to tell.
 #[derive(Serialize)]
 pub struct Losses {
-    /// The predicted and the actual effect of a restore on the tasks.
+    /// The predicted and the actual effect of a commit.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub radius: Vec<TaskImpact>,
-    /// The tasks that are not in the log with which the schedulers were started, if no backup was committed.
+    pub radius: Vec<Impact>,
+    /// What the start of the services loses, if nothing was committed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub at_start: Option<TaskImpact>,
-    /// The jobs whose tasks were killed, most tasks first. Before anybody has checked, the prediction counts, if the
-    /// commit has begun.
-    #[serde(skip)]
-    pub to_tell: Loss,
+    pub at_start: Option<Impact>,
     /// The owners who have to do something, each with that work.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub to_act: Vec<String>,
     /// The file with a message for every owner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub messages_file: Option<String>,
-    /// The jobs whose owners were warned before the session was aborted: none of their tasks is killed after all.
-    #[serde(skip)]
-    pub spared: Loss,
-    /// Jobs that were not in the restored backup: someone has to create them again.
-    #[serde(skip)]
-    pub to_create: String,
-    /// What the committed backup has lost apart from tasks.
-    #[serde(skip)]
-    pub besides: String,
     /// What Firstlight added to the restored backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub amended: Option<Amendment>,
     /// The losses that the steps have found, with their titles.
     #[serde(skip)]
     pub by_step: Vec<(String, StepLoss)>,
+    #[serde(skip)]
+    is_committed: bool,
+    /// True if the owners were warned, and the session then ended without the commit.
+    #[serde(skip)]
+    is_spared: bool,
 }
 
 impl Losses {
     pub fn new(state: &State) -> Self {
-        let radius = impact::gather(state);
-        let predicted = impact::last(&radius, PREDICTED).map(|impact| &impact.loss);
+        let (radius, at_start) = impact::gather(state);
         let is_committed = state.passed_point_of_no_return().is_some();
-        let committed = predicted.filter(|_| is_committed);
-        let at_start = impact::gather_at_start(state).filter(|_| !is_committed);
-        let expected = committed.or(at_start.as_ref().map(|impact| &impact.loss));
-        let spared = predicted
-            .filter(|_| !is_committed && state.is_over() && impact::owners_were_warned(state));
-        Self {
-            to_tell: match impact::last(&radius, HAPPENED) {
-                Some(happened) => happened.loss.clone(),
-                None => expected.cloned().unwrap_or_default(),
-            },
-            to_act: committed
-                .map(|loss| loss.to_act.clone())
-                .unwrap_or_default(),
-            messages_file: committed.and_then(|loss| loss.messages_file.clone()),
-            spared: spared.cloned().unwrap_or_default(),
-            to_create: committed
-                .iter()
-                .flat_map(|loss| &loss.to_create)
-                .joined(", "),
-            besides: committed
-                .map(|loss| loss.besides.clone())
-                .unwrap_or_default(),
-            by_step: state.found_losses(),
-            amended: Amendment::find(state),
-            at_start,
+        let mut losses = Self {
             radius,
+            at_start,
+            is_committed,
+            is_spared: !is_committed && state.is_over() && impact::owners_were_warned(state),
+            by_step: state.found_losses(),
+            to_act: Vec::new(),
+            messages_file: None,
+            amended: None,
+        };
+        if let Some(Impact { loss, .. }) = losses.committed() {
+            (losses.to_act, losses.messages_file) = (loss.to_act(), loss.messages_file());
         }
+        if is_committed {
+            losses.at_start = None;
+            losses.amended = state.answers.values().find_map(|answer| match answer {
+                RecordedAnswer::Picked { entry, .. } => EntryNotes::read(entry).amended,
+                RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
+            });
+        }
+        losses
+    }
+
+    /// The last prediction.
+    pub fn predicted(&self) -> Option<&Impact> {
+        impact::last(&self.radius, Stage::Predicted)
+    }
+
+    /// The actual effect, if somebody has checked.
+    pub fn happened(&self) -> Option<&Impact> {
+        impact::last(&self.radius, Stage::Happened)
+    }
+
+    fn committed(&self) -> Option<&Impact> {
+        self.is_committed.then(|| self.predicted())?
+    }
+
+    /// The loss that the owners have to know of. Before anybody has checked, the prediction counts.
+    pub fn to_tell(&self) -> Option<&Impact> {
+        self.happened()
+            .or(self.committed())
+            .or(self.at_start.as_ref())
+    }
+
+    pub fn facts(&self) -> LossFacts {
+        self.to_tell()
+            .map(|impact| impact.loss.facts())
+            .unwrap_or_default()
+    }
+
+    /// Words a part of that loss; empty if there is none.
+    pub fn say(&self, topic: Topic) -> String {
+        self.to_tell()
+            .map(|impact| impact.loss.say(topic))
+            .unwrap_or_default()
+    }
+
+    /// The same for what only the prediction of a commit knows.
+    pub fn say_committed(&self, topic: Topic) -> String {
+        self.committed()
+            .map(|impact| impact.loss.say(topic))
+            .unwrap_or_default()
     }
 
     /// The losses that the final checks found; empty without such a check.
@@ -578,30 +601,26 @@ impl Losses {
         losses.joined("; ")
     }
 
-    /// The owners of killed tasks. Those who have to act must be told, too.
+    /// Those who have to act must be told, too.
     pub fn describe_whom_to_tell(&self) -> String {
-        let owners = impact::describe_by_owner(&self.to_tell);
-        if owners.is_empty() || self.to_act.is_empty() {
-            return owners;
-        }
-        format!("{owners}; and everyone who has to act")
+        self.say(Topic::Owners)
+            + only_if(
+                self.facts().has_owners && !self.to_act.is_empty(),
+                "; and everyone who has to act",
+            )
     }
 
-    /// The jobs whose running tasks were adopted.
+    /// The owners who were warned in vain.
+    pub fn describe_spared(&self) -> Option<String> {
+        let loss = &self.predicted()?.loss;
+        (self.is_spared && loss.facts().has_owners)
+            .then(|| format!("{}: {}", loss.say(Topic::Owners), loss.say(Topic::Spared)))
+    }
+
     pub fn to_deploy(&self) -> String {
         self.amended
             .iter()
             .flat_map(|amended| &amended.deploy_again)
             .joined(", ")
-    }
-
-    /// The last prediction.
-    pub fn predicted(&self) -> Option<&TaskImpact> {
-        impact::last(&self.radius, PREDICTED)
-    }
-
-    /// The actual effect, if somebody has checked.
-    pub fn happened(&self) -> Option<&TaskImpact> {
-        impact::last(&self.radius, HAPPENED)
     }
 }

@@ -1,6 +1,8 @@
 //! The table of hosts: the health of each one, its service, and the runbook's own columns.
 
 use ratatui::layout::Rect;
+use runbook::output::Output as _;
+use session::shared_outputs::HostEntry;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::Scene;
@@ -264,11 +266,11 @@ fn column_value(
             let entries = context.list_entries(&of.from, &of.list);
             let entry = entries
                 .iter()
-                .find(|entry| entry["host"] == host.as_str())?;
+                .find(|entry| HostEntry::read(entry).host.as_ref() == Some(host))?;
             let fit =
-                entry
-                    .get("fit")
-                    .map(|fit| match text::units::yes_no::parse(&scalar_text(fit)) {
+                HostEntry::read(entry)
+                    .fit
+                    .map(|fit| match text::units::yes_no::parse(&fit.0) {
                         Some(true) => Finding::Holds,
                         Some(false) => Finding::Fails,
                         None => Finding::Unknown,

@@ -9,12 +9,12 @@ use crate::{
     doc::Doc,
     model::{self, DONE, ms_between},
     report::{
-        describe_by_job, describe_by_owner, describe_unchecked,
+        describe_unchecked,
         status::{ClusterStatus, Leftovers, SessionSummary, StatusReport},
     },
     theme::TextRole,
 };
-use runbook::model::Danger;
+use runbook::{kind::loss::Topic, model::Danger};
 use session::{
     Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepLoss,
     StepStatus, UndoStatus,
@@ -295,19 +295,13 @@ fn write_losses(
     let is_nothing = losses
         .by_step
         .iter()
-        .all(|(_, loss)| matches!(loss, StepLoss::Counted(0)));
+        .all(|(_, loss)| matches!(loss, StepLoss::Nothing { .. }));
     if let Some(found) = non_empty(&losses.describe_found()) {
         doc.labelled(
             LOST,
             if is_nothing {
                 TextRole::Good
-            } else if losses
-                .to_tell
-                .totals
-                .by_owner
-                .iter()
-                .any(|sum| sum.gone_for_good > 0)
-            {
+            } else if losses.facts().is_for_good {
                 TextRole::Bad
             } else {
                 TextRole::Warn
@@ -319,19 +313,19 @@ fn write_losses(
         if let Some(step) = &summary.no_way_back {
             doc.labelled(LOST, TextRole::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
         } else if let Some(at_start) = &losses.at_start {
-            let jobs = prefixed(": ", non_empty(&describe_by_job(&losses.to_tell)));
-            let text = describe_unchecked(&at_start.loss) + &jobs;
+            let names = prefixed(": ", non_empty(&losses.say(Topic::Names)));
+            let text = describe_unchecked(at_start) + &names;
             doc.labelled(LOST, TextRole::Warn, &text);
         } else if matches!(summary.outage, Some((.., Some(_)))) {
             doc.fact(LOST, "no check found a loss before the session ended");
         }
     }
-    if let Some(besides) = non_empty(&losses.besides) {
+    if let Some(besides) = non_empty(&losses.say_committed(Topic::Besides)) {
         doc.labelled("         ", TextRole::Warn, besides);
     }
     // Older journals do not say who has to act.
-    let [to_create, to_deploy] = [losses.to_create.clone(), losses.to_deploy()]
-        .map(|jobs| only_if(losses.to_act.is_empty(), jobs));
+    let [to_create, to_deploy] = [losses.say_committed(Topic::ToCreate), losses.to_deploy()]
+        .map(|names| only_if(losses.to_act.is_empty(), names));
     for (label, who, suffix) in [
         ("to act   ", &losses.to_act.join("\n"), ""),
         (
@@ -347,12 +341,15 @@ fn write_losses(
         (
             "to tell  ",
             &losses.describe_whom_to_tell(),
-            only_if(!summary.coming.is_empty(), ": these tasks WILL BE KILLED"),
+            &only_if(
+                !summary.coming.is_empty(),
+                format!(": {}", losses.say(Topic::StillToCome)),
+            ),
         ),
         (
             "to tell  ",
-            &describe_by_owner(&losses.spared),
-            ": these tasks will not be killed after all",
+            &losses.describe_spared().unwrap_or_default(),
+            "",
         ),
     ] {
         if !who.is_empty() {

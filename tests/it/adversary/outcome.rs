@@ -60,10 +60,10 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
     )?;
     if let Some(counted) = losses
         .happened()
-        .filter(|counted| !counted.loss.jobs.is_empty())
+        .filter(|counted| counted.loss.facts().has_owners)
     {
         ensure(
-            counted.loss.totals.tasks == u64::from(TASKS - world.tasks),
+            counted.loss.facts().count == Some(u64::from(TASKS - world.tasks)),
             "the killed tasks",
         )?;
     }

@@ -1,7 +1,6 @@
 //! The plans that the model's logs and its backup allow. The product's own code compares them.
 
-use serde::Deserialize as _;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{
     cluster::{Cluster, Listing, TASKS_IN_BACKUP},
@@ -9,8 +8,10 @@ use super::{
 };
 use aurora_kinds::{
     ChosenPlan, RecoveryPlans,
-    plans::{Chosen, Comparison, Offer, Way},
+    outputs::{ChosenOutputs, KillCount, PlansOutputs},
+    plans::{Comparison, Offer, Way},
 };
+use runbook::output::Output as _;
 use session::{EarlierOutputs, Report, plans::Soundness};
 
 pub fn outputs_of<'a>(known: &'a EarlierOutputs, register: Option<&str>) -> &'a Value {
@@ -28,9 +29,12 @@ pub fn compare(
     let lists = listing == Listing::Complete;
     let offer = |way, what: &str, kills: u32| Offer {
         way,
-        what: what.to_owned(),
-        costs: format!("kills {kills} tasks"),
-        kills: lists.then_some(kills.into()),
+        source: what.to_owned(),
+        kills: if lists {
+            KillCount::Exact(kills.into())
+        } else {
+            KillCount::Unknown
+        },
         soundness: Soundness::Sound,
         ..Offer::default()
     };
@@ -43,12 +47,11 @@ pub fn compare(
     if outputs_of(known, kind.rebuilt.as_deref())["fit"] == "yes" {
         comparison.offers.push(offer(Way::Log, "from s1", 0));
     }
-    let chosen = Chosen::deserialize(outputs_of(known, kind.chosen.as_deref())).ok();
+    let chosen = ChosenOutputs::read(outputs_of(known, kind.chosen.as_deref())).chosen;
     let mut outputs = comparison.outputs(chosen.as_ref());
-    outputs["file"] = json!("none");
-    outputs["path"] = json!(format!("/backups/{BACKUP}"));
-    outputs["master_lists"] = json!(actions::wording::yes_no(lists));
-    Report::passes(comparison.first().unwrap().describe()).with_outputs(outputs)
+    outputs.path = Some(format!("/backups/{BACKUP}"));
+    outputs.seen.master_lists = Some(lists);
+    Report::passes(comparison.first().unwrap().describe()).with_outputs(outputs.into())
 }
 
 pub fn choose(kind: &ChosenPlan, known: &EarlierOutputs) -> Report {
@@ -56,9 +59,9 @@ pub fn choose(kind: &ChosenPlan, known: &EarlierOutputs) -> Report {
     match kind
         .plan
         .as_ref()
-        .and_then(|member| Chosen::from_outputs(plans, member.as_str()))
+        .and_then(|member| PlansOutputs::read(plans).choose(member.as_str()))
     {
-        Some(chosen) => Report::passes(chosen.plan.describe()).with_outputs(chosen.outputs()),
+        Some(chosen) => Report::passes(chosen.plan.describe()).with_outputs(chosen.into()),
         None => Report::passes("none yet"),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::{fs, process::Command};
 
+use runbook::output::Output as _;
 use serde_json::json;
 
 use crate::{
@@ -224,8 +225,10 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
         before.to_string().contains("may lack other changes"),
         "{before}"
     );
-    let chosen = aurora_kinds::plans::Chosen::from_outputs(&before, "restore").unwrap();
-    known.insert("plan".into(), [("local".into(), chosen.outputs())].into());
+    let chosen = aurora_kinds::outputs::PlansOutputs::read(&before)
+        .choose("restore")
+        .unwrap();
+    known.insert("plan".into(), [("local".into(), chosen.into())].into());
     assert_eq!(
         run_check(&world, kind("none"), &known).await.outputs["stands"],
         "yes"
@@ -350,7 +353,9 @@ async fn the_copy_of_a_plan_on_the_leader_is_not_taken_for_the_newest_backup() {
         "backups": "found", "replicas": "replicas", "master": silent_master(), "chosen": "plan", "save": true,
     } });
     let first = run_saving(&world, save.clone(), &known).await;
-    let chosen = aurora_kinds::plans::Chosen::from_outputs(&first, "restore").unwrap();
+    let chosen = aurora_kinds::outputs::PlansOutputs::read(&first)
+        .choose("restore")
+        .unwrap();
     let [path, name] = ["path", "name"].map(|key| first["backups"][0][key].as_str().unwrap());
     fs::copy(path, dir.path().join(name)).unwrap();
     let listed = run_check(&world, json!({ "backups": { "dir": dir.path() } }), &known).await;
@@ -359,7 +364,7 @@ async fn the_copy_of_a_plan_on_the_leader_is_not_taken_for_the_newest_backup() {
     let unchosen = run_saving(&world, save.clone(), &known).await;
     assert_ne!(unchosen["best_backup"], first["best_backup"]);
 
-    known.insert("plan".into(), [("local".into(), chosen.outputs())].into());
+    known.insert("plan".into(), [("local".into(), chosen.into())].into());
     let again = run_saving(&world, save, &known).await;
     assert_eq!(
         [&again["stands"], &again["backups"][0]["name"]],

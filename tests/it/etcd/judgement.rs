@@ -82,7 +82,7 @@ fn no_plan_that_loses_v2_keys_is_recommended() {
     assert!(
         !first.may_be_default
             && ranking.is_first_a_last_resort
-            && first.loss.starts_with("ALL v2 KEYS")
+            && first.describe_loss().starts_with("ALL v2 KEYS")
     );
 }
 
@@ -235,10 +235,10 @@ fn a_foreign_snapshot_comes_last_and_the_loss_names_objects() {
     );
     assert!(ranking.ahead.is_none());
     assert_eq!(
-        ranking.sources[0].loss,
+        ranking.sources[0].describe_loss(),
         "nothing that m1 has (m2, m3 could not be compared)"
     );
-    assert!(ranking.sources[1].loss.starts_with(
+    assert!(ranking.sources[1].describe_loss().starts_with(
         "3 objects (shop: deployment checkout, secret checkout-login; cluster-wide: node worker-3)"
     ));
 }
@@ -305,7 +305,7 @@ fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
     }
     let loss = |sources: &[RestoreSource], state| {
         let ranking = rank(sources, &members(state), &hourly(3).members);
-        ranking.sources.last().unwrap().loss.clone()
+        ranking.sources.last().unwrap().describe_loss()
     };
     let sources = [former("only", 2), source("data", hourly(3))];
     assert!(loss(&sources[..1], lost).ends_with("may be of another cluster"));
@@ -340,7 +340,7 @@ fn without_a_comparison_no_loss_is_nothing() {
             ranking
                 .sources
                 .iter()
-                .all(|one| one.lacks.is_none() && one.loss.contains("unknown"))
+                .all(|one| one.lacks.is_none() && one.describe_loss().contains("unknown"))
         );
         assert!(
             ranking.sources[1]

@@ -475,3 +475,59 @@ fn only_one_file_skips_tests() {
             .collect(),
     );
 }
+
+/// Only files that read the formats of other programs, or the inventory, may look a member up by a literal key.
+#[test]
+fn outputs_are_read_as_types() {
+    let readers = [
+        "actions/kinds/",
+        "aurora/kinds/",
+        "etcd/",
+        "session/",
+        "ui/",
+        "driver/",
+        "drills/",
+        "aurora/commands/drills",
+    ];
+    let allowed = [
+        ("actions/kinds/command.rs", "what a user's command prints"),
+        ("actions/kinds/files/aside.rs", "the manifest on a host"),
+        ("aurora/kinds/client/", "Aurora's pages"),
+        ("aurora/kinds/remote_check.rs", "a request from any version"),
+        ("drills/debrief.rs", "the inventory"),
+        ("drills/watch.rs", "a line of the journal"),
+        ("session/inventory_change.rs", "the inventory"),
+    ];
+    let looks_up = |source: &Source| {
+        let code = source.code();
+        let mut before_index = code
+            .split("[\"\"]")
+            .collect::<Vec<_>>()
+            .into_iter()
+            .rev()
+            .skip(1);
+        // etcd's scripts print lines with a name each.
+        !source.path.starts_with("etcd/kinds/") && code.contains(".get(\"\")")
+            || code.contains(".pointer(")
+            || before_index.any(|text| {
+                text.ends_with(|last: char| last.is_alphanumeric() || ")?".contains(last))
+            })
+    };
+    let wrong = src().into_iter().filter(|source| {
+        readers.iter().any(|start| source.path.starts_with(start))
+            && !allowed
+                .iter()
+                .any(|(start, _)| source.path.starts_with(start))
+            && looks_up(source)
+    });
+    report(
+        wrong
+            .map(|source| {
+                format!(
+                    "src/{} looks up a literal key: declare it with `outputs!`",
+                    source.path
+                )
+            })
+            .collect(),
+    );
+}

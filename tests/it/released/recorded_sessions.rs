@@ -1,15 +1,17 @@
 //! Replays sessions of the released versions and of real clusters. Their state and the facts of their reports must stay
 //! the same. Wording may change.
 
-use std::{collections::HashMap, fmt::Write as _, fs, io::Read as _, path::PathBuf};
+use std::{collections::BTreeSet, fmt::Write as _, fs, io::Read as _, path::PathBuf};
 
 use serde_json::Value;
 
 use engine::journal::{FORMAT, JournalRecord, LineHash};
-use runbook::model::ItemId;
+use runbook::{
+    model::{ItemId, Step},
+    output::{Output as _, Scalar, Shape},
+};
 use session::{
-    CloseReason, Command, Event, Outcome, RowStatus, SessionLifecycle, State, StepStatus,
-    UndoStatus, decide,
+    CloseReason, Command, Event, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus, decide,
 };
 use text::units::Stamp;
 use ui::report;
@@ -171,40 +173,44 @@ fn numbers(value: &Value) -> Value {
     }
 }
 
-/// Returns the outputs of finished actions that their kind no longer declares.
-fn lost_outputs(records: &[JournalRecord]) -> Vec<String> {
-    let mut started = HashMap::new();
+/// Returns the parts of a recorded value that its type does not allow.
+fn misfits(name: &str, shape: &Shape, value: &Value) -> Vec<String> {
+    match (shape, value) {
+        (Shape::Any, _) | (_, Value::Null) => Vec::new(),
+        (Shape::List(entry), Value::Array(all)) => all
+            .iter()
+            .flat_map(|one| misfits(name, entry, one))
+            .collect(),
+        (Shape::Map(_), Value::Object(all)) => all
+            .iter()
+            .flat_map(|(key, one)| {
+                let name = format!("{name}.{key}");
+                shape
+                    .member(key)
+                    .map_or(vec![name.clone()], |shape| misfits(&name, shape, one))
+            })
+            .collect(),
+        _ if Scalar::from_json(value).is_some_and(|text| shape.allows(&text.0)) => Vec::new(),
+        _ => vec![format!("{name}: {value}")],
+    }
+}
+
+/// Returns the outputs of actions and checks that today's types would not read.
+fn lost_outputs(state: &State) -> Vec<String> {
     let mut lost = Vec::new();
-    for record in records {
-        match &record.event {
-            Event::AttemptStarted { attempt, kind, .. } => {
-                started.insert(attempt, kind);
-            }
-            Event::AttemptFinished {
-                attempt,
-                outcome: Outcome::Done(found),
-                ..
-            } => {
-                let kind = started[attempt];
-                let (Some(named), Some(outputs)) = (kind.outputs(), found.outputs.as_object())
-                else {
-                    continue;
-                };
-                // No runbook could ever use these: they are for an undo, and for the comparison after the stop.
-                let is_private = |name: &str| match kind.name() {
-                    "edit" => name == "was",
-                    "etcd_plan" => [
-                        "id", "is_best", "loss", "lost", "name", "revision", "snapshot",
-                    ]
-                    .contains(&name),
-                    _ => false,
-                };
-                let unknown = outputs
-                    .keys()
-                    .filter(|name| !named.contains(name) && !is_private(name));
-                lost.extend(unknown.map(|name| format!("{name} of {kind:?}")));
-            }
-            _ => {}
+    for (register, by_host) in state.outputs.iter() {
+        for outputs in by_host.values() {
+            let writers = state
+                .runbook()
+                .all_steps()
+                .flat_map(Step::writers)
+                .filter(|(name, _)| *name == register);
+            lost.extend(
+                writers
+                    .map(|(_, kind)| misfits(kind.name(), &kind.outputs().shape, outputs))
+                    .min_by_key(Vec::len)
+                    .unwrap(),
+            );
         }
     }
     lost
@@ -228,7 +234,25 @@ fn the_tasks_that_a_recovered_log_lacks_are_reported_as_lost() {
     }
 }
 
-/// Each session is ended again by today's code. Scripts read its last event.
+/// Lets today's code write the end of a recorded session.
+fn ended_again(id: &str) -> (Vec<JournalRecord>, State) {
+    let mut records = records(&fs::read(dir().join(format!("{id}.gz"))).unwrap());
+    let end = records
+        .iter()
+        .position(|record| matches!(record.event, Event::Ended { .. }))
+        .unwrap();
+    let mut decided = decide(
+        &replayed(&records[..end]),
+        records[end].at,
+        &Command::Continue,
+    )
+    .unwrap();
+    records.truncate(end + 1);
+    records[end].event = decided.events.pop().unwrap();
+    (records, decided.next)
+}
+
+/// Scripts read its last event.
 #[test]
 fn the_last_event_names_the_loss_and_the_updates_once() {
     for (id, said) in [
@@ -241,32 +265,21 @@ fn the_last_event_names_the_loss_and_the_updates_once() {
         ("20261227-153024-practice-etcd-wcxh", &["; lost: "]),
         ("20261227-152935-practice-nxf2", &["aurora update resume"]),
     ] {
-        let records = records(&fs::read(dir().join(format!("{id}.gz"))).unwrap());
-        let end = records
-            .iter()
-            .position(|record| matches!(record.event, Event::Ended { .. }));
-        let state = replayed(&records[..end.unwrap()]);
-        let resume = Command::Resume {
-            operator: "ben".to_owned(),
-            machine: "laptop".to_owned(),
-            version: "0".to_owned(),
-            pid: 1,
-        };
-        let decided = decide(&state, state.last_event_at, &resume).unwrap();
-        let Some(Event::Ended { outcome, .. }) = decided.events.last() else {
-            panic!("{id}: {:?}", decided.events);
+        let (records, state) = ended_again(id);
+        let Event::Ended { outcome, .. } = &records.last().unwrap().event else {
+            panic!("{id} has not ended");
         };
         for words in said {
             assert_eq!(outcome.matches(words).count(), 1, "{id}: {outcome}");
         }
-        assert_eq!(&report::outcome(&decided.next), outcome);
+        assert_eq!(&report::outcome(&state), outcome);
     }
 }
 
 #[test]
 fn recorded_sessions_replay_to_the_same_state_and_report() {
     assert_eq!(FORMAT, 1);
-    let mut out = String::new();
+    let (mut out, mut lost) = (String::new(), BTreeSet::new());
     let mut files: Vec<PathBuf> = fs::read_dir(dir())
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -276,8 +289,8 @@ fn recorded_sessions_replay_to_the_same_state_and_report() {
     assert!(files.len() >= 25);
     for path in files {
         let records = records(&fs::read(&path).unwrap());
-        assert_eq!(lost_outputs(&records), [""; 0], "{}", path.display());
         let state = replayed(&records);
+        lost.extend(lost_outputs(&state));
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         let _ = writeln!(out, "== {name}, {} events", records.len());
         state_facts(&state, &mut out);
@@ -287,6 +300,7 @@ fn recorded_sessions_replay_to_the_same_state_and_report() {
             &mut out,
         );
     }
+    assert!(lost.is_empty(), "{lost:?}");
     let file = dir().join("facts.txt");
     if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
         fs::write(&file, &out).unwrap();
@@ -298,4 +312,53 @@ fn recorded_sessions_replay_to_the_same_state_and_report() {
         "{} differs, first in {first:?}. FIRSTLIGHT_BLESS=1 writes it again",
         file.display()
     );
+}
+
+/// A change of one summary shows up next to the others, which must agree with it.
+#[test]
+fn all_summaries_of_five_endings() {
+    let mut out = String::new();
+    for (ending, id) in [
+        (
+            "a restore that killed tasks",
+            "20261222-151444-practice-xvjp",
+        ),
+        ("a restore without one host", "20261222-155212-west-25ks"),
+        (
+            "a recovered log whose loss nobody has checked",
+            "20261222-143707-west-vbqe",
+        ),
+        ("an abort", "20261220-141906-west-bkfb"),
+        ("etcd from a snapshot", "20261231-022211-practice-etcd-at33"),
+    ] {
+        let (records, state) = ended_again(id);
+        let page = report::markdown(&report::build_report(&records, &state));
+        let sections = page
+            .split("\n## ")
+            .take_while(|part| !part.starts_with("Overridden"))
+            .filter(|part| !part.starts_with("Decisions") && !part.starts_with("Added"));
+        let _ = writeln!(out, "======== {ending}");
+        for (name, text) in [
+            ("closing line", report::outcome(&state)),
+            (
+                "last page",
+                ui::last_page_text(&state, state.last_event_at, 120),
+            ),
+            ("brief", report::brief(&state, state.last_event_at, false)),
+            (
+                "report",
+                sections
+                    .collect::<Vec<_>>()
+                    .join("\n## ")
+                    .replace("\n\n", "\n"),
+            ),
+            (
+                "tasks that a drill counts",
+                format!("{:?}", state.loss_extent()),
+            ),
+        ] {
+            let _ = writeln!(out, "---- {name}\n{}\n", text.trim_end());
+        }
+    }
+    insta::assert_snapshot!(out.replace("/tmp/fl/", "/"));
 }

@@ -3,7 +3,8 @@
 pub mod definitions;
 pub mod includes;
 pub mod inventory;
-pub mod own_procedures;
+pub mod outputs;
+mod own_procedures;
 pub mod own_scripts;
 mod pages;
 pub mod safety_table;

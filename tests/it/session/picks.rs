@@ -138,3 +138,14 @@ fn a_preview_foresees_only_certain_refusals() {
         assert_eq!(refusal.is_some(), is_refused, "{files} {text}: {refusal:?}");
     }
 }
+
+#[test]
+fn the_list_lost_of_a_users_command_is_counted_without_a_unit() {
+    use session::StepLoss::{Counted, Nothing};
+    let losses = |lost| listed("", json!({ "lost": lost })).found_losses();
+    assert!(matches!(
+        losses(json!([]))[..],
+        [(_, Nothing { unit: None })]
+    ));
+    assert!(matches!(losses(json!([3, 7]))[..], [(_, Counted(2))]));
+}

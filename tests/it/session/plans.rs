@@ -76,3 +76,24 @@ fn only_an_answers_file_can_use_a_wider_phrase_and_only_if_its_condition_is_true
         assert_eq!(sim.send(&run).is_ok(), is_accepted);
     }
 }
+
+#[test]
+fn a_new_name_exceeds_the_agreed_losses_also_beyond_the_recorded_ones() {
+    let named = |names: &str| names.chars().map(|name| (name.to_string(), 1)).collect();
+    for names_max in [2, 10] {
+        let agreed = session::plans::AgreedLosses::new(&named("bcde"), names_max);
+        for (now, is_more) in [
+            ("bcde", false),
+            ("cde", false),
+            ("b", false),
+            ("acde", true),
+            ("bcdf", true),
+        ] {
+            assert_eq!(
+                agreed.exceeded_by(&named(now)).is_some(),
+                is_more,
+                "{now}, {names_max}"
+            );
+        }
+    }
+}

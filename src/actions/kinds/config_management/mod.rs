@@ -30,11 +30,17 @@ fields! {
 }
 
 outputs! {
+    struct Row {
+        tool: String,
+        hosts: String,
+        pause: String,
+    }
+
     struct Outputs {
         found: bool,
         active: Option<String>,
         warning: Option<String>,
-        rows: Vec<Value>,
+        rows: Vec<Row>,
         hint: String,
         reminder: Option<String>,
         if_reverted: String,
@@ -42,8 +48,8 @@ outputs! {
 }
 
 impl Spec for ConfigManagement {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Outputs::names())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
     }
 
     fn describe(&self) -> String {
@@ -136,7 +142,11 @@ impl ConfigManagement {
             Some(_) => format!("NOT PAUSED: {names}{unread}"),
             None => format!("no active Puppet, Chef, Salt or ansible-pull{unread}"),
         };
-        let rows = active.iter().map(|((tool, trigger), hosts)| json!({ "tool": tool.name(), "hosts": hosts.join(", "), "pause": trigger.pause() }));
+        let rows = active.iter().map(|((tool, trigger), hosts)| Row {
+            tool: tool.name().to_owned(),
+            hosts: hosts.join(", "),
+            pause: trigger.pause(),
+        });
         let outputs = Outputs {
             found: pause.is_some(),
             active: pause.as_ref().map(|_| names),

@@ -166,6 +166,20 @@ impl Edit {
     }
 }
 
+output_words! {
+    enum FileWas {
+        Equal = "equal",
+        Absent = "absent",
+    }
+}
+
+outputs! {
+    /// Only for the undo.
+    struct Edited {
+        was: Option<FileWas>,
+    }
+}
+
 impl Spec for Edit {
     fn change(&self) -> Option<ChangeSpec> {
         let (inverse, happened) = match self.clone() {
@@ -214,8 +228,8 @@ impl Spec for Edit {
         })
     }
 
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(Vec::new())
+    fn outputs(&self) -> OutputType {
+        OutputType::NONE
     }
 
     fn describe(&self) -> String {
@@ -256,18 +270,22 @@ impl Spec for Edit {
     }
 
     fn changed_nothing(&self, outputs: &Value) -> bool {
-        matches!(self, Self::Write { .. }) && outputs["was"] == "equal"
+        matches!(self, Self::Write { .. }) && Edited::read(outputs).was == Some(FileWas::Equal)
     }
 
     fn inverse_after(&self, outputs: &Value) -> Option<Kind> {
         match self {
-            Self::Write { file, text, .. } if outputs["was"] == "absent" => Some(
-                Files::Remove {
-                    path: file.clone(),
-                    only_if_sha256: Some(Text(sha256_hex(text.as_str()))),
-                }
-                .into(),
-            ),
+            Self::Write { file, text, .. }
+                if Edited::read(outputs).was == Some(FileWas::Absent) =>
+            {
+                Some(
+                    Files::Remove {
+                        path: file.clone(),
+                        only_if_sha256: Some(Text(sha256_hex(text.as_str()))),
+                    }
+                    .into(),
+                )
+            }
             _ => None,
         }
     }
@@ -464,8 +482,12 @@ async fn write(
 ) -> ActionResult {
     if edit.old_text.as_ref() == Some(&edit.new_text) {
         return Ok(
-            Report::passes(format!("{file} already has the required lines"))
-                .with_outputs(json!({ "was": "equal" })),
+            Report::passes(format!("{file} already has the required lines")).with_outputs(
+                Edited {
+                    was: Some(FileWas::Equal),
+                }
+                .into(),
+            ),
         );
     }
     let diff = edit.diff();
@@ -480,7 +502,12 @@ async fn write(
     context.host.replace(file.as_str(), &change).await?;
     let report = match edit.old_text {
         Some(_) => Report::passes(format!("edited {file}; the original is at {backup}")),
-        None => Report::passes(format!("created {file}")).with_outputs(json!({ "was": "absent" })),
+        None => Report::passes(format!("created {file}")).with_outputs(
+            Edited {
+                was: Some(FileWas::Absent),
+            }
+            .into(),
+        ),
     };
     Ok(report.with_details(diff))
 }

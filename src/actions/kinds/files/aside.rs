@@ -10,6 +10,7 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
+use super::MovedAside;
 use super::{
     DETAIL_LINES, ENTRIES_MAX, check_path, describe_size, file_lines, is_set_aside,
     path_inside_mount_point, regular_files, with_mode,
@@ -23,6 +24,7 @@ use hosts::{
     AsidePlan, Host, PathKind, RenameSurvey, Stat, TreeEntry, parent_dir, total_file_size,
 };
 use runbook::kind::file_name;
+use serde_json::json;
 
 /// Maximum number of bytes to digest for a manifest. More would turn a quick rename into minutes.
 const DIGEST_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
@@ -32,7 +34,7 @@ const MANIFEST_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Marks in a manifest, and in outputs, that the path did not exist.
 const ABSENT: &str = "absent";
 
-fn manifest_path(to: &str) -> String {
+pub(super) fn manifest_path(to: &str) -> String {
     format!("{to}.manifest")
 }
 
@@ -113,7 +115,11 @@ pub async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionRe
     // Without the inode of what replaced the moved path, only the contents tell who created it.
     let left_inode = host.stat(path).await.ok().flatten().map(|stat| stat.inode);
     foreign_data::start_tracking(context, &to, path).await;
-    let outputs = json!({ "to": to, "manifest": manifest, "left": left_inode });
+    let outputs = MovedAside {
+        left: left_inode,
+        ..MovedAside::to(&to)
+    }
+    .into();
     Ok(Report::passes(summary)
         .with_details(file_lines(&entries))
         .with_outputs(outputs))
@@ -143,8 +149,13 @@ async fn record_absence(context: &Context<'_>, path: &str, to: &str) -> ActionRe
     let summary = format!(
         "{path} does not exist, so nothing was renamed. If you undo this step, whatever is there by then is renamed"
     );
-    Ok(Report::passes(summary)
-        .with_outputs(json!({ "to": to, "manifest": manifest, (ABSENT): true })))
+    Ok(Report::passes(summary).with_outputs(
+        MovedAside {
+            absent: Some(true),
+            ..MovedAside::to(to)
+        }
+        .into(),
+    ))
 }
 
 /// Finds what was moved from `path` to `to`; `None` if it is in neither place. With `include_partial`, an interrupted
@@ -168,7 +179,7 @@ async fn find_moved(
 pub async fn check_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
     Ok(match find_moved(context, path, to, false).await? {
         Some(place) => Report::passes(format!("the renamed original is at {place}"))
-            .with_outputs(json!({ "to": place, "manifest": manifest_path(&place) })),
+            .with_outputs(MovedAside::to(&place).into()),
         None => Report::fails(format!("{to} does not exist")),
     })
 }
@@ -532,7 +543,10 @@ pub async fn predict_move_back(
 
 fn replaced_output(is_replaced: bool, path: &str) -> Value {
     if is_replaced {
-        json!({ session::REPLACED_OUTPUT: path })
+        session::shared_outputs::Undone {
+            replaced: Some(path.to_owned()),
+        }
+        .into()
     } else {
         Value::Null
     }

@@ -77,9 +77,13 @@ impl<'a> Transfer<'a> {
             ))
             .map_err(|error: ActionError| error.with_cause(session::Cause::UnusableFile));
         }
-        let copied = yes_no(target_site.stat.is_none());
-        let outputs =
-            json!({ "to": to, "sha256": digest, "bytes": original.len, "copied": copied });
+        let outputs = super::Copied {
+            to: to.to_owned(),
+            sha256: Some(digest.clone()),
+            bytes: original.len,
+            copied: Some(target_site.stat.is_none()),
+        }
+        .into();
         if let Some(existing) = &target_site.stat {
             if file_digest(existing, &target_site.entries) != Some(&digest) {
                 return refused(format!(

@@ -260,7 +260,12 @@ impl<'a> DirectoryCopy<'a> {
         }
         Ok(Report::passes(format!("copied {description}"))
             .with_details(file_lines(&self.entries))
-            .with_outputs(json!({ "to": to })))
+            .with_outputs(
+                super::Saved {
+                    to: (*to).to_owned(),
+                }
+                .into(),
+            ))
     }
 
     /// Shows the progress of the work, and ends it on request or at the deadline.

@@ -114,7 +114,47 @@ fields! {
     }
 }
 
+outputs! {
+    struct MovedAside {
+        to: Option<String>,
+        manifest: String,
+        /// The inode of the directory that was left in its place.
+        left: Option<u64>,
+        absent: Option<bool> as Flag,
+    }
+
+    struct Copied {
+        to: String,
+        sha256: Option<String>,
+        bytes: u64,
+        copied: Option<bool>,
+    }
+
+    struct Saved {
+        to: String,
+    }
+}
+
+impl MovedAside {
+    fn to(path: &str) -> Self {
+        Self {
+            to: Some(path.to_owned()),
+            manifest: aside::manifest_path(path),
+            ..Self::default()
+        }
+    }
+}
+
 impl Spec for Files {
+    fn outputs(&self) -> OutputType {
+        match self {
+            Self::MoveAside { .. } | Self::MovedAside { .. } => OutputType::lenient::<MovedAside>(),
+            Self::Copy { .. } => OutputType::lenient::<Copied>(),
+            Self::CopyDir { .. } | Self::SaveDeleted { .. } => OutputType::lenient::<Saved>(),
+            _ => OutputType::ANY,
+        }
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         let mut change = ChangeSpec {
             changes_files: true,
@@ -282,14 +322,12 @@ impl Spec for Files {
     }
 
     fn changed_nothing(&self, outputs: &Value) -> bool {
-        matches!(self, Self::Copy { .. }) && outputs["copied"] == "no"
+        matches!(self, Self::Copy { .. }) && Copied::read(outputs).copied == Some(false)
     }
 
     fn predicted_outputs(&self) -> Value {
         match self {
-            Self::MoveAside { to: Some(to), .. } => {
-                json!({ "to": to, "manifest": format!("{to}.manifest") })
-            }
+            Self::MoveAside { to: Some(to), .. } => MovedAside::to(to.as_str()).into(),
             _ => Value::Null,
         }
     }
@@ -313,17 +351,20 @@ impl Spec for Files {
 
     fn inverse_after(&self, outputs: &Value) -> Option<Kind> {
         let inverse = match self {
-            Self::MoveAside { path, .. } => Self::MoveBack {
-                from: outputs["to"].as_str()?.into(),
-                to: path.clone(),
-                left: outputs["left"].as_u64(),
-                absent: outputs["absent"] == true,
-            },
+            Self::MoveAside { path, .. } => {
+                let moved = MovedAside::read(outputs);
+                Self::MoveBack {
+                    from: Text(moved.to?),
+                    to: path.clone(),
+                    left: moved.left,
+                    absent: moved.absent == Some(true),
+                }
+            }
             // The undo deletes the copy only if it still has the digest, because someone may have put another file
             // there.
             Self::Copy { to, .. } => Self::Remove {
                 path: to.clone(),
-                only_if_sha256: Some(outputs["sha256"].as_str()?.into()),
+                only_if_sha256: Some(Text(Copied::read(outputs).sha256?)),
             },
             _ => return None,
         };

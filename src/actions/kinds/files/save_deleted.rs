@@ -61,9 +61,12 @@ pub async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
             .joined(", ");
         summary = format!("{summary}; its process closed these before they were read: {names}");
     }
-    Ok(Report::passes(summary)
-        .with_details(names)
-        .with_outputs(json!({ "to": saved })))
+    Ok(Report::passes(summary).with_details(names).with_outputs(
+        super::Saved {
+            to: saved.to_owned(),
+        }
+        .into(),
+    ))
 }
 
 async fn is_root(context: &Context<'_>) -> bool {

@@ -17,6 +17,7 @@ use super::{
 use crate::{kinds::files::with_mode, prelude::*, program::command_line, session_lock::read_value};
 use hosts::{DiscardOutput, Host, HostError, PathKind, Replacement, parent_dir};
 use runbook::inventory::{ManagedService, ServiceManager, ServiceTemplates};
+use session::shared_outputs::Enforcement;
 
 /// Maximum size of a lock file or a manager's file; both have a few lines.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -331,7 +332,7 @@ pub async fn block_service(
             "{path} is written, but the service manager would still start {name}"
         )),
         None if templates.hold.is_empty() => Ok(Report::passes(format!(
-            "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it" )).with_outputs(json!({ session::ENFORCED_OUTPUT: false }))),
+            "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it" )).with_outputs(Enforcement { enforced: Some(false) }.into())),
         None => Ok(Report::passes(format!(
             "told the service manager to block the start of {name}; {path} says why"
         ))),
@@ -627,7 +628,12 @@ pub async fn check_blocked(
                 "{lock_path} of session {} says not to start {name}; nothing enforces that",
                 block.session
             ))
-            .with_outputs(json!({ session::ENFORCED_OUTPUT: false }))
+            .with_outputs(
+                Enforcement {
+                    enforced: Some(false),
+                }
+                .into(),
+            )
         }
         (Some(block), _) => Report::passes(format!(
             "the start of {name} is blocked: {}",

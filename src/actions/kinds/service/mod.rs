@@ -127,7 +127,29 @@ impl Service {
     }
 }
 
+output_words! {
+    enum Was {
+        Running = "running",
+        Stopped = "stopped",
+    }
+}
+
+outputs! {
+    struct Changed {
+        was: Option<Was>,
+    }
+}
+
 impl Spec for Service {
+    fn outputs(&self) -> OutputType {
+        match self {
+            Self::Start(_) | Self::Stop(_) | Self::StopUnwatched(_) => {
+                OutputType::lenient::<Changed>()
+            }
+            _ => OutputType::ANY,
+        }
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         let (does, inverse, happened) = match self.clone() {
             Self::Start(name) | Self::StartWith { service: name, .. } => (
@@ -191,8 +213,10 @@ impl Spec for Service {
 
     fn changed_nothing(&self, outputs: &Value) -> bool {
         match self {
-            Self::Start(_) => outputs["was"] == "running",
-            Self::Stop(_) | Self::StopUnwatched(_) => outputs["was"] == "stopped",
+            Self::Start(_) => Changed::read(outputs).was == Some(Was::Running),
+            Self::Stop(_) | Self::StopUnwatched(_) => {
+                Changed::read(outputs).was == Some(Was::Stopped)
+            }
             _ => false,
         }
     }
@@ -672,7 +696,7 @@ async fn change_state(context: &Context<'_>, verb: StartOrStop, name: &Text) -> 
         StartOrStop::Stop => stop(context, templates, name, STAYS_DOWN).await?,
         StartOrStop::StopUnwatched => stop(context, templates, name, Duration::ZERO).await?,
     };
-    Ok(report.with_outputs(was.map_or(Value::Null, |was| json!({ "was": was }))))
+    Ok(report.with_outputs(was.map_or(Value::Null, |_| Changed { was }.into())))
 }
 
 /// Returns whether the service ran before, because only real changes are undone. `None` if unknown.
@@ -680,19 +704,20 @@ async fn state_before(
     context: &Context<'_>,
     verb: StartOrStop,
     templates: &ServiceTemplates,
-) -> Option<&'static str> {
+) -> Option<Was> {
     if context.programs.is_reattached {
         return None;
     }
     let manager = templates.managed.as_ref().map(|managed| managed.manager);
     match current_state(context, templates).await {
-        ServiceState::Running => Some("running"),
+        ServiceState::Running => Some(Was::Running),
         ServiceState::Stopped if verb == StartOrStop::Start || shows_coming_restart(manager) => {
-            Some("stopped")
+            Some(Was::Stopped)
         }
         ServiceState::Stopped => {
             sleep(RECHECK_DELAY.min(context.time_left())).await;
-            (current_state(context, templates).await == ServiceState::Stopped).then_some("stopped")
+            (current_state(context, templates).await == ServiceState::Stopped)
+                .then_some(Was::Stopped)
         }
         ServiceState::Changing(_) | ServiceState::Unknown(_) => None,
     }
@@ -703,9 +728,9 @@ async fn start(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
-    was: Option<&str>,
+    was: Option<Was>,
 ) -> ActionResult {
-    if was != Some("running") {
+    if was != Some(Was::Running) {
         reset_start_limit(context, templates).await;
     }
     let why = match run_change(context, &format!("start {name}"), &templates.start).await? {
@@ -717,7 +742,7 @@ async fn start(
         Err(why) => why,
     };
     let runs = match templates.managed {
-        None => was == Some("running"),
+        None => was == Some(Was::Running),
         Some(_) => match read_status(context, templates)
             .await
             .map_err(ActionError::Failed)?
@@ -738,7 +763,7 @@ async fn start(
 /// A service that already runs was started in the usual way, which is not what the runbook asks for.
 async fn start_with(context: &Context<'_>, name: &Text, argv: &[Text]) -> ActionResult {
     let templates = context.env.service(name).map_err(ActionError::Failed)?;
-    if state_before(context, StartOrStop::Start, templates).await == Some("running") {
+    if state_before(context, StartOrStop::Start, templates).await == Some(Was::Running) {
         return refused(format!(
             "{name} already runs, so this command would not start it: stop it first"
         ));

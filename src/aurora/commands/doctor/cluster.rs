@@ -18,12 +18,14 @@ use aurora::{
     mesos::state::{FrameworkStatus, MasterState},
     vars::SchedulerLifecycle,
 };
+use aurora_kinds::outputs::LogGroupOutputs;
 use aurora_kinds::{
     LogGroup, Presence, Serverset, advertised_scheduler, backup_paths_in, backup_report_of,
     client::mesos::fetch_first_state,
     plans::{backup_soundness, best_backup, size_warning},
 };
 use logs::replog::group_size;
+use runbook::output::Output as _;
 use runbook::{model::HostName, text::Text};
 use session::Finding;
 use session::plans::Soundness;
@@ -145,11 +147,9 @@ async fn registered(doctor: &Doctor, count: usize, connect: String, path: String
         among: None,
     };
     let report = doctor.check_here(group.into()).await;
-    let state = match report.outputs.get("count") {
+    let state = match LogGroupOutputs::from_json(&report.outputs) {
         None => CheckState::Unknown,
-        Some(registered_count)
-            if report.finding == Finding::Holds && *registered_count != count =>
-        {
+        Some(group) if report.finding == Finding::Holds && group.count != count => {
             CheckState::NotWell
         }
         Some(_) => report.finding.into(),

@@ -6,6 +6,8 @@ use crate::doctor::{
     runbook_checks,
 };
 use aurora_kinds::AuroraLogin;
+use aurora_kinds::outputs::LoginOutputs;
+use runbook::output::Output as _;
 use session::Finding;
 
 /// Makes the check that a restore makes before it stops anything. A login that could not be tested does not block a
@@ -19,7 +21,7 @@ pub(super) async fn row(target: &CheckedHost) -> CheckRow {
     let report = doctor
         .check(target.name.clone(), gate.into(), CHECK_TIMEOUT)
         .await;
-    let is_tested = report.outputs.get("tested").is_some_and(|is| is == "yes");
+    let is_tested = LoginOutputs::read(&report.outputs).tested;
     match report.finding {
         Finding::Holds if is_tested => CheckKind::Login.good(report.seen),
         Finding::Fails => CheckKind::Login

@@ -50,7 +50,12 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
     let Some(current) = current else {
         return refused(format!("{path} does not exist"));
     };
-    let outputs = json!({ "file": path, "keep": keep });
+    let outputs = super::Outputs {
+        file: Some(path.to_owned()),
+        keep: Some(keep.to_owned()),
+        sha256: None,
+    }
+    .into();
     if let Some(saved) = saved
         && !store.is_same(&saved.bytes, &current.bytes)
     {

@@ -210,7 +210,19 @@ impl Flags {
     }
 }
 
+outputs! {
+    struct Outputs {
+        file: Option<String>,
+        keep: Option<String>,
+        sha256: Option<String>,
+    }
+}
+
 impl Spec for Flags {
+    fn outputs(&self) -> OutputType {
+        OutputType::lenient::<Outputs>()
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         match self.clone() {
             Self::Edit {
@@ -458,9 +470,9 @@ impl ActionImpl for Flags {
 
     fn preconditions(&self, _: &Context<'_>, report: &Report) -> Vec<Precondition> {
         // Flags that are managed by commands have no file and no digest.
-        match (self, report.outputs.get("sha256").and_then(Value::as_str)) {
+        match (self, Outputs::read(&report.outputs).sha256) {
             (Self::File { file, .. }, Some(digest)) => {
-                vec![Precondition::HasDigest(file.0.clone(), digest.to_owned())]
+                vec![Precondition::HasDigest(file.0.clone(), digest)]
             }
             _ => Vec::new(),
         }
@@ -508,7 +520,13 @@ async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
         .extend(named.map(|(flag, value)| (flag.clone(), value.0.clone())));
     let mut report = compare_flags(path, &given, &resolved);
     if let Some(sha256) = store.digest(&current.bytes) {
-        report = report.with_outputs(json!({ "sha256": sha256 }));
+        report = report.with_outputs(
+            Outputs {
+                sha256: Some(sha256),
+                ..Outputs::default()
+            }
+            .into(),
+        );
     }
     // Only the flags of the next start matter, not who manages the file.
     if has_requirements

@@ -2,12 +2,12 @@
 
 use super::{
     Chosen, Way,
-    file::add_known,
     sources::{Sources, best_of, listed_backups, of_logs_framework, saved_logs},
 };
 use crate::{
     fetched_logs::{WhichLog, fetch_logs},
     impact::fetch_live_side,
+    outputs::{ChosenOutputs, PlansOutputs},
 };
 use actions::prelude::*;
 
@@ -24,7 +24,7 @@ fields! {
         pub replicas: String,
         /// Base URL of the Mesos master.
         pub master: Text,
-        /// `restore` for the output `first` of `plans`, or `adopt`, `log` or `backup`.
+        /// `restore` for the output `first` of `plans`, or `adopt`, `log`, `replay` or `backup`.
         pub plan: Option<Text> = default,
         /// The SHA-256 of a listed backup.
         pub backup: Option<Text> = default,
@@ -36,14 +36,8 @@ fields! {
 }
 
 impl Spec for ChosenPlan {
-    fn outputs(&self) -> Option<Vec<String>> {
-        Some(
-            [
-                "plan", "was_best", "backup", "position", "base", "logs", "page",
-            ]
-            .map(str::to_owned)
-            .into(),
-        )
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<ChosenOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -66,39 +60,22 @@ impl Spec for ChosenPlan {
 
 impl Probe for ChosenPlan {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let plans = context.first_result(&self.plans).unwrap_or(&Value::Null);
-        let (chosen, page) = match self
-            .plan
-            .as_ref()
-            .map(|member| Chosen::from_outputs(plans, member.as_str()))
-        {
-            Some(Some(chosen)) => (chosen, None),
-            Some(None) => {
-                return Ok(
-                    Report::passes("none yet: you choose after the stop").with_outputs(json!({}))
-                );
-            }
-            None => self
-                .build(context, plans)
-                .await
-                .map(|(chosen, page)| (chosen, Some(page)))?,
+        let plans: PlansOutputs = context.first_result(&self.plans).unwrap_or_default();
+        let chosen = match &self.plan {
+            Some(name) => plans.choose(name.as_str()),
+            None => Some(self.build(context, plans).await?),
         };
-        let mut outputs = chosen.outputs();
-        add_known(
-            &mut outputs,
-            &json!({ "logs": plans["logs"], "page": page.map_or(plans["page"].clone(), Value::from) }),
+        let seen = chosen.as_ref().map_or_else(
+            || "none yet: you choose after the stop".to_owned(),
+            |chosen| chosen.plan.describe(),
         );
-        Ok(Report::passes(chosen.plan.describe()).with_outputs(outputs))
+        Ok(Report::passes(seen).with_outputs(ChosenOutputs { chosen }.into()))
     }
 }
 
 impl ChosenPlan {
-    async fn build(
-        &self,
-        context: &Context<'_>,
-        plans: &Value,
-    ) -> Result<(Chosen, Vec<String>), String> {
-        let mut logs = saved_logs(context, plans, |_| true).await;
+    async fn build(&self, context: &Context<'_>, plans: PlansOutputs) -> Result<Chosen, String> {
+        let mut logs = saved_logs(context, plans.logs.as_deref(), |_| true).await;
         if logs.is_empty() {
             (logs, _) = fetch_logs(context, &self.replicas, WhichLog::Original).await;
         }
@@ -126,16 +103,12 @@ impl ChosenPlan {
             .transpose()?;
         let costs = match position {
             Some(position) => {
-                let moment = plans["moments"]
-                    .as_array()
-                    .into_iter()
-                    .flatten()
-                    .find(|moment| moment["position"] == position);
-                let what = phrase(
-                    "to before “",
-                    moment.and_then(|moment| moment["change"].as_str()),
-                    "”",
-                );
+                let moment = plans
+                    .recent
+                    .iter()
+                    .flat_map(|recent| &recent.moments)
+                    .find(|moment| moment.position == position);
+                let what = phrase("to before “", moment.map(|moment| &moment.change), "”");
                 sources
                     .rewind(context, base, position, what)
                     .await
@@ -144,12 +117,12 @@ impl ChosenPlan {
             None => {
                 let entry = listed_backups(context, &self.backups)
                     .into_iter()
-                    .find(|entry| entry["sha256"] == json!(backup));
+                    .find(|entry| backup.is_some() && entry.sha256 == backup);
                 sources
                     .plain(
                         context,
                         Way::OtherBackup,
-                        entry.ok_or(
+                        &entry.ok_or(
                             "that backup is not usable: go back (b), and choose another one",
                         )?,
                     )
@@ -158,15 +131,14 @@ impl ChosenPlan {
         }
         .map_err(error_text)?;
         let page = costs.lines().chain(unknown).collect();
-        Ok((
-            Chosen {
-                base: base["path"].as_str().map(str::to_owned),
-                plan: costs.offer,
-                was_best: false,
-                backup,
-                position,
-            },
+        Ok(Chosen {
+            base: Some(base.path.clone()),
+            plan: costs.offer.shown(),
+            was_best: false,
+            backup,
+            position,
+            logs: plans.logs,
             page,
-        ))
+        })
     }
 }

@@ -1,107 +1,8 @@
 //! Compares Aurora's plans, and checks whether a chosen one still stands.
 
-use std::collections::BTreeSet;
-
-use serde::{Deserialize, Serialize};
-
-use actions::prelude::*;
+use super::Offer;
+use crate::outputs::{Chosen, PlansOutputs, ShownPlan, SurvivorUse, Way};
 use session::plans::{Plan, Soundness, recommend};
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Way {
-    /// The log, rebuilt from its replicas as it is.
-    Log,
-    /// The newest backup with the log's later changes, and with repairs.
-    Replay,
-    /// The same, with running tasks that no log knows.
-    Adopt,
-    /// The newest backup.
-    #[default]
-    Backup,
-    OtherBackup,
-    /// The state just before a change.
-    Moment,
-}
-
-/// A plan with its costs.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Offer {
-    pub way: Way,
-    /// Follows the name of the way, such as `with later changes`.
-    pub what: String,
-    pub costs: String,
-    /// The first jobs and other things that it loses, one in each line.
-    #[serde(default)]
-    pub details: String,
-    /// `None` if the master cannot count them.
-    pub kills: Option<u64>,
-    /// The number of jobs, releases, quotas and cron jobs that go back.
-    pub setbacks: usize,
-    /// The running tasks of this cluster's other frameworks.
-    #[serde(default)]
-    pub orphans: u64,
-    /// True if entries of the log are missing in it.
-    pub has_holes: bool,
-    /// The time after which changes may be missing.
-    pub holes_from_ms: Option<i64>,
-    /// The time of its state.
-    pub at_ms: Option<i64>,
-    /// The jobs whose updates go on.
-    pub updates: String,
-    pub adopts: Vec<String>,
-    /// The names of the killed tasks and of the setbacks.
-    #[serde(skip)]
-    pub loses: Option<BTreeSet<String>>,
-    #[serde(skip)]
-    pub soundness: Soundness,
-}
-
-impl Offer {
-    pub fn name(&self) -> &'static str {
-        match self.way {
-            Way::Log => "recover the log",
-            Way::Moment => "go back",
-            Way::Replay | Way::Adopt | Way::Backup | Way::OtherBackup => "restore a backup",
-        }
-    }
-
-    pub fn describe(&self) -> String {
-        format!("{} {}: {}", self.name(), self.what, self.costs)
-    }
-
-    pub fn add_detail(&mut self, line: &str) {
-        self.details = format!("{}\n{line}", self.details).trim().to_owned();
-    }
-
-    pub fn loses_nothing(&self) -> bool {
-        self.kills == Some(0) && self.setbacks == 0 && self.orphans == 0 && !self.has_holes
-    }
-
-    fn costs_more_than(&self, before: &Self) -> bool {
-        self.kills
-            .zip(before.kills)
-            .is_some_and(|(now, then)| now > then)
-            || self
-                .at_ms
-                .zip(before.at_ms)
-                .is_some_and(|(now, then)| now < then)
-            || self.setbacks > before.setbacks
-            || self.has_holes && !before.has_holes
-            || self.soundness == Soundness::Unsound
-    }
-
-    fn output(&self) -> Value {
-        let mut output = json!(self);
-        add_member(&mut output, "name", self.name().into());
-        add_member(
-            &mut output,
-            "loses_nothing",
-            yes_no(self.loses_nothing()).into(),
-        );
-        output
-    }
-}
 
 /// How a rebuilt log relates to the newest backup, and to the replay.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -114,41 +15,6 @@ pub enum LogPlace {
     BehindBackup,
     /// It is of another history than the backup.
     Apart,
-}
-
-/// What the engineer has chosen before the stop.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Chosen {
-    pub plan: Offer,
-    pub was_best: bool,
-    /// The digest of an [`Way::OtherBackup`].
-    pub backup: Option<String>,
-    /// The position of a [`Way::Moment`].
-    pub position: Option<u64>,
-    /// The path of the best backup at that time.
-    pub base: Option<String>,
-}
-
-impl Chosen {
-    /// Takes a plan from the outputs of a comparison. `restore` means the first one.
-    pub fn from_outputs(outputs: &Value, member: &str) -> Option<Self> {
-        let plan =
-            Offer::deserialize(outputs.get(if member == "restore" { "first" } else { member })?)
-                .ok()?;
-        Some(Self {
-            was_best: outputs["best"] == json!(plan.way),
-            plan,
-            backup: None,
-            position: None,
-            base: outputs["best_backup"].as_str().map(str::to_owned),
-        })
-    }
-
-    pub fn outputs(&self) -> Value {
-        let mut outputs = json!(self);
-        add_member(&mut outputs, "plan", self.plan.output());
-        outputs
-    }
 }
 
 #[derive(Debug, Default)]
@@ -174,7 +40,7 @@ impl Comparison {
             .map(|offer| Plan {
                 id: offer.way,
                 soundness: offer.soundness,
-                loses: offer.loses.clone(),
+                loses: offer.loses(),
                 contains: match (offer.way, self.log_place) {
                     (Way::Log, Ahead) => vec![Way::Replay, Way::Backup],
                     (Way::Replay, BehindReplay | BehindBackup) => vec![Way::Log, Way::Backup],
@@ -217,7 +83,9 @@ impl Comparison {
 
     /// Returns the plan to go on with, and why the engineer has to be asked again, if so.
     pub fn revisit(&self, chosen: &Chosen) -> (Option<&Offer>, Option<String>) {
-        let before = &chosen.plan;
+        let Some(before) = &chosen.plan.facts else {
+            return (None, None);
+        };
         let now = self
             .best()
             .filter(|_| chosen.was_best)
@@ -227,7 +95,7 @@ impl Comparison {
             now.way == before.way
                 // The file of the replay has been copied to a host, and is now the newest backup.
                 || (before.way, now.way) == (Way::Replay, Way::Backup) && now.at_ms.is_some() && now.at_ms == before.at_ms
-                || before.loses_nothing()
+                || before.loses_nothing
                     && now.loses_nothing()
                     && ![now.way, before.way].contains(&Way::Log)
         };
@@ -242,7 +110,11 @@ impl Comparison {
                 )
             }
             Some(now) if !is_same(now) => format!("Now the best plan is to {}", now.describe()),
-            Some(now) if now.costs_more_than(before) => {
+            Some(now) if let Some(loss) = now.new_loss(before) => format!(
+                "The plan has become worse, and loses {loss}: {}",
+                now.describe()
+            ),
+            Some(now) if now.is_worse_than(before) => {
                 format!("The plan has become worse: {}", now.describe())
             }
             Some(now)
@@ -263,41 +135,50 @@ impl Comparison {
         };
         (
             now,
-            Some(format!("You chose to {}. {why}.", before.describe())),
+            Some(format!("You chose to {}. {why}.", chosen.plan.describe())),
         )
     }
 
-    pub fn outputs(&self, chosen: Option<&Chosen>) -> Value {
+    pub fn outputs(&self, chosen: Option<&Chosen>) -> PlansOutputs {
         let first = self.first();
         let other = |way| {
             self.offer(way)
                 .filter(|_| first.is_none_or(|first| first.way != way))
-                .map(Offer::output)
+                .map(Offer::shown)
         };
         let (now, differs) = chosen
             .map(|chosen| self.revisit(chosen))
             .unwrap_or_default();
 
         let survivor = now.map(|now| match now.way {
-            Way::Log => "copy",
+            Way::Log => SurvivorUse::Copy,
             way if self.best().is_some_and(|best| {
                 best.way != Way::Log && [best.way, Way::Adopt].contains(&way)
             }) =>
             {
-                "repair"
+                SurvivorUse::Repair
             }
-            _ => "restore",
+            _ => SurvivorUse::Restore,
         });
-        let none = json!({ "name": "restore a backup", "what": "NONE IS USABLE", "costs": "first copy one to a host" });
-        let mut outputs = json!({
-            "best": self.best().map_or("none".into(), |best| json!(best.way)), "no_recommendation": self.why_none_is_best(),
-            "first": first.map_or(none, Offer::output), "adopt": other(Way::Adopt), "log": other(Way::Log), "backup": other(Way::Backup),
-            "stands": yes_no(now.is_some() && differs.is_none()), "differs": differs, "survivor": survivor,
-        });
-        if let Value::Object(members) = &mut outputs {
-            members.retain(|_, value| !value.is_null());
+        let none = ShownPlan {
+            name: "restore a backup".to_owned(),
+            what: "NONE IS USABLE".to_owned(),
+            costs: "first copy one to a host".to_owned(),
+            facts: None,
+        };
+        PlansOutputs {
+            best: self.best().map(|best| best.way),
+            no_recommendation: self.why_none_is_best(),
+            first: first.map_or(none, Offer::shown),
+            adopt: other(Way::Adopt),
+            log: other(Way::Log),
+            backup: other(Way::Backup),
+            replay: other(Way::Replay),
+            stands: now.is_some() && differs.is_none(),
+            differs,
+            survivor,
+            ..PlansOutputs::default()
         }
-        outputs
     }
 }
 
@@ -321,6 +202,77 @@ pub fn best_backup(backups: &[(Soundness, Option<i64>)]) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::outputs::KillCount;
+    use aurora::replay::Setback;
+
+    fn only(offer: Offer) -> Comparison {
+        Comparison {
+            offers: vec![offer],
+            ..Comparison::default()
+        }
+    }
+
+    #[test]
+    fn another_loss_of_the_same_size_is_asked_about_again() {
+        let losing = |job: &str, tasks, role: &str| {
+            only(Offer {
+                kills: KillCount::Exact(tasks),
+                killed_jobs: [(job.to_owned(), (tasks, None))].into(),
+                setbacks: [Setback::Quota(role.to_owned())].into(),
+                ..Offer::default()
+            })
+        };
+        let chosen = losing("a/test/toy", 2, "a")
+            .outputs(None)
+            .choose("restore")
+            .unwrap();
+        let why = |now: Comparison| now.revisit(&chosen).1;
+        assert_eq!(why(losing("a/test/toy", 1, "a")), None);
+        assert!(
+            why(losing("www/prod/shop", 2, "a"))
+                .unwrap()
+                .contains("www/prod/shop")
+        );
+        assert!(
+            why(losing("a/test/toy", 2, "www"))
+                .unwrap()
+                .contains("quota of www")
+        );
+    }
+
+    #[test]
+    fn a_plan_that_may_lack_changes_never_loses_nothing() {
+        let plan = |is_uncompared| Offer {
+            kills: KillCount::Exact(0),
+            is_uncompared,
+            ..Offer::default()
+        };
+        assert!(plan(false).loses_nothing() && !plan(true).loses_nothing());
+    }
+
+    #[test]
+    fn every_plan_can_be_named_and_then_stays_the_plan() {
+        let ways = [
+            ("log", Way::Log),
+            ("replay", Way::Replay),
+            ("adopt", Way::Adopt),
+            ("backup", Way::Backup),
+        ];
+        let offer = |way| Offer {
+            way,
+            ..Offer::default()
+        };
+        let all = Comparison {
+            offers: ways.map(|(_, way)| offer(way)).into(),
+            ..Comparison::default()
+        };
+        for (name, way) in ways {
+            for before in [&all, &only(offer(way))] {
+                let (now, differs) = all.revisit(&before.outputs(None).choose(name).unwrap());
+                assert_eq!((now.unwrap().way, differs), (way, None));
+            }
+        }
+    }
 
     #[test]
     fn a_replay_whose_gap_has_grown_is_asked_about_again() {
@@ -331,11 +283,8 @@ mod tests {
             ..Offer::default()
         };
         let chosen = Chosen {
-            plan: replay(2),
-            was_best: false,
-            backup: None,
-            position: None,
-            base: None,
+            plan: replay(2).shown(),
+            ..Chosen::default()
         };
         let asks = [1, 2, 3].map(|from_ms| {
             Comparison {

@@ -2,8 +2,10 @@
 
 use super::costs::Costs;
 use crate::backups::{output_entry, read_report};
+use crate::outputs::{BackupEntry, ComparedCounts};
 use actions::prelude::*;
 use aurora::replay::{self, ReplayReport};
+use session::shared_outputs::Amendment;
 use text::{
     digest::sha256_hex,
     table::{self, Column, ColumnKind, Table},
@@ -34,7 +36,7 @@ impl PlanFile {
             return Ok(());
         }
         self.bytes = replay::pause_updates(&self.bytes, &mut self.report).map_err(error_text)?;
-        self.costs.offer.what += ", with its updates paused";
+        self.costs.offer.is_paused = true;
         Ok(())
     }
 
@@ -105,10 +107,10 @@ impl PlanFile {
     pub async fn save(
         mut self,
         context: &Context<'_>,
-        base: &Value,
+        base: &BackupEntry,
         plain: &Costs,
         details: &mut Vec<String>,
-    ) -> Result<Value, String> {
+    ) -> Result<BackupEntry, String> {
         let mark = format!("{:.4}", sha256_hex(&self.bytes));
         context
             .save_as_output(
@@ -124,7 +126,7 @@ impl PlanFile {
                 details,
             )
             .await;
-        let Some(path) = saved.get("path").and_then(Value::as_str) else {
+        let Some(EvidenceFile { path, .. }) = &saved else {
             return Err(format!(
                 "the backup of the plan is not saved{}",
                 phrase(": ", details.last(), "")
@@ -137,54 +139,48 @@ impl PlanFile {
                 problem.message
             ));
         }
-        let Costs {
-            offer,
-            impact,
-            counts,
-            killed,
-            ..
-        } = &self.costs;
-        let kills_no_other = killed
+        let Costs { offer, impact } = &self.costs;
+        let kills_no_other = offer
+            .killed
             .as_ref()
-            .zip(plain.killed.as_ref())
+            .zip(plain.offer.killed.as_ref())
             .is_some_and(|(own, theirs)| own.is_subset(theirs));
-        let deploy_again: Vec<_> = offer.adopts.iter().map(clean::line).collect();
-        let members = json!({
-            "name": name_prefix(base, &mark) + if self.is_plain() { "paused" } else { "replayed" },
-            "replayed": offer.what.clone() + &text_if(offer.has_holes, " (other changes are unknown)"),
-            "saves": self.costs.saves(plain),
-            "amended": { "changes": self.page(), "deploy_again": deploy_again, "log_has_gap": offer.holes_from_ms.is_some() },
-            "impact": impact, "kills": offer.kills, "problems": self.problems,
-            "counts": kills_no_other.then(|| json!({ "own": counts, "plain": plain.counts })),
+        Ok(BackupEntry {
+            name: name_prefix(base, &mark)
+                + if self.is_plain() {
+                    "paused"
+                } else {
+                    "replayed"
+                },
+            replayed: Some(
+                offer.what() + &text_if(offer.has_holes, " (other changes are unknown)"),
+            ),
+            saves: self.costs.saves(plain),
+            amended: Some(Amendment {
+                changes: self.page(),
+                deploy_again: offer.adopts.iter().map(clean::line).collect(),
+                log_has_gap: offer.holes_from_ms.is_some(),
+            }),
+            impact: Some(impact.clone()),
+            kills: offer.all_kills(),
+            problems: self.problems,
+            counts: kills_no_other.then(|| ComparedCounts {
+                own: self.costs.counts(),
+                plain: plain.counts(),
+            }),
             // Right after its backup, which stays the first entry for answers files.
-            "rank": base["rank"].as_i64().unwrap_or(0).saturating_add(1),
-        });
-        let mut entry = output_entry(context, &checked, "");
-        add_known(&mut entry, &members);
-        Ok(entry)
+            rank: base.rank.saturating_add(1),
+            ..output_entry(context, &checked, "")
+        })
     }
 }
 
-fn name_prefix(base: &Value, sha256: &str) -> String {
-    format!("{}-{sha256:.4}-", base["name"].as_str().unwrap_or_default())
+fn name_prefix(base: &BackupEntry, sha256: &str) -> String {
+    format!("{}-{sha256:.4}-", base.name)
 }
 
 /// True if a listed backup is the file of a plan that began with `base`.
-pub(super) fn is_made_from(entry: &Value, base: &Value) -> bool {
-    let prefix = name_prefix(base, entry["sha256"].as_str().unwrap_or_default());
-    entry["name"]
-        .as_str()
-        .is_some_and(|name| name.starts_with(&prefix))
-}
-
-/// Adds the members that are not null.
-pub(super) fn add_known(to: &mut Value, members: &Value) {
-    for (name, value) in members
-        .as_object()
-        .into_iter()
-        .flatten()
-        .filter(|(_, value)| !value.is_null())
-    {
-        add_member(to, name, value.clone());
-    }
+pub(super) fn is_made_from(entry: &BackupEntry, base: &BackupEntry) -> bool {
+    let prefix = name_prefix(base, entry.sha256.as_deref().unwrap_or_default());
+    entry.name.starts_with(&prefix)
 }

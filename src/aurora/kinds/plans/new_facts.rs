@@ -1,6 +1,7 @@
 //! `no_new_facts`: notices that a comparison or a prediction would be better now.
 
 use crate::impact::fetch_live_side;
+use crate::outputs::SeenSources;
 use actions::prelude::*;
 use aurora::impact::{LiveSide, MasterAnswer};
 
@@ -31,23 +32,18 @@ impl Spec for NoNewFacts {
 
 impl Probe for NoNewFacts {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let then = context
+        let then: SeenSources = context
             .first_result(&self.since)
             .ok_or("that step has no result")?;
-        let was_back = |host: &HostName| {
-            then["back"]
-                .as_array()
-                .is_some_and(|hosts| hosts.contains(&json!(host)))
-        };
         if let Some(host) = returned_hosts(context, self.back.as_ref())
             .into_iter()
-            .find(|host| !was_back(host))
+            .find(|host| !then.back.contains(host))
         {
             return Ok(Report::fails(format!(
                 "{host} is back, so its log can be read"
             )));
         }
-        if then["master_lists"] == "no"
+        if then.master_lists == Some(false)
             && lists_every_task(&fetch_live_side(context, self.master.as_str()).await)
         {
             return Ok(Report::fails(

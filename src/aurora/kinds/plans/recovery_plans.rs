@@ -1,11 +1,9 @@
 //! `recovery_plans`: builds every plan that the files allow, and compares them.
 
-use serde::Deserialize as _;
-
 use super::{
     Chosen, Comparison, LogPlace, Way,
     costs::{self, Costs},
-    file::{PlanFile, add_known},
+    file::PlanFile,
     lists_every_task, moments,
     new_facts::returned_hosts,
     sources::{Obstacle, Sources, best_of, listed_backups, read_backup, saved_logs},
@@ -13,6 +11,8 @@ use super::{
 use crate::{
     fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
     impact::fetch_live_side,
+    newest_backup::NewestOutputs,
+    outputs::{BackupEntry, ChosenOutputs, PlansOutputs, RebuiltOutputs, SeenSources},
     roster::required_var,
 };
 use actions::{declare::register_names, prelude::*};
@@ -25,8 +25,9 @@ fields! {
     ///
     /// Outputs:
     /// - `best`: `log`, `replay`, `backup` or `none`. `no_recommendation` says what to find out then
-    /// - `first`: the best plan, or else the likeliest. `adopt`, `log` and `backup` are the others, if they exist. Each has
-    ///   `name`, `what`, `costs`, `kills`, `orphans`, `loses_nothing`, and in `updates` the jobs whose updates go on
+    /// - `first`: the best plan, or else the likeliest. `adopt`, `log`, `replay` and `backup` are the others, if they exist. Each has
+    ///   `way`, `name`, `what`, `costs`, `kills`, `orphans`, `loses_nothing`, and in `updates` the jobs whose updates go on.
+    ///   `completeness` is `whole`, `holes` if it lacks entries of the log, or `unknown` if no log shows the later changes
     /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
     /// - `best_backup`: the path of the backup to restore if every log is lost
     /// - `master_lists`: `no` if the master does not list every running task
@@ -75,10 +76,8 @@ fields! {
 }
 
 impl Spec for RecoveryPlans {
-    fn outputs(&self) -> Option<Vec<String>> {
-        let names = "best no_recommendation first adopt log backup warning page master_lists file_on back also_read logs \
-             moments suspect reach stands differs survivor backups file path state adoptable best_backup setbacks";
-        Some(names.split(' ').map(str::to_owned).collect())
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<PlansOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -111,9 +110,9 @@ impl Spec for RecoveryPlans {
 
 /// The plans, while they are built.
 #[derive(Default)]
-struct Built<'a> {
+struct Built {
     /// Backups as they are, with their entries. The newest comes first.
-    plain: Vec<(&'a Value, Costs)>,
+    plain: Vec<(BackupEntry, Costs)>,
     /// The newest known state. It is a plan if it has later changes.
     replay: Option<PlanFile>,
     others: Vec<PlanFile>,
@@ -122,20 +121,16 @@ struct Built<'a> {
     warnings: Vec<String>,
 }
 
-fn outputs_of<'a>(context: &Context<'a>, register: Option<&String>) -> &'a Value {
-    register
-        .and_then(|register| context.first_result(register))
-        .unwrap_or(&Value::Null)
-}
-
 impl Probe for RecoveryPlans {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let chosen = Chosen::deserialize(outputs_of(context, self.chosen.as_ref())).ok();
+        let chosen = context
+            .optional_result(self.chosen.as_ref())
+            .and_then(|outputs: ChosenOutputs| outputs.chosen);
         let (logs, mut details) = self.read_logs(context, chosen.as_ref()).await;
         // It may have the best data.
-        for (host, _) in context
-            .results(&self.replicas)
-            .filter(|(host, _)| !context.is_excluded(host))
+        for host in context
+            .hosts_in(&self.replicas)
+            .filter(|host| !context.is_excluded(host))
         {
             if context.env.host(host)?.is_silent() {
                 return Ok(Report::unknown(format!("{host} does not answer"))
@@ -156,74 +151,65 @@ impl Probe for RecoveryPlans {
             ..Built::default()
         };
         if let Some(base) = best_of(&self.bases(context, chosen.as_ref()), &sources.live) {
-            built.warnings.extend(
-                super::size_warning(base["bytes"].as_u64(), base["tasks"].as_u64())
-                    .map(str::to_owned),
-            );
+            built
+                .warnings
+                .extend(super::size_warning(base.bytes, base.tasks).map(str::to_owned));
             self.build(context, &mut sources, base, chosen.as_ref(), &mut built)
                 .await;
         }
         let comparison = self.compare(
-            outputs_of(context, self.rebuilt.as_ref()),
+            &context
+                .optional_result(self.rebuilt.as_ref())
+                .unwrap_or_default(),
             &mut built,
             !sources.logs.is_empty(),
         );
-        let mut outputs = comparison.outputs(chosen.as_ref());
+
         let way = chosen
             .as_ref()
             .map_or(comparison.first(), |chosen| comparison.revisit(chosen).0)
             .map(|offer| offer.way);
         let page = self.page(&comparison, &built);
-        let also_read: Vec<_> = sources
+        let also_read = sources
             .logs
             .iter()
-            .map(|log| log.host.as_str())
-            .filter(|host| built.replay.is_some() && context.is_excluded(&(*host).into()))
-            .collect();
-        add_known(
-            &mut outputs,
-            &json!({
-                "page": page, "backups": [], "file": "none", "master_lists": yes_no(lists_every_task(&sources.live)),
-                "back": returned_hosts(context, self.back.as_ref()), "also_read": also_read,
-                "best_backup": built.plain.first().map(|(entry, _)| &entry["path"]), "file_on": self.file_on(context, &built, way),
-            }),
-        );
+            .map(|log| log.host.clone())
+            .filter(|host| built.replay.is_some() && context.is_excluded(&host.as_str().into()));
+        let mut outputs = PlansOutputs {
+            page: page.clone(),
+            seen: SeenSources {
+                master_lists: Some(lists_every_task(&sources.live)),
+                back: returned_hosts(context, self.back.as_ref()),
+            },
+            also_read: also_read.collect(),
+            best_backup: built.plain.first().map(|(entry, _)| entry.path.clone()),
+            file_on: Some(self.file_on(context, &built, way)),
+            ..comparison.outputs(chosen.as_ref())
+        };
         if self.save {
-            let saved = self
-                .save_files(context, &mut built, &comparison, way, &mut details)
-                .await?;
-            add_known(&mut outputs, &saved);
-        } else if self.chosen.is_none() {
-            add_known(
+            self.save_files(
+                context,
+                &mut built,
+                &comparison,
+                way,
                 &mut outputs,
-                &self
-                    .keep_entries(context, &sources, &mut built, &mut details)
-                    .await,
-            );
+                &mut details,
+            )
+            .await?;
+        } else if self.chosen.is_none() {
+            self.keep_entries(context, &sources, &mut built, &mut outputs, &mut details)
+                .await;
         }
         let needs_backup = comparison.first().is_none_or(|first| {
             first.way == Way::Backup || first.way != Way::Log && first.has_holes
         });
-        let age = outputs_of(context, self.newest.as_ref())
-            .get("warning")
-            .filter(|_| needs_backup);
-        let texts = [
-            outputs.get("differs"),
-            outputs.get("no_recommendation"),
-            age,
-        ]
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str);
-        let warning = clean::line(
-            texts
-                .chain(built.warnings.iter().map(String::as_str))
-                .joined(" "),
-        );
-        add_known(
-            &mut outputs,
-            &json!({ "warning": (!warning.is_empty()).then_some(warning) }),
-        );
+        let newest = context.optional_result::<NewestOutputs>(self.newest.as_ref());
+        let age = needs_backup.then(|| newest?.warning).flatten();
+        let texts = [&outputs.differs, &outputs.no_recommendation, &age]
+            .into_iter()
+            .flatten();
+        let warning = clean::line(texts.chain(&built.warnings).joined(" "));
+        outputs.warning = (!warning.is_empty()).then_some(warning);
         details.extend(page);
         let summary = way
             .and_then(|way| comparison.offer(way))
@@ -232,28 +218,28 @@ impl Probe for RecoveryPlans {
         Ok(
             Report::passes(summary.unwrap_or_else(|| "no backup is usable".to_owned()))
                 .with_details(details)
-                .with_outputs(outputs),
+                .with_outputs(outputs.into()),
         )
     }
 }
 
 impl RecoveryPlans {
     /// The backups that a plan can begin with. This session's own file is among the listed ones once it is on the leader.
-    fn bases<'a>(&self, context: &Context<'a>, chosen: Option<&Chosen>) -> Vec<&'a Value> {
+    fn bases(&self, context: &Context<'_>, chosen: Option<&Chosen>) -> Vec<BackupEntry> {
         let mut listed = listed_backups(context, &self.backups);
         if chosen.is_some_and(|chosen| chosen.position.is_some()) {
             listed = super::sources::of_logs_framework(context, &self.replicas, listed);
         }
-        let is_own = |entry: &Value| {
-            chosen.is_some_and(|chosen| chosen.base.as_deref() != entry["path"].as_str())
+        let is_own = |entry: &BackupEntry| {
+            chosen.is_some_and(|chosen| chosen.base.as_ref() != Some(&entry.path))
                 && listed
                     .iter()
                     .any(|base| super::file::is_made_from(entry, base))
         };
         listed
             .iter()
-            .copied()
             .filter(|entry| !is_own(entry))
+            .cloned()
             .collect()
     }
 
@@ -263,7 +249,7 @@ impl RecoveryPlans {
         context: &Context<'_>,
         chosen: Option<&Chosen>,
     ) -> (Vec<FetchedLog>, Vec<String>) {
-        let earlier = outputs_of(context, self.chosen.as_ref());
+        let earlier = chosen.and_then(|chosen| chosen.logs.as_deref());
         // Aurora may have truncated its log since.
         if chosen.is_some_and(|chosen| chosen.position.is_some()) {
             let saved = saved_logs(context, earlier, |_| true).await;
@@ -294,13 +280,13 @@ impl RecoveryPlans {
         (logs, unread)
     }
 
-    async fn build<'a>(
+    async fn build(
         &self,
-        context: &Context<'a>,
+        context: &Context<'_>,
         sources: &mut Sources,
-        base: &'a Value,
+        base: &BackupEntry,
         chosen: Option<&Chosen>,
-        built: &mut Built<'a>,
+        built: &mut Built,
     ) {
         let replay = async {
             let has_only_returned = sources
@@ -326,12 +312,12 @@ impl RecoveryPlans {
         let named = chosen.and_then(|chosen| chosen.backup.as_deref());
         let other = listed_backups(context, &self.backups)
             .into_iter()
-            .find(|entry| entry["sha256"].as_str() == named);
-        for (way, entry) in [(Way::Backup, base)]
+            .find(|entry| named.is_some() && entry.sha256.as_deref() == named);
+        for (way, entry) in [(Way::Backup, base.clone())]
             .into_iter()
             .chain(other.map(|entry| (Way::OtherBackup, entry)))
         {
-            match sources.plain(context, way, entry).await {
+            match sources.plain(context, way, &entry).await {
                 Ok(costs) => built.plain.push((entry, costs)),
                 Err(why) => built
                     .warnings
@@ -374,10 +360,15 @@ impl RecoveryPlans {
     }
 
     /// Before a choice, every job is adopted that can be, to show what that saves.
-    fn jobs_to_adopt(&self, built: &Built<'_>, chosen: Option<&Chosen>) -> Vec<String> {
+    fn jobs_to_adopt(&self, built: &Built, chosen: Option<&Chosen>) -> Vec<String> {
         match (self.named_jobs(), chosen) {
             (named, _) if !named.is_empty() => named,
-            (_, Some(chosen)) => chosen.plan.adopts.clone(),
+            (_, Some(chosen)) => chosen
+                .plan
+                .facts
+                .iter()
+                .flat_map(|facts| facts.adopts.clone())
+                .collect(),
             _ if self.save || self.undo => Vec::new(),
             _ => built
                 .replay
@@ -389,7 +380,7 @@ impl RecoveryPlans {
         }
     }
 
-    fn costs<'b>(&self, built: &'b Built<'_>) -> impl Iterator<Item = &'b Costs> {
+    fn costs<'b>(&self, built: &'b Built) -> impl Iterator<Item = &'b Costs> {
         let replay = built
             .replay
             .as_ref()
@@ -401,7 +392,7 @@ impl RecoveryPlans {
             .chain(built.plain.iter().map(|(_, costs)| costs))
     }
 
-    fn compare(&self, rebuilt: &Value, built: &mut Built<'_>, has_logs: bool) -> Comparison {
+    fn compare(&self, rebuilt: &RebuiltOutputs, built: &mut Built, has_logs: bool) -> Comparison {
         let log = costs::of_log(rebuilt);
         let mut comparison = Comparison::default();
         match (
@@ -413,8 +404,7 @@ impl RecoveryPlans {
                 comparison.log_place = LogPlace::BehindBackup;
             }
             (Some(report), _)
-                if report.applied.last().copied().max(report.snapshot)
-                    > rebuilt["end"].as_u64() =>
+                if report.applied.last().copied().max(report.snapshot) > rebuilt.end =>
             {
                 comparison.log_place = LogPlace::BehindReplay;
             }
@@ -436,7 +426,7 @@ impl RecoveryPlans {
         comparison
     }
 
-    fn page(&self, comparison: &Comparison, built: &Built<'_>) -> Vec<String> {
+    fn page(&self, comparison: &Comparison, built: &Built) -> Vec<String> {
         let log = comparison.offer(Way::Log).map(super::Offer::describe);
         let replay = built
             .replay
@@ -456,12 +446,7 @@ impl RecoveryPlans {
             .collect()
     }
 
-    fn file_on<'a>(
-        &self,
-        context: &Context<'a>,
-        built: &Built<'_>,
-        way: Option<Way>,
-    ) -> Vec<&'a Value> {
+    fn file_on(&self, context: &Context<'_>, built: &Built, way: Option<Way>) -> Vec<HostName> {
         let needed = built.plain.last().filter(|(_, costs)| {
             if self.save {
                 way == Some(costs.offer.way)
@@ -471,22 +456,23 @@ impl RecoveryPlans {
         });
         let copies = listed_backups(context, &self.backups)
             .into_iter()
-            .filter(|entry| needed.is_some_and(|(needed, _)| needed["sha256"] == entry["sha256"]));
-        copies.map(|entry| &entry["host"]).collect()
+            .filter(|entry| needed.is_some_and(|(needed, _)| needed.sha256 == entry.sha256));
+        copies.map(|entry| entry.host).collect()
     }
 
     async fn keep_entries(
         &self,
         context: &Context<'_>,
         sources: &Sources,
-        built: &mut Built<'_>,
+        built: &mut Built,
+        outputs: &mut PlansOutputs,
         details: &mut Vec<String>,
-    ) -> Value {
+    ) {
         let mut logs = Vec::new();
         for log in sources.logs.iter() {
             logs.extend(log.save(context, details).await);
         }
-        let mut outputs = json!({ "logs": logs });
+        outputs.logs = Some(logs);
         if self.undo {
             let found = sources.compute(context, |sources| {
                 Ok(sources
@@ -497,53 +483,45 @@ impl RecoveryPlans {
                     .unwrap_or_default())
             });
             match found.await {
-                Ok(found) => add_known(&mut outputs, &moments::outputs(&found)),
+                Ok(found) => outputs.recent = Some(moments::outputs(&found)),
                 Err(why) => built
                     .warnings
                     .push(format!("The recent changes cannot be listed: {why}.")),
             }
         }
-        outputs
     }
 
-    /// Returns the outputs of `save`. `way` is the plan to go on with.
+    /// Adds the outputs of `save`. `way` is the plan to go on with.
     async fn save_files(
         &self,
         context: &Context<'_>,
-        built: &mut Built<'_>,
+        built: &mut Built,
         comparison: &Comparison,
         way: Option<Way>,
+        outputs: &mut PlansOutputs,
         details: &mut Vec<String>,
-    ) -> Result<Value, String> {
-        let Some((base, plain)) = built.plain.first().cloned() else {
-            return Ok(Value::Null);
+    ) -> Result<(), String> {
+        let Some((base, plain)) = built.plain.first() else {
+            return Ok(());
         };
         let way = comparison.offer(Way::Adopt).map(|_| Way::Adopt).or(way);
         let as_it_is = built
             .plain
             .iter()
             .find(|(_, costs)| Some(costs.offer.way) == way);
-        let mut outputs = json!({ "path": as_it_is.map(|(entry, _)| &entry["path"]) });
+        outputs.path = as_it_is.map(|(entry, _)| entry.path.clone());
         let mut files = Vec::new();
         if let Some(replay) = built.replay.take().filter(|_| !self.undo) {
             if let Some(jobs) = replay.adoptable_jobs().map_err(error_text)? {
-                add_member(
-                    &mut outputs,
-                    "adoptable",
-                    context
-                        .save_as_output(&format!("adoptable{}", table::FILE_SUFFIX), jobs, details)
-                        .await,
-                );
+                outputs.adoptable = context
+                    .save_as_output(&format!("adoptable{}", table::FILE_SUFFIX), jobs, details)
+                    .await;
             }
             let state = serde_json::to_vec(
                 &aurora::replay::Wanted::read(&replay.bytes).map_err(error_text)?,
             )
             .map_err(error_text)?;
-            add_member(
-                &mut outputs,
-                "state",
-                context.save_as_output("state.json", state, details).await,
-            );
+            outputs.state = context.save_as_output("state.json", state, details).await;
             files.extend(comparison.offer(Way::Replay).map(|_| (base, replay)));
         }
         files.extend(built.others.drain(..).map(|file| (base, file)));
@@ -556,50 +534,47 @@ impl RecoveryPlans {
             built
                 .warnings
                 .push(format!("The updates are NOT paused: {why}."));
-            add_member(&mut outputs, "stands", "no".into());
+            outputs.stands = false;
         }
         // `recommended` means the best plan, unless someone has asked for an adoption or a moment.
         let advised = way
             .filter(|way| matches!(way, Way::Adopt | Way::Moment))
             .or(comparison.best().map(|best| best.way));
-        let mut entries = Vec::new();
         let mut setbacks: Vec<_> = built
             .plain
             .iter()
-            .map(|(entry, costs)| json!([entry["sha256"], costs.setbacks]))
+            .map(|(entry, costs)| (entry.sha256.clone(), costs.offer.setbacks.clone()))
             .collect();
         for (base, file) in files {
-            let (own, lacks) = (Some(file.costs.offer.way), json!(file.costs.setbacks));
+            let (own, lacks) = (
+                Some(file.costs.offer.way),
+                file.costs.offer.setbacks.clone(),
+            );
             let mut entry = file
-                .save(context, base, &plain, details)
+                .save(context, base, plain, details)
                 .await
                 .map_err(clean::line)?;
-            add_member(&mut entry, "advised", (own == advised).into());
-            add_known(
-                &mut outputs,
-                &json!({ "file": entry.get("path"), "path": entry.get("path").filter(|_| own == way) }),
-            );
-            setbacks.push(json!([entry.get("sha256"), lacks]));
-            entries.push(entry);
+            entry.advised = Some(own == advised);
+            outputs.file = Some(entry.path.clone());
+            if own == way {
+                outputs.path = outputs.file.clone();
+            }
+            setbacks.push((entry.sha256.clone(), lacks));
+            outputs.backups.push(entry);
         }
-        add_member(&mut outputs, "backups", entries.into());
-        let setbacks = json!(setbacks).to_string().into_bytes();
-        add_member(
-            &mut outputs,
-            "setbacks",
-            context
-                .save_as_output("setbacks.json", setbacks, details)
-                .await,
-        );
-        Ok(outputs)
+        let setbacks = serde_json::to_vec(&setbacks).map_err(error_text)?;
+        outputs.setbacks = context
+            .save_as_output("setbacks.json", setbacks, details)
+            .await;
+        Ok(())
     }
 }
 
 /// Pauses the updates in each file. A plain backup gets a copy for that.
 async fn pause_updates<'a>(
     context: &Context<'_>,
-    plain: Option<&(&'a Value, Costs)>,
-    files: &mut Vec<(&'a Value, PlanFile)>,
+    plain: Option<&'a (BackupEntry, Costs)>,
+    files: &mut Vec<(&'a BackupEntry, PlanFile)>,
 ) -> Result<(), String> {
     if let Some((entry, costs)) = plain.filter(|(_, costs)| !costs.offer.updates.is_empty()) {
         let mut copy = PlanFile {

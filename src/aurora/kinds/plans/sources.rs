@@ -11,6 +11,7 @@ use crate::{
     backup_cache::{self, Proof},
     backups::decode_file,
     fetched_logs::{FetchedLog, read_together},
+    outputs::{BackupEntry, BackupList, SavedLog},
 };
 use actions::prelude::*;
 use aurora::{
@@ -20,7 +21,6 @@ use aurora::{
 };
 use hosts::lock;
 use logs::replog::Losses;
-use session::plans::Soundness;
 use text::{
     digest::sha256_hex,
     words::{count, utc_time},
@@ -55,7 +55,7 @@ pub(super) enum Obstacle {
 /// A backup with the log's transactions, before the repairs. These depend on the running tasks.
 pub(super) struct Applied {
     /// The digest of the backup, the quorum, and the identity of each log.
-    inputs: (Value, usize, Vec<(String, String, Losses)>),
+    inputs: (Option<String>, usize, Vec<(String, String, Losses)>),
     log: AppliedLog,
     plain: BackupSide,
 }
@@ -79,8 +79,8 @@ impl Sources {
         live: LiveSide,
     ) -> Self {
         let included = context
-            .results(replicas)
-            .filter(|(host, _)| !context.is_excluded(host));
+            .hosts_in(replicas)
+            .filter(|host| !context.is_excluded(host));
         logs.sort_by(|one, other| one.host.cmp(&other.host));
         let group = included.count() + context.excluded_hosts().len();
         Self {
@@ -127,10 +127,10 @@ impl Sources {
     pub async fn apply_logs(
         &mut self,
         context: &Context<'_>,
-        base: &Value,
+        base: &BackupEntry,
     ) -> Result<(), Obstacle> {
         let inputs = (
-            base["sha256"].clone(),
+            base.sha256.clone(),
             self.quorum,
             self.logs.iter().map(FetchedLog::identity).collect(),
         );
@@ -162,16 +162,14 @@ impl Sources {
         &self,
         context: &Context<'_>,
         way: Way,
-        entry: &Value,
+        entry: &BackupEntry,
     ) -> Result<Costs, Obstacle> {
         let mut costs = self.known_costs(context, way, entry).await?;
         let has_log = self
             .applied
             .as_ref()
             .is_some_and(|applied| applied.log.has_log());
-        if !has_log && costs.offer.soundness == Soundness::Sound {
-            costs.offer.costs += UNKNOWN_LOSSES;
-        }
+        costs.offer.is_uncompared = !has_log;
         Ok(costs)
     }
 
@@ -179,13 +177,13 @@ impl Sources {
         &self,
         context: &Context<'_>,
         way: Way,
-        entry: &Value,
+        entry: &BackupEntry,
     ) -> Result<Costs, Obstacle> {
-        let what = phrase("of ", entry["timestamp_ms"].as_i64().map(short_time), "");
+        let what = phrase("of ", entry.timestamp_ms.map(short_time), "");
         if let Some(applied) = self
             .applied
             .clone()
-            .filter(|applied| applied.inputs.0 == entry["sha256"])
+            .filter(|applied| applied.inputs.0 == entry.sha256)
         {
             let setbacks = applied.log.setbacks.iter().cloned().collect();
             return self
@@ -200,16 +198,14 @@ impl Sources {
                 })
                 .await;
         }
-        let name = host_of(entry);
-        let there = context.for_host(&name, context.env.host(&name).map_err(Obstacle::Here)?);
-        let side = backup_cache::side(
-            &there,
-            entry["path"].as_str().unwrap_or_default(),
-            entry["sha256"].as_str(),
-            Proof::Digest,
-        )
-        .await
-        .map_err(Obstacle::Here)?;
+
+        let there = context.for_host(
+            &entry.host,
+            context.env.host(&entry.host).map_err(Obstacle::Here)?,
+        );
+        let side = backup_cache::side(&there, &entry.path, entry.sha256.as_deref(), Proof::Digest)
+            .await
+            .map_err(Obstacle::Here)?;
         let bytes = if self.applied.is_some() {
             read_backup(context, entry).await.ok()
         } else {
@@ -259,23 +255,13 @@ impl Sources {
         );
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
         costs.offer.holes_from_ms = report.holes_from_ms();
-        if report.holes_from_ms().is_some() || !applied.log.has_log() {
-            costs.offer.costs += UNKNOWN_LOSSES;
-        }
-        if let Some(from_ms) = report.holes_from_ms() {
-            costs.offer.add_detail(&format!(
-                "the log has a gap: other changes after {} may be lost, too",
-                text::words::utc_time(from_ms)
-            ));
-        }
-        if let paused @ 1.. = report.paused_updates.len() as u64 {
-            costs
-                .offer
-                .add_detail(&format!("pauses {}", count(paused, "rolling update")));
-        }
-        if way == Way::Adopt {
-            costs.offer.add_detail(super::file::ADOPT_WARNING);
-        }
+        costs.offer.is_uncompared = !applied.log.has_log();
+        costs.offer.paused_by_repair = report.paused_updates.len() as u64;
+        let doubts = report
+            .unknown_jobs
+            .iter()
+            .filter(|job| job.is_adopted && job.is_in_doubt);
+        costs.offer.doubts = doubts.map(|job| job.job.clone()).collect();
         Ok(PlanFile {
             bytes,
             report,
@@ -288,7 +274,7 @@ impl Sources {
     pub async fn rewind(
         &self,
         context: &Context<'_>,
-        base: &Value,
+        base: &BackupEntry,
         position: u64,
         what: String,
     ) -> Result<PlanFile, Obstacle> {
@@ -318,9 +304,6 @@ impl Sources {
         .await
     }
 }
-
-/// Ends the costs of a plan if no log shows all that has changed since its backup.
-const UNKNOWN_LOSSES: &str = "; may lack other changes";
 
 fn side_of(backup: &[u8]) -> Result<BackupSide, Obstacle> {
     BackupSide::read(backup).map_err(|error| Obstacle::Here(error.to_string()))
@@ -355,50 +338,50 @@ fn describe_replay(report: &ReplayReport, adopted: usize) -> String {
 }
 
 /// The usable backups of the included hosts, from a register of `backups`.
-pub(super) fn listed_backups<'a>(context: &Context<'a>, register: &str) -> Vec<&'a Value> {
+pub(crate) fn listed_backups(context: &Context<'_>, register: &str) -> Vec<BackupEntry> {
     let lists = context
-        .results(register)
+        .results::<BackupList>(register)
         .filter(|(host, _)| !context.is_excluded(host));
     lists
-        .filter_map(|(_, outputs)| outputs["backups"].as_array())
-        .flatten()
-        .filter(|entry| entry["fit"] == "yes")
+        .flat_map(|(_, list)| list.backups)
+        .filter(|entry| entry.fit)
         .collect()
 }
 
-pub(crate) fn best_listed_backup<'a>(
-    context: &Context<'a>,
+pub(crate) fn best_listed_backup(
+    context: &Context<'_>,
     register: &str,
     live: &LiveSide,
-) -> Option<&'a Value> {
-    best_of(&listed_backups(context, register), live)
+) -> Option<BackupEntry> {
+    best_of(&listed_backups(context, register), live).cloned()
 }
 
-pub(super) fn best_of<'a>(entries: &[&'a Value], live: &LiveSide) -> Option<&'a Value> {
+pub(super) fn best_of<'a>(entries: &'a [BackupEntry], live: &LiveSide) -> Option<&'a BackupEntry> {
     let judged: Vec<_> = entries
         .iter()
         .map(|entry| {
             (
-                backup_soundness(
-                    entry["framework_id"].as_str(),
-                    entry["tasks"].as_u64(),
-                    live,
-                ),
-                entry["timestamp_ms"].as_i64(),
+                backup_soundness(entry.framework_id.as_deref(), entry.tasks, live),
+                entry.timestamp_ms,
             )
         })
         .collect();
-    entries.get(best_backup(&judged)?).copied()
+    entries.get(best_backup(&judged)?)
 }
 
 /// An earlier moment of the log needs a backup of the log's own framework, even if that has orphaned most tasks.
-pub(super) fn of_logs_framework<'a>(
+pub(super) fn of_logs_framework(
     context: &Context<'_>,
     replicas: &str,
-    mut entries: Vec<&'a Value>,
-) -> Vec<&'a Value> {
+    mut entries: Vec<BackupEntry>,
+) -> Vec<BackupEntry> {
     let ids = crate::frameworks::ids_in_logs(context, replicas);
-    let is_own = |entry: &&Value| ids.iter().any(|id| entry["framework_id"] == *id);
+    let is_own = |entry: &BackupEntry| {
+        entry
+            .framework_id
+            .as_ref()
+            .is_some_and(|id| ids.contains(id))
+    };
     if entries.iter().any(is_own) {
         entries.retain(is_own);
     }
@@ -408,38 +391,34 @@ pub(super) fn of_logs_framework<'a>(
 /// The logs that an earlier comparison has saved, of these hosts.
 pub(super) async fn saved_logs(
     context: &Context<'_>,
-    earlier: &Value,
+    earlier: Option<&[SavedLog]>,
     is_wanted: impl Fn(&HostName) -> bool,
 ) -> Vec<FetchedLog> {
     let mut logs = Vec::new();
-    for saved in earlier["logs"].as_array().into_iter().flatten() {
-        if is_wanted(&host_of(saved)) {
+    for saved in earlier.unwrap_or_default() {
+        if is_wanted(&saved.host) {
             logs.extend(FetchedLog::load(context, saved).await);
         }
     }
     logs
 }
 
-fn host_of(entry: &Value) -> HostName {
-    entry["host"].as_str().unwrap_or_default().into()
-}
-
-pub(crate) async fn read_backup(context: &Context<'_>, entry: &Value) -> Result<Vec<u8>, String> {
-    if entry["bytes"]
-        .as_u64()
-        .is_none_or(|bytes| bytes > BACKUP_BYTES_MAX)
-    {
+pub(crate) async fn read_backup(
+    context: &Context<'_>,
+    entry: &BackupEntry,
+) -> Result<Vec<u8>, String> {
+    if entry.bytes.is_none_or(|bytes| bytes > BACKUP_BYTES_MAX) {
         return Err("the backup has more than 512 MiB. Use `firstlight backup replay`".to_owned());
     }
-    let host = context.env.host(&host_of(entry))?;
-    let read = decode_file(&*host, entry["path"].as_str().unwrap_or_default(), |file| {
+    let host = context.env.host(&entry.host)?;
+    let read = decode_file(&*host, &entry.path, |file| {
         let mut bytes = Vec::new();
         file.take(BACKUP_BYTES_MAX)
             .read_to_end(&mut bytes)
             .map(|_| bytes)
     });
     let bytes = read.await?.map_err(error_text)?;
-    if entry["sha256"] != sha256_hex(&bytes) {
+    if entry.sha256 != Some(sha256_hex(&bytes)) {
         return Err("the backup has changed since it was listed".to_owned());
     }
     Ok(bytes)

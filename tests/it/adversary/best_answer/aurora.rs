@@ -21,9 +21,10 @@ use crate::{
 use actions::{kinds::Files, wording::yes_no};
 use aurora_kinds::{
     Aurora, RecoveryPlans,
+    outputs::{ChosenOutputs, KillCount},
     plans::{Chosen, Comparison, LogPlace, Offer, Way, best_backup, offer_of_log},
 };
-use runbook::{Mode, kind::Kind, text::Text};
+use runbook::{Mode, kind::Kind, output::Output, text::Text};
 use session::{
     ActionRequest, Cause, CheckRequest, EarlierOutputs, Outcome, Report, plans::Soundness,
 };
@@ -273,7 +274,7 @@ impl Site {
                 let mut outputs = choose(chosen, known).outputs;
                 if let Some(digest) = &chosen.backup {
                     let plan = self.offer(Way::OtherBackup, changes_in(digest.as_str()), self.read.0);
-                    outputs = Chosen { plan, was_best: false, backup: Some(digest.to_string()), position: None, base: None }.outputs();
+                    outputs = Chosen { plan: plan.shown(), backup: Some(digest.to_string()), ..Chosen::default() }.into();
                 }
                 outputs["logs"] = outputs_of(known, Some(&chosen.plans))["logs"].clone();
                 seen(outputs)
@@ -284,17 +285,21 @@ impl Site {
     }
 
     fn offer(&self, way: Way, state: Changes, newest: Changes) -> Offer {
-        let lost =
-            (0..CHANGES).filter(|change| ((self.running | newest) & !state) >> change & 1 == 1);
+        let lost = |of: Changes| {
+            (0..CHANGES)
+                .filter(move |change| (of & !state) >> change & 1 == 1)
+                .map(|change| change.to_string())
+        };
         Offer {
             way,
-            kills: self.kills(state),
-            setbacks: (newest & !state).count_ones() as usize,
+            kills: self
+                .kills(state)
+                .map_or(KillCount::Unknown, KillCount::Exact),
+            killed: self.kills(state).map(|_| lost(self.running).collect()),
+            killed_jobs: lost(self.running).map(|job| (job, (1, None))).collect(),
+            setbacks: lost(newest).map(aurora::replay::Setback::Job).collect(),
             has_holes: has_holes(state),
             at_ms: Some(end_of(state).into()),
-            loses: self
-                .kills(state)
-                .map(|_| lost.map(|change| change.to_string()).collect()),
             soundness: Soundness::Sound,
             ..Offer::default()
         }
@@ -303,18 +308,34 @@ impl Site {
     /// Builds the plans, and lets the product compare them.
     fn compare(&mut self, kind: &RecoveryPlans, known: &EarlierOutputs) -> Value {
         let earlier = outputs_of(known, kind.chosen.as_deref());
-        let chosen = Chosen::deserialize(earlier).ok();
+        let chosen = ChosenOutputs::read(earlier).chosen;
         let logs = self.logs_on(included(known).chain(returned(kind.back.as_ref())))
             | Changes::deserialize(&earlier["logs"]).unwrap_or(0);
         let mut backups = self.backups.clone();
         backups.retain(|(at, _)| included(known).any(|host| host == *at));
-        let times: Vec<_> = backups
+        // The model notes what could be read before the product sees any of it.
+        let newest = backups
             .iter()
-            .map(|(_, changes)| (Soundness::Sound, Some(i64::from(*changes))))
-            .collect();
-        let base = backups[best_backup(&times).unwrap()];
+            .rev()
+            .max_by_key(|(_, changes)| changes)
+            .unwrap()
+            .0;
         self.read.0 |= logs;
-        self.read.1[base.0] = true;
+        self.read.1[newest] = true;
+        // The last two are the newest, but have no change: one is of a removed framework, and one is empty.
+        let sound = backups
+            .iter()
+            .map(|(_, changes)| (Soundness::Sound, Some(i64::from(*changes))));
+        let times: Vec<_> = sound
+            .chain([
+                (Soundness::Unsound, Some(i64::MAX)),
+                (Soundness::Unknown, Some(i64::MAX)),
+            ])
+            .collect();
+        let base = backups
+            .get(best_backup(&times).unwrap())
+            .copied()
+            .unwrap_or((newest, 0));
         let replay = base.1 | logs;
         let mut files = vec![(Way::Backup, HOSTS[base.0], base.1)];
         files.extend((replay != base.1).then_some((Way::Replay, "local", replay)));
@@ -333,7 +354,7 @@ impl Site {
             offers: files
                 .iter()
                 .map(|(way, _, state)| self.offer(*way, *state, replay))
-                .chain(offer_of_log(rebuilt))
+                .chain(offer_of_log(&Output::read(rebuilt)))
                 .collect(),
             log_place: match end_of(Changes::deserialize(&rebuilt["changes"]).unwrap_or(replay)) {
                 end if end < end_of(base.1) => LogPlace::BehindBackup,
@@ -346,7 +367,7 @@ impl Site {
             .as_ref()
             .map_or(comparison.first(), |chosen| comparison.revisit(chosen).0)
             .map(|offer| offer.way);
-        let mut outputs = comparison.outputs(chosen.as_ref());
+        let mut outputs = comparison.outputs(chosen.as_ref()).to_json();
         let needs_backup = if kind.save {
             way == Some(Way::Backup)
         } else {
@@ -357,7 +378,7 @@ impl Site {
             .filter(|(_, changes)| needs_backup && *changes == base.1)
             .map(|(at, _)| HOSTS[*at])
             .collect();
-        outputs["file"] = json!("none");
+
         outputs["logs"] = json!(logs);
         outputs["back"] = json!(returned(kind.back.as_ref()).count());
         outputs["master_lists"] = json!(yes_no(self.kills(0).is_some()));

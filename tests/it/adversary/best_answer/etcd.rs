@@ -471,7 +471,7 @@ impl Member {
                 if self.has_damaged_log && self.data.is_some() {
                     facts.set_damage("its log is damaged".to_owned());
                 }
-                is(true).with_outputs(json!({ "data": facts.data.as_str(), "in_image": "no", "facts": facts_output(&[facts]) }))
+                is(true).with_outputs(json!({ "data": facts.data.as_str(), "in_image": "no", "facts": facts_output(&[facts]).facts }))
             }
             (Some(EtcdMember::Up { .. }), ..) => is(self.runs && self.restored.is_some())
                 .with_outputs(json!({ "leader": "yes", "revision": "1" })),

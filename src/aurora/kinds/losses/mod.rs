@@ -1,0 +1,287 @@
+//! The tasks that a restore kills, from the outputs of `impact`, `unknown_tasks` and `outcome`. This file has the facts,
+//! `sentences` words them for every summary, and `report` for the report's own sections.
+
+mod report;
+mod sentences;
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use crate::outputs::{
+    CountedJob, CountedTasks, ImpactOutputs, KillsAtStart, LossTotals, OutcomeOutputs,
+};
+use actions::prelude::*;
+use runbook::kind::loss::{Loss, LossBlock, LossFacts, LossLine, LossTimes, Topic};
+
+pub(crate) struct TaskLoss {
+    prediction: ImpactOutputs,
+    source: Source,
+    /// The most affected ones.
+    jobs: Vec<CountedJob>,
+    totals: LossTotals,
+}
+
+enum Source {
+    /// A prediction for a backup.
+    Backup,
+    /// A prediction for the log with which the schedulers start.
+    Log {
+        is_harmless: bool,
+    },
+    Count(Box<OutcomeOutputs>),
+}
+
+impl TaskLoss {
+    pub fn predicted(prediction: ImpactOutputs) -> Self {
+        let mut jobs: Vec<_> = prediction
+            .killed
+            .killed_jobs
+            .iter()
+            .map(CountedJob::from)
+            .collect();
+        // Older journals have only `jobs`, and no totals.
+        if jobs.is_empty() {
+            jobs.extend(affected_jobs(&prediction));
+        }
+        jobs.retain(|job| job.tasks > 0);
+        let totals = prediction
+            .killed
+            .totals
+            .clone()
+            .unwrap_or_else(|| LossTotals::of(&jobs));
+        Self {
+            prediction,
+            source: Source::Backup,
+            jobs,
+            totals,
+        }
+    }
+
+    pub fn at_start(start: KillsAtStart) -> Self {
+        Self {
+            source: Source::Log {
+                is_harmless: start.costs.is_none_or(|costs| costs.is_empty()),
+            },
+            ..Self::predicted(ImpactOutputs {
+                killed: start.killed,
+                ..ImpactOutputs::default()
+            })
+        }
+    }
+
+    /// If nothing could be compared, the jobs are those of the prediction.
+    pub fn counted(outcome: OutcomeOutputs, prediction: ImpactOutputs) -> Self {
+        let mut loss = Self::predicted(prediction);
+        if let Some(counted) = &outcome.counted {
+            loss.jobs = if counted.lost_jobs.is_empty() {
+                loss.jobs_by_id(counted)
+            } else {
+                counted.lost_jobs.clone()
+            };
+            loss.totals = counted
+                .totals
+                .clone()
+                .unwrap_or_else(|| LossTotals::of(&loss.jobs));
+        }
+        loss.source = Source::Count(outcome.into());
+        loss
+    }
+
+    /// Older journals have only the ids of the tasks. Their jobs and owners are in the prediction.
+    fn jobs_by_id(&self, counted: &CountedTasks) -> Vec<CountedJob> {
+        let known: Vec<_> = self
+            .jobs
+            .iter()
+            .cloned()
+            .chain(affected_jobs(&self.prediction))
+            .collect();
+        let mut by_job = BTreeMap::new();
+        for task in &counted.lost {
+            let mut matching: Vec<_> = known
+                .iter()
+                .filter(|job| is_task_of_job(task, &job.job))
+                .collect();
+            matching.dedup_by_key(|job| &job.job);
+            let name = if let [only] = matching[..] {
+                &only.job
+            } else {
+                task
+            };
+            let job = by_job.entry(name).or_insert_with(|| CountedJob {
+                job: name.clone(),
+                owners: matching
+                    .last()
+                    .map(|job| job.owners.clone())
+                    .unwrap_or_default(),
+                ..CountedJob::default()
+            });
+            job.tasks += 1;
+        }
+        let mut jobs: Vec<_> = by_job.into_values().collect();
+        jobs.sort_by_key(|job| Reverse(job.tasks));
+        jobs
+    }
+}
+
+fn affected_jobs(prediction: &ImpactOutputs) -> impl Iterator<Item = CountedJob> {
+    prediction.jobs.iter().map(|job| CountedJob {
+        job: job.job.clone(),
+        tasks: job.kills,
+        restarts: None,
+        owners: job.owners.clone(),
+    })
+}
+
+/// True if a task's id is one of this job: role, environment, name, instance and a unique part.
+fn is_task_of_job(task: &str, job: &str) -> bool {
+    let rest = task.strip_prefix(&(job.replace('/', "-") + "-"));
+    rest.and_then(|rest| rest.split_once('-'))
+        .is_some_and(|(instance, _)| {
+            !instance.is_empty() && instance.bytes().all(|byte| byte.is_ascii_digit())
+        })
+}
+
+impl Loss for TaskLoss {
+    fn facts(&self) -> LossFacts {
+        let mut facts = LossFacts {
+            count: self.prediction.killed.in_all(),
+            has_owners: !self.jobs.is_empty(),
+            is_for_good: self.totals.by_owner.iter().any(|sum| sum.gone_for_good > 0),
+            ..LossFacts::default()
+        };
+        match &self.source {
+            Source::Backup => {}
+            Source::Log { is_harmless } => facts.is_harmless = *is_harmless,
+            Source::Count(outcome) => {
+                let counted = outcome.counted.as_ref();
+                facts.count = if outcome.unknown.is_some() {
+                    None
+                } else {
+                    counted.map(CountedTasks::gone)
+                };
+                facts.unpredicted = counted.map_or(0, |counted| counted.gone_unpredicted);
+                facts.is_harmless = facts.count == Some(0);
+                facts.is_as_predicted = outcome.as_predicted;
+            }
+        }
+        facts
+    }
+
+    fn say(&self, topic: Topic) -> String {
+        sentences::say(self, topic)
+    }
+
+    fn to_act(&self) -> Vec<String> {
+        self.prediction.to_act.clone()
+    }
+
+    fn messages_file(&self) -> Option<String> {
+        Some(self.prediction.messages_file.as_ref()?.path.clone())
+    }
+
+    fn section(&self, times: &LossTimes<'_>) -> Vec<LossBlock> {
+        report::section(self, times)
+    }
+
+    fn details(&self) -> Vec<LossLine> {
+        match &self.source {
+            Source::Count(outcome) => report::actual_lines(outcome, &self.prediction),
+            Source::Backup | Source::Log { .. } => report::prediction_lines(&self.prediction),
+        }
+    }
+
+    fn files(&self) -> Vec<EvidenceFile> {
+        if let Source::Count(outcome) = &self.source {
+            return Vec::from_iter(outcome.evidence.clone());
+        }
+        let files = self.prediction.files.clone().unwrap_or_default();
+        [files.text, files.tasks_csv, files.jobs_csv, files.evidence]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn predicted(outputs: &Value) -> TaskLoss {
+        TaskLoss::predicted(Output::read(outputs))
+    }
+
+    fn counted(outputs: &Value, predicted: Option<&Value>) -> TaskLoss {
+        TaskLoss::counted(
+            Output::read(outputs),
+            predicted.map(Output::read).unwrap_or_default(),
+        )
+    }
+
+    #[test]
+    fn an_unknown_loss_is_never_no_loss() {
+        for (happened, words) in [
+            (json!({ "killed": 0 }), "No task was lost"),
+            (
+                json!({ "as_predicted": "unknown", "unknown": "No answer." }),
+                "It is UNKNOWN which tasks were lost. No answer",
+            ),
+            (
+                json!({ "killed": 0, "unknown": "On unreachable agents: a." }),
+                "No task that the Mesos master listed was lost. On unreachable agents: a",
+            ),
+            (
+                json!({ "killed": 2, "unknown": "An agent is missing." }),
+                "At least 2 tasks. An agent is missing",
+            ),
+        ] {
+            assert_eq!(counted(&happened, None).say(Topic::Headline), words);
+        }
+    }
+
+    #[test]
+    fn lost_jobs_and_other_tasks_are_not_left_out() {
+        let before = json!({ "running": 44, "kills": 3, "kept": 40, "gone": ["a/b/c"], "setbacks_text": "Also lost: a quota." });
+        assert_eq!(
+            predicted(&before).say(Topic::Besides),
+            "The job a/b/c is gone. Also lost: a quota."
+        );
+        let details = counted(&json!({ "killed": 3, "kept": 40 }), Some(&before)).details();
+        assert!(
+            format!("{details:?}").contains("in the prediction: 1;"),
+            "{details:?}"
+        );
+    }
+
+    #[test]
+    fn revived_tasks_and_the_end_of_a_drain_are_named() {
+        let loss = predicted(&json!({
+            "jobs": [{ "job": "a/b/back", "kills": 0, "starts": 2 }, { "job": "a/b/same", "kills": 3, "starts": 3 }],
+            "drain_commands": crate::aftermath::drain_commands("west", &["h1".to_owned()]),
+        }));
+        assert!(
+            matches!(&*report::other_changes(&loss.prediction), [LossLine::Named(_, job, what)] if job == "a/b/back" && what.contains("2 tasks"))
+        );
+        assert!(
+            loss.say(Topic::HowToStop)
+                .ends_with(": `aurora_admin host_activate --hosts=h1 west`")
+        );
+    }
+
+    #[test]
+    fn the_successor_of_a_pending_task_counts_as_a_start() {
+        let loss =
+            predicted(&json!({ "running": 9, "starts": 5, "counts": { "pending-runs": 1 } }));
+        assert!(format!("{:?}", loss.details()).contains("or scheduled: 6"));
+    }
+
+    #[test]
+    fn a_task_id_matches_only_its_own_job() {
+        let id = "search-prod-indexer-3-2681cb9e-5d6b-4064-acea-ef845ec9533a";
+        assert!(is_task_of_job(id, "search/prod/indexer"));
+        assert!(
+            !is_task_of_job(id, "search/prod/index")
+                && !is_task_of_job(id, "search/prod")
+                && !is_task_of_job("", "a/b/c")
+        );
+    }
+}

@@ -1,0 +1,267 @@
+//! The facts about one plan, and the one place that words them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    frameworks::describe_orphans,
+    outputs::{Completeness, KillCount, PlanFacts, ShownPlan, Way},
+};
+use actions::prelude::*;
+use aurora::replay::Setback;
+use session::plans::{AgreedLosses, NamedLosses, Soundness};
+use text::words::{count, utc_time};
+
+/// The journal keeps this many names of a plan's killed jobs, and of its setbacks.
+const NAMES_MAX: usize = 200;
+const DETAILS_MAX: usize = 12;
+const DOUBTS_MAX: usize = 3;
+
+#[derive(Debug, Clone, Default)]
+pub struct Offer {
+    pub way: Way,
+    /// Where its state comes from, such as `with later changes`.
+    pub source: String,
+    /// The time of that state.
+    pub at_ms: Option<i64>,
+    pub soundness: Soundness,
+    /// At the first implicit reconciliation.
+    pub kills: KillCount,
+    pub kills_later: u64,
+    /// The number of killed tasks of each job, with its first owner.
+    pub killed_jobs: BTreeMap<String, (u64, Option<String>)>,
+    /// Their ids; `None` if the master cannot name them all.
+    pub killed: Option<BTreeSet<String>>,
+    pub setbacks: BTreeSet<Setback>,
+    /// The running tasks of this cluster's other frameworks.
+    pub orphans: u64,
+    /// True if entries of the log are missing in it.
+    pub has_holes: bool,
+    /// The time after which changes may be missing.
+    pub holes_from_ms: Option<i64>,
+    /// The entries that a rebuilt log lacks.
+    pub lacks: Option<String>,
+    /// True if no log shows what has changed since its state.
+    pub is_uncompared: bool,
+    /// The jobs whose updates go on.
+    pub updates: Vec<String>,
+    /// The updates that a repair has paused.
+    pub paused_by_repair: u64,
+    /// True if the engineer has had all updates paused.
+    pub is_paused: bool,
+    pub adopts: Vec<String>,
+    /// The adopted jobs that may have been updated since.
+    pub doubts: Vec<String>,
+}
+
+impl Offer {
+    pub fn completeness(&self) -> Completeness {
+        match (self.has_holes, self.is_uncompared) {
+            (_, true) => Completeness::Unknown,
+            (true, _) => Completeness::Holes,
+            _ => Completeness::Whole,
+        }
+    }
+
+    /// `None` if the master cannot count them.
+    pub fn all_kills(&self) -> Option<u64> {
+        (self.soundness != Soundness::Unsound).then_some(self.kills.exact()? + self.kills_later)
+    }
+
+    pub fn loses_nothing(&self) -> bool {
+        self.all_kills() == Some(0)
+            && self.setbacks.is_empty()
+            && self.orphans == 0
+            && self.completeness() == Completeness::Whole
+    }
+
+    /// The names of the killed tasks and of the setbacks.
+    pub(super) fn loses(&self) -> Option<BTreeSet<String>> {
+        Some(
+            self.killed
+                .clone()?
+                .into_iter()
+                .chain(self.set_back().into_keys())
+                .collect(),
+        )
+    }
+
+    /// By job, because a task gets a new id whenever it restarts.
+    fn killed_by_job(&self) -> Option<NamedLosses> {
+        self.all_kills()?;
+        Some(
+            self.killed_jobs
+                .iter()
+                .map(|(job, (tasks, _))| (format!("tasks of {job}"), *tasks))
+                .collect(),
+        )
+    }
+
+    fn set_back(&self) -> NamedLosses {
+        self.setbacks
+            .iter()
+            .map(|setback| (setback.to_string(), 1))
+            .collect()
+    }
+
+    /// Names what it loses that an earlier plan did not.
+    pub(super) fn new_loss(&self, before: &PlanFacts) -> Option<String> {
+        let set_back = before
+            .set_back
+            .as_ref()
+            .and_then(|agreed| agreed.exceeded_by(&self.set_back()));
+        set_back.or_else(|| before.killed.as_ref()?.exceeded_by(&self.killed_by_job()?))
+    }
+
+    /// The numbers decide for a plan that was recorded without names.
+    pub(super) fn is_worse_than(&self, before: &PlanFacts) -> bool {
+        self.all_kills()
+            .zip(before.kills)
+            .is_some_and(|(now, then)| now > then)
+            || self
+                .at_ms
+                .zip(before.at_ms)
+                .is_some_and(|(now, then)| now < then)
+            || self.setbacks.len() > before.setbacks
+            || self.has_holes && !before.has_holes
+            || self.soundness == Soundness::Unsound
+    }
+
+    pub fn shown(&self) -> ShownPlan {
+        let name = match self.way {
+            Way::Log => "recover the log",
+            Way::Moment => "go back",
+            Way::Replay | Way::Adopt | Way::Backup | Way::OtherBackup => "restore a backup",
+        };
+        ShownPlan {
+            name: name.to_owned(),
+            what: self.what(),
+            costs: self.costs(),
+            facts: Some(PlanFacts {
+                way: self.way,
+                details: self.details(),
+                kills: self.all_kills(),
+                setbacks: self.setbacks.len(),
+                orphans: self.orphans,
+                has_holes: self.has_holes,
+                holes_from_ms: self.holes_from_ms,
+                at_ms: self.at_ms,
+                updates: self.updates.join(", "),
+                adopts: self.adopts.clone(),
+                loses_nothing: self.loses_nothing(),
+                completeness: Some(self.completeness()),
+                killed: self
+                    .killed_by_job()
+                    .map(|names| AgreedLosses::new(&names, NAMES_MAX)),
+                set_back: Some(AgreedLosses::new(&self.set_back(), NAMES_MAX)),
+            }),
+        }
+    }
+
+    pub fn describe(&self) -> String {
+        self.shown().describe()
+    }
+
+    pub(super) fn what(&self) -> String {
+        self.source.clone()
+            + &phrase(" (", self.describe_doubts(), ")")
+            + &text_if(self.is_paused, ", with its updates paused")
+    }
+
+    fn describe_doubts(&self) -> Option<String> {
+        let more = self.doubts.len().saturating_sub(DOUBTS_MAX);
+        let names = self
+            .doubts
+            .iter()
+            .take(DOUBTS_MAX)
+            .map(clean::line)
+            .joined(", ");
+        (!names.is_empty()).then(|| {
+            format!(
+                "config IN DOUBT: {names}{}",
+                text_if(more > 0, format!(" and {more} more"))
+            )
+        })
+    }
+
+    fn costs(&self) -> String {
+        if self.soundness == Soundness::Unsound {
+            return "the master REFUSES it".to_owned();
+        }
+        let beyond = match (self.completeness(), &self.lacks) {
+            (Completeness::Whole, _) => String::new(),
+            (Completeness::Holes, Some(entries)) => format!("; lacks {entries}"),
+            (Completeness::Holes | Completeness::Unknown, _) => {
+                "; may lack other changes".to_owned()
+            }
+        };
+        format!(
+            "kills {}{}{}{beyond}",
+            self.kills.total_with(self.kills_later),
+            describe_orphans(self.orphans),
+            describe_setbacks(&self.setbacks)
+        )
+    }
+
+    /// The first jobs and other things that it loses, one in each line.
+    fn details(&self) -> String {
+        let mut jobs = Vec::from_iter(&self.killed_jobs);
+        jobs.sort_by_key(|(_, (tasks, _))| std::cmp::Reverse(tasks));
+        let kills = jobs.iter().map(|(job, (tasks, owner))| {
+            format!(
+                "kills {} of {job}{}",
+                count(*tasks, "task"),
+                phrase(" (", owner, ")")
+            )
+        });
+        let losses = self
+            .setbacks
+            .iter()
+            .map(|setback| format!("loses {setback}"))
+            .chain(kills);
+        let more = (jobs.len() + self.setbacks.len()).saturating_sub(DETAILS_MAX);
+        let remarks = [
+            (more > 0).then(|| format!("and {more} more")),
+            self.holes_from_ms.map(|ms| {
+                format!(
+                    "the log has a gap: other changes after {} may be lost, too",
+                    utc_time(ms)
+                )
+            }),
+            (self.paused_by_repair > 0)
+                .then(|| format!("pauses {}", count(self.paused_by_repair, "rolling update"))),
+            (self.way == Way::Adopt).then(|| super::file::ADOPT_WARNING.to_owned()),
+        ];
+        self.describe_doubts()
+            .into_iter()
+            .chain(losses.take(DETAILS_MAX).map(clean::line))
+            .chain(remarks.into_iter().flatten())
+            .joined("\n")
+    }
+}
+
+/// Such as `; loses 1 job and 2 other changes; revives 3 jobs`.
+fn describe_setbacks(setbacks: &BTreeSet<Setback>) -> String {
+    let nouns: Vec<_> = setbacks
+        .iter()
+        .filter_map(|setback| {
+            Some(match setback {
+                Setback::Job(_) => "job",
+                Setback::Release(_) => "release",
+                Setback::Instances(_) => "job size",
+                Setback::Quota(_) => "quota",
+                Setback::CronJob(_) => "cron change",
+                Setback::RevivedJob(_) => return None,
+            })
+        })
+        .collect();
+    let worst = nouns.chunk_by(PartialEq::eq).next().unwrap_or_default();
+    let more = (nouns.len() - worst.len()) as u64;
+    let lost = phrase(
+        "",
+        worst.first().map(|noun| count(worst.len() as u64, noun)),
+        &text_if(more > 0, format!(" and {}", count(more, "other change"))),
+    );
+    let revived = (setbacks.len() - nouns.len()) as u64;
+    text_if(!lost.is_empty(), format!("; loses {lost}"))
+        + &text_if(revived > 0, format!("; revives {}", count(revived, "job")))
+}

@@ -1,0 +1,104 @@
+//! What follows from the keys of a step.
+
+use crate::{
+    kind::Kind,
+    model::{Confirm, Danger, Register, Step, UndoPolicy},
+};
+
+impl Step {
+    /// Returns what the step does to the cluster, in a few words.
+    pub fn danger_label(&self) -> &'static str {
+        match self.danger {
+            Danger::Reads if self.is_only_described() => "text",
+            Danger::Reads => "read-only",
+            Danger::Changes => "CHANGES",
+            // Nothing is deleted if an undo restores it.
+            Danger::Destroys
+                if matches!(self.undo, UndoPolicy::Inverse | UndoPolicy::Actions(_)) =>
+            {
+                "REPLACES DATA, keeps the old"
+            }
+            Danger::Destroys => "DELETES DATA",
+            Danger::PointOfNoReturn => "NO UNDO",
+        }
+    }
+
+    /// True if only its `instructions` know how dangerous it is. A label could make an imported order look harmless.
+    pub fn is_only_described(&self) -> bool {
+        self.instructions.is_some() && self.is_manual() && self.danger <= Danger::Changes
+    }
+
+    /// True if it only asks a question, and does nothing else.
+    pub fn is_question_only(&self) -> bool {
+        self.actions.is_empty() && self.gates.is_empty() && !self.inputs.is_empty()
+    }
+
+    /// True if an earlier decision may answer one of its questions.
+    pub fn may_be_agreed(&self) -> bool {
+        self.inputs.iter().any(|input| input.agreed.is_some())
+    }
+
+    /// True if a person does its work, and then confirms that.
+    pub fn is_manual(&self) -> bool {
+        let asks_or_checks = self.decision.is_some()
+            || self.ends.is_some()
+            || !self.inputs.is_empty()
+            || !self.gates.is_empty();
+        self.actions.is_empty()
+            && self.confirm != Confirm::None
+            && (self.danger > Danger::Reads || !asks_or_checks)
+    }
+
+    /// True if it undoes the changes of other steps.
+    pub fn runs_undo(&self) -> bool {
+        self.action_kinds().any(Kind::is_undo)
+    }
+
+    /// True if one of its actions starts a service.
+    pub fn starts_service(&self) -> bool {
+        self.action_kinds().any(Kind::starts_service)
+    }
+
+    /// True if one of its actions may change something.
+    pub fn has_changes(&self) -> bool {
+        self.changes().next().is_some()
+    }
+
+    /// Returns the actions that may change something.
+    pub fn changes(&self) -> impl Iterator<Item = &Kind> {
+        self.action_kinds().filter(|kind| !kind.is_read_only())
+    }
+
+    pub fn action_kinds(&self) -> impl Iterator<Item = &Kind> {
+        self.actions.iter().map(|action| &action.kind)
+    }
+
+    /// Returns its actions and checks.
+    pub fn kinds(&self) -> impl Iterator<Item = &Kind> {
+        self.action_kinds()
+            .chain(self.gates.iter().map(|gate| &gate.kind))
+    }
+
+    /// True if it stores outputs under this name.
+    pub fn has_register(&self, name: &str) -> bool {
+        self.registers().any(|register| register.as_str() == name)
+    }
+
+    /// Returns the names under which it stores outputs.
+    pub fn registers(&self) -> impl Iterator<Item = &Register> {
+        let actions = self
+            .actions
+            .iter()
+            .filter_map(|action| action.register.as_ref());
+        actions.chain(self.gates.iter().filter_map(|gate| gate.register.as_ref()))
+    }
+
+    /// Returns each register that it writes, with the action or check that does so.
+    pub fn writers(&self) -> impl Iterator<Item = (&Register, &Kind)> {
+        let actions = self.actions.iter().map(|action| &action.register);
+        let registers = actions.chain(self.gates.iter().map(|gate| &gate.register));
+        registers
+            .zip(self.kinds())
+            .filter_map(|(register, kind)| Some((register.as_ref()?, kind)))
+    }
+}

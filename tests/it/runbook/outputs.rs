@@ -1,0 +1,50 @@
+//! `lint` knows the names and values of outputs.
+
+use crate::session::aurora_runbook;
+use runbook::lint::lint_source;
+
+#[test]
+fn a_misspelt_name_or_value_is_one_warning_on_its_line() {
+    for (right, wrong, word) in [
+        ("is: [survivor]", "is: [survivr]", "survivr"),
+        ("is: [many, most]", "is: [many, msot]", "msot"),
+        ("is: [copy, copied]", "is: [copy, copid]", "copid"),
+        ("is: [early]", "is: erly", "erly"),
+        ("is: [EMPTY]", "is: [empty]", "EMPTY"),
+        ("plans.adopt.costs", "plans.adopt.cost", "costs"),
+        ("plans.adopt.costs", "plans.adopt", "map"),
+        ("last.start_loses", "last.start_looses", "start_loses"),
+        ("backup.counts.own.total", "backup.counts.onw.total", "onw"),
+        ("show: [time, change]", "show: [time, chnage]", "chnage"),
+    ] {
+        let text = aurora_runbook().replacen(right, wrong, 1);
+        let line = aurora_runbook()
+            .split(right)
+            .next()
+            .unwrap()
+            .lines()
+            .count();
+        let problems = lint_source("copy", text.as_bytes());
+        let said = problems.to_string();
+        assert!(
+            problems.0.len() == 1
+                && !problems.has_errors()
+                && said.contains(word)
+                && said.contains(&format!("copy:{line}:")),
+            "{wrong}: {said}"
+        );
+    }
+}
+
+#[test]
+fn a_tally_counts_only_values_that_exist() {
+    let text = "{ format: 1, id: a, title: A, phases: [{ title: P, steps: [
+        { title: Read, on: all, do: [{ replica: { path: /log }, register: logs }] },
+        { title: Count, do: [tally: { found: logs, most: ende, count: { good: { status: VOTNG, holes: 0 } } }] } ] }] }";
+    let problems = lint_source("a", text.as_bytes());
+    let said = problems.to_string();
+    assert!(
+        problems.0.len() == 2 && said.contains("ende") && said.contains("VOTNG"),
+        "{said}"
+    );
+}
