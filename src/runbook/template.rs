@@ -242,13 +242,33 @@ pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderErr
 
 /// Renders a text for display. A name without a value stays as `<name>`. Never run the result.
 pub fn render_known(text: &Text, lookup: &dyn Lookup) -> String {
-    fill(text.as_str(), |name| Ok(value_or_placeholder(name, lookup)))
-        .unwrap_or_else(|_| text.0.clone())
+    render_known_with(text, lookup, str::to_owned)
+}
+
+/// Each inserted value passes through the function.
+pub(crate) fn render_known_with(
+    text: &Text,
+    lookup: &dyn Lookup,
+    insert: fn(&str) -> String,
+) -> String {
+    fill(text.as_str(), |name| {
+        Ok(insert(&value_or_placeholder(name, lookup)))
+    })
+    .unwrap_or_else(|_| text.0.clone())
 }
 
 /// As [`render_known`], for commands that a person types. A value is quoted if a shell would read it as something
 /// else. Text within single quotes is for another shell. A value that is itself a command is not quoted.
 pub fn render_commands(text: &Text, lookup: &dyn Lookup) -> String {
+    render_commands_with(text, lookup, str::to_owned)
+}
+
+/// Each quoted value passes through the function.
+pub(crate) fn render_commands_with(
+    text: &Text,
+    lookup: &dyn Lookup,
+    insert: fn(&str) -> String,
+) -> String {
     let Ok(parts) = parse(text.as_str()) else {
         return text.0.clone();
     };
@@ -261,9 +281,9 @@ pub fn render_commands(text: &Text, lookup: &dyn Lookup) -> String {
             }
             TemplatePart::Placeholder(name) => match scalar_value(&name, lookup) {
                 Ok(value) if name.parts().first() != Some(&"service") => {
-                    rendered.push_str(&quote_in_context(&value, open));
+                    rendered.push_str(&insert(&quote_in_context(&value, open)));
                 }
-                _ => rendered.push_str(&value_or_placeholder(&name, lookup)),
+                _ => rendered.push_str(&insert(&value_or_placeholder(&name, lookup))),
             },
         }
     }

@@ -368,7 +368,7 @@ pub fn manual_commands(
                     return None;
                 }
                 if let Some(text) = &model.instructions {
-                    return Some((runbook::markdown::render(text, &context), host));
+                    return Some((runbook::markdown::render_masked(text, &context), host));
                 }
                 let commands = match (model.by_hand.0.is_empty(), model.actions.is_empty()) {
                     (false, _) => context.render_commands(&model.by_hand),

@@ -4,6 +4,7 @@ mod admonitions;
 mod blocks;
 mod import;
 mod sections;
+mod values;
 
 use std::ops::Range;
 
@@ -15,22 +16,29 @@ use crate::{
     text::Text,
 };
 
-pub use blocks::{Block, Span, SpanKind, code_blocks, parse, plain_text};
+pub use blocks::{Block, Span, SpanKind, code_blocks, plain_text};
 pub use import::{ImportError, ImportedPage, runbook_from_page};
+pub use values::parse;
 
 /// Fills in the placeholders. In code, a value is quoted as in `by_hand`.
 pub fn render(instructions: &Text, lookup: &dyn Lookup) -> String {
+    values::unmask(&render_masked(instructions, lookup))
+}
+
+/// The same for [`parse`], which then takes no value for Markdown. Show the result in no other way.
+pub fn render_masked(instructions: &Text, lookup: &dyn Lookup) -> String {
     let source = admonitions::as_quotes(instructions.as_str());
     let part = |range: Range<usize>| Text::from(source.get(range).unwrap_or_default());
     let (mut rendered, mut done) = (String::new(), 0);
     for (event, range) in parser(&source).into_offset_iter() {
         if matches!(event, Event::Code(_) | Event::Start(Tag::CodeBlock(_))) {
-            rendered += &template::render_known(&part(done..range.start), lookup);
+            rendered +=
+                &template::render_known_with(&part(done..range.start), lookup, values::mask);
             done = range.end;
-            rendered += &template::render_commands(&part(range), lookup);
+            rendered += &template::render_commands_with(&part(range), lookup, values::mask);
         }
     }
-    rendered + &template::render_known(&part(done..source.len()), lookup)
+    rendered + &template::render_known_with(&part(done..source.len()), lookup, values::mask)
 }
 
 /// Deeper lists and quotes are shown as part of the one around them.
