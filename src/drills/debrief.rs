@@ -349,7 +349,12 @@ impl DebriefBuilder<'_> {
                 self.add_reaction(current, at, "Leave the session".to_owned());
             }
             Event::Abandoned { .. } => self.add_answer(at, "Abort".to_owned()),
-            Event::SideActionStarted { host, kind, .. } if !is_automatic => {
+            Event::SideActionStarted {
+                host,
+                kind,
+                watch: None,
+                ..
+            } if !is_automatic => {
                 let favour = self.state.favours().find(|favour| favour.kind == *kind);
                 if let Some(favour) = favour {
                     let what = format!("Ask a colleague {}", favour.say);

@@ -68,6 +68,18 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
                 Some("write `confirm: key` if a person does it"),
             );
         }
+        if step.confirm == Confirm::None
+            && step
+                .watch
+                .as_ref()
+                .is_some_and(|watch| watch.stops.is_some())
+        {
+            checker.warn(
+                &path.key("watch"),
+                "this watch can stop a service, but nobody confirms its step",
+                Some("write `confirm: key`"),
+            );
+        }
         lint_danger(&mut checker, step, &path);
         lint_confirmation(&mut checker, step, &path);
         lint_gates(&mut checker, step, &path);

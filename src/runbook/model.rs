@@ -489,7 +489,7 @@ pub struct Watch {
     /// The service to stop on that host. Without it, the session goes back to this step, or to its `again_from` if that
     /// is earlier. It goes back only over changes that were confirmed with this step and are `idempotent`.
     pub stops: Option<String>,
-    /// Nothing is watched unless this is true.
+    /// It watches only while this is true. It can use the results of later steps.
     pub when: Option<Condition>,
     /// The id of a later step. The watch ends when that step is over, or after an abort.
     pub until: StepId,

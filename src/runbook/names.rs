@@ -338,7 +338,11 @@ impl<'a> NameChecker<'a, '_> {
         if let Some(watch) = &step.watch {
             let path = path.key("watch");
             self.check_kind(&watch.kind, &path, &scope);
-            self.check_condition(&watch.when, &path.key("when"), &scope);
+            let later = Scope {
+                step: Some(self.steps.len()),
+                ..scope.clone()
+            };
+            self.check_condition(&watch.when, &path.key("when"), &later);
             if let Some(service) = &watch.stops {
                 self.check_service(service, &path.key("stops"));
             }

@@ -21,13 +21,19 @@ struct Guarded<'a> {
 impl State {
     fn guarded(&self) -> Option<Guarded<'_>> {
         self.runbook().all_steps().find_map(|model| {
-            let (watch, Target::Group(group)) = (self.open_watch(model)?, &model.on) else {
+            let (watch, Target::Group(group)) = (model.watch.as_ref()?, &model.on) else {
                 return None;
             };
             Some(Guarded {
                 on_leave: watch.on_leave.as_ref()?,
                 service: watch.stops.as_deref()?,
                 hosts: self.included_hosts(group),
+            })
+            .filter(|guarded| {
+                guarded
+                    .hosts
+                    .iter()
+                    .any(|host| self.open_watch(model, host).is_some())
             })
         })
     }

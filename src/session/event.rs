@@ -327,6 +327,9 @@ pub enum Event {
         attempt: AttemptId,
         host: HostName,
         kind: Kind,
+        /// The step whose watch has asked for it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        watch: Option<StepId>,
     },
     /// That action has ended.
     SideActionFinished {

@@ -52,16 +52,17 @@ pub(super) fn on_hosts(hosts: &[HostName]) -> String {
 }
 
 impl State {
-    /// The changes that Firstlight does not undo, newest first. Empty after a completed session, because these changes
-    /// were wanted.
+    /// The changes that Firstlight does not undo, newest first. After a completed session only those of watches,
+    /// because the others were wanted.
     pub fn irreversible_changes(&self) -> Vec<IrreversibleChange> {
         if self.is_over() && self.end_reason().is_none() {
-            return Vec::new();
+            return self.changes_by_watches().collect();
         }
         self.steps_with_phases()
             .rev()
             .filter(|(_, phase, model)| !phase.always && !self.is_made_permanent(model))
             .filter_map(|(step, _, model)| self.irreversible_change_of(step, model))
+            .chain(self.changes_by_watches())
             .collect()
     }
 
@@ -73,7 +74,7 @@ impl State {
 
     /// True once an action of this session may have changed the cluster.
     pub(super) fn has_run_a_change(&self) -> bool {
-        self.steps.iter().any(|step| step.has_acted())
+        self.steps.iter().any(|step| step.has_acted()) || self.changes_by_watches().next().is_some()
     }
 
     /// True once a step that stops a service has begun to act.

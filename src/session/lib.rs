@@ -65,6 +65,7 @@ mod step_times;
 mod time_factor;
 mod undo;
 mod waiver;
+mod watch_stops;
 
 pub use answer::normalize_answer;
 pub use apply::ApplyError;

@@ -139,6 +139,7 @@ impl State {
                 loss.say(Topic::Ongoing { has_taken_offer }),
             ]);
         }
+        texts.extend(self.changes_by_watches().map(|change| change.to_string()));
         texts.extend(self.reminders());
         let texts = texts.iter().map(|text| text.trim_end_matches('.'));
         texts

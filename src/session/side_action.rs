@@ -114,7 +114,13 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn side_action_finished(&mut self, host: &HostName, succeeded: bool, seen: &str) {
+    pub(super) fn side_action_finished(
+        &mut self,
+        host: &HostName,
+        succeeded: bool,
+        seen: &str,
+        at: crate::Stamp,
+    ) {
         let mut actions = self.side_actions.iter_mut();
         if let Some(action) = actions.find(|action| &action.host == host) {
             let offer = action
@@ -127,6 +133,9 @@ impl State {
                 .extend((succeeded && action.kind.blocks_start()).then(|| host.clone()));
             let seen = seen.to_owned();
             action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
+            if succeeded && let Some(service) = action.kind.stopped_service().cloned() {
+                self.watch_stop_finished(host, service.as_str(), at);
+            }
         }
     }
 }
@@ -151,6 +160,15 @@ impl DecisionDraft<'_> {
     }
 
     pub(super) fn start_side_action(&mut self, host: &HostName, kind: Kind) -> DecideResult {
+        self.start_side_action_for(None, host, kind)
+    }
+
+    pub(super) fn start_side_action_for(
+        &mut self,
+        watch: Option<StepId>,
+        host: &HostName,
+        kind: Kind,
+    ) -> DecideResult {
         let step = self
             .state
             .current_step()
@@ -163,6 +181,7 @@ impl DecisionDraft<'_> {
             attempt,
             host: host.clone(),
             kind: kind.clone(),
+            watch,
         })?;
         self.push_effect(Effect::Attempt(ActionRequest {
             attempt,

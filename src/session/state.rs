@@ -624,6 +624,7 @@ impl State {
     pub fn replacing_step(&self, entry: &UndoEntry) -> Option<&Step> {
         self.passed_point_of_no_return()
             .filter(|step| step.settles.contains(&entry.step))
+            .or_else(|| self.watch_that_forbids(entry))
     }
 
     /// True if an action may run again without asking, although its result is unknown.

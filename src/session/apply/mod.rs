@@ -352,12 +352,16 @@ impl State {
                 attempt,
                 host,
                 kind,
-            } => self.side_action_started(*attempt, host, kind)?,
+                watch,
+            } => {
+                self.side_action_started(*attempt, host, kind)?;
+                self.watch_stop_started(watch.as_ref(), host, kind, at);
+            }
             Event::SideActionFinished {
                 host,
                 succeeded,
                 seen,
-            } => self.side_action_finished(host, *succeeded, seen),
+            } => self.side_action_finished(host, *succeeded, seen, at),
             Event::Paused => self.is_paused = true,
             Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}

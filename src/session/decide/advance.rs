@@ -214,8 +214,6 @@ impl DecisionDraft<'_> {
         self.emit(Event::StepDone { step: id.clone() })?;
         if was_reopened {
             self.check_all_gates();
-        } else {
-            self.start_watch(model);
         }
         self.redo_outdated(OutdatedCause::NewTargets)?;
         if was_reopened {

@@ -120,6 +120,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
         draft.effects.clear();
     } else {
         draft.advance()?;
+        draft.continue_watches(command);
     }
     Ok(draft.into_decision())
 }

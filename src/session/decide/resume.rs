@@ -43,7 +43,6 @@ impl DecisionDraft<'_> {
         self.recheck();
         self.poll_excluded_hosts();
         self.poll_silent_hosts(&[]);
-        self.resume_watches();
         self.check_stored_problems()
     }
 

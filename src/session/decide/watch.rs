@@ -5,7 +5,8 @@
 
 use super::{DecideResult, DecisionDraft};
 use crate::{
-    CheckPurpose, Effect, Event, Finding, RenderContext, Report, State, outdated::OutdatedCause,
+    CheckPurpose, Command, Effect, Event, Finding, RenderContext, Report, State,
+    outdated::OutdatedCause,
 };
 use runbook::{
     kind::catalog,
@@ -17,44 +18,48 @@ const WATCH_EVERY_MS: u64 = 2_000;
 
 impl State {
     /// The watch of a step, from its first end until the step that the watch names is over.
-    pub(crate) fn open_watch<'a>(&self, model: &'a Step) -> Option<&'a Watch> {
+    pub(crate) fn open_watch<'a>(&self, model: &'a Step, host: &HostName) -> Option<&'a Watch> {
         let (watch, step) = (model.watch.as_ref()?, self.step(&model.id)?);
         let has_begun = step.is_done() || step.reopen_reason.is_some();
         (has_begun
             && !self.step(&watch.until)?.is_closed()
-            && RenderContext::local(self).applies_if_known(watch.when.as_ref())?)
+            && RenderContext::new(self, host).applies_if_known(watch.when.as_ref())?)
         .then_some(watch)
     }
 }
 
 impl DecisionDraft<'_> {
-    pub(super) fn resume_watches(&mut self) {
+    /// Keeps one check under way for each open watch. Any command can open one, by making its `when` true.
+    pub(super) fn continue_watches(&mut self, command: &Command) {
         for model in self.before.runbook().all_steps() {
-            self.start_watch(model);
-        }
-    }
-
-    pub(super) fn start_watch(&mut self, model: &Step) {
-        let hosts = match (&model.watch, &model.on, self.state.step(&model.id)) {
-            (Some(_), Target::Group(group), _) => self.state.inventory().hosts_of(group),
-            (Some(_), _, Some(step)) => step.hosts_where(|_| true),
-            _ => return,
-        };
-        for host in hosts {
-            self.request_watch(model, &host, 0);
-        }
-    }
-
-    fn request_watch(&mut self, model: &Step, host: &HostName, after_ms: u64) {
-        if let Some(watch) = self.state.open_watch(model)
-            && let Ok(kind) = self.render_kind(&model.id, host, &watch.kind)
-        {
-            let purpose = CheckPurpose::Watch {
-                step: model.id.clone(),
-                host: host.clone(),
+            let Some(watch) = &model.watch else { continue };
+            let hosts = match (&model.on, self.state.step(&model.id)) {
+                (_, None) => continue,
+                (_, Some(step)) if step.started_at.is_none() && step.reopen_reason.is_none() => {
+                    continue;
+                }
+                (Target::Group(group), _) => self.state.inventory().hosts_of(group),
+                (_, Some(step)) => step.hosts_where(|_| true),
             };
-            let check = self.check_request(purpose, host, kind, after_ms);
-            self.push_effect(Effect::Check(check));
+            for host in hosts {
+                if self.state.open_watch(model, &host).is_none() {
+                    continue;
+                }
+                let purpose = CheckPurpose::Watch {
+                    step: model.id.clone(),
+                    host: host.clone(),
+                };
+                let after_ms = match command {
+                    Command::Checked { purpose: ended, .. } if *ended == purpose => WATCH_EVERY_MS,
+                    Command::Resume { .. } => 0,
+                    _ if self.before.open_watch(model, &host).is_none() => 0,
+                    _ => continue,
+                };
+                if let Ok(kind) = self.render_kind(&model.id, &host, &watch.kind) {
+                    let check = self.check_request(purpose, &host, kind, after_ms);
+                    self.push_effect(Effect::Check(check));
+                }
+            }
         }
     }
 
@@ -62,7 +67,7 @@ impl DecisionDraft<'_> {
     pub(crate) fn recheck_after_watch(&mut self, host: &HostName) -> DecideResult {
         let watching = self.before.runbook().all_steps().find(|model| {
             self.state
-                .open_watch(model)
+                .open_watch(model, host)
                 .is_some_and(|watch| watch.stops.is_some())
                 && self.state.row(&model.id, host).is_some()
         });
@@ -94,24 +99,32 @@ impl DecisionDraft<'_> {
         });
         let failed = self
             .state
-            .open_watch(model)
+            .open_watch(model, host)
             .filter(|_| report.finding == Finding::Fails);
         match failed.map(|watch| watch.stops.as_deref()) {
             Some(None) => _ = self.redo_outdated(OutdatedCause::NewFacts(model, &report.seen))?,
             Some(Some(service)) if !is_starting && !self.state.runs_side_action_on(host) => {
-                self.emit(Event::Noted {
-                    text: format!(
-                        "Firstlight began to stop the {service} on {host}, when it found: {}",
-                        report.seen
-                    ),
-                    takes_over: false,
-                    automatic: true,
-                })?;
-                self.start_side_action(host, (catalog().built_in.stop_service)(service.into()))?;
+                let text = format!(
+                    "Firstlight began to stop the {service} on {host}, when it found: {}",
+                    report.seen
+                );
+                // A check may go on failing while the service is down.
+                let is_known = self.state.watch_stop(host, service).is_some()
+                    && self.state.notes.iter().any(|note| note.text == text);
+                self.emit_unless(
+                    is_known,
+                    Event::Noted {
+                        text,
+                        takes_over: false,
+                        automatic: true,
+                    },
+                )?;
+                let stop = (catalog().built_in.stop_service)(service.into());
+                self.start_side_action_for(Some(step.clone()), host, stop)?;
             }
             _ => {}
         }
-        self.request_watch(model, host, WATCH_EVERY_MS);
+
         Ok(())
     }
 }

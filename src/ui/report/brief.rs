@@ -553,7 +553,7 @@ fn describe_risks(
         };
         risks.push(format!("the stopped services stay stopped{until}"));
     }
-    if state.end_reason().is_some() {
+    if summary.over || state.end_reason().is_some() {
         risks.extend(
             remains
                 .stays

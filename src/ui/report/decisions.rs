@@ -40,8 +40,8 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     let mut follows_own_note = false;
     let mut own_stops = std::collections::BTreeSet::new();
     for JournalRecord { at, event, .. } in rest {
-        if let Event::SideActionStarted { host, .. } = event
-            && follows_own_note
+        if let Event::SideActionStarted { host, watch, .. } = event
+            && (follows_own_note || watch.is_some())
         {
             own_stops.insert(host);
         }

@@ -322,7 +322,7 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
     if !remains.stays.is_empty() {
         page.notice(
             Tone::Bad,
-            strong("Still in place").plain(", and not undone by Firstlight. The runbook says:"),
+            strong("Still in place").plain(", and not undone by Firstlight:"),
         );
         page.list(remains.stays.iter().map(plain).collect());
     }

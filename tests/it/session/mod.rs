@@ -17,5 +17,6 @@ mod serves;
 pub mod sim;
 mod unknown;
 mod walk;
+mod watches;
 
 pub(crate) use self::walk::aurora_runbook;
