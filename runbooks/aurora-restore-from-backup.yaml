@@ -1,6 +1,21 @@
 # Recovers the Aurora schedulers in four phases: prepare, assess log damage, restore, clean up.
 #
-# Each `include` stands for the steps of one file. What the steps share comes after the phases.
+#   diagnose ─▶ decide ─── stop here, or simulate ────────────────────────────────────────────────┐
+#                 ▼                                                                               │
+#          stop-schedulers ─▶ judge-stopped                                                       │
+#                 ┌─────────────────┴─────────────────┐                                           │
+#          can_recover_log                        otherwise                                       │
+#                 ▼                                   ▼                                           │
+#            bring-back ─── a backup instead ───▶ set-flags ─▶ initialize (if replaces_log)       │
+#                 ▼                                                     ▼                         │
+#             copy-log               keep-other ◀─ someone_restored ─ leader ─▶ stage ─▶ commit   │
+#                 ▼                       ▼                                                ▼      │
+#   an abort ─▶ put-back ◀────────────────┴────────────────────────────────────────────────┘      │
+#                 ├─ start_is_unsafe ─▶ keep-stopped ─────────────────────────────────────────────┤
+#                 ▼                                                                               ▼
+#            start-normal ─▶ reconciled, compare (if runs_to_the_end) ───────────────────▶ the last checks
+#
+# Names with `-` are steps, and those with `_` are `conditions`. Each `include` stands for the steps of one file. What the steps share comes after the phases.
 #   firstlight plan --outline                        the procedure on one page
 #   firstlight runbooks aurora-restore-from-backup   all files as one
 #
@@ -100,65 +115,70 @@ inputs:
 time_factor: "{{ outputs.newest.size_factor }}"
 
 conditions:
-  has_zookeeper: { not: { text: "{{ cluster.zookeeper }}", is: [none] } }
-  has_firewall: { not: { text: "{{ cluster.firewall }}", is: [none] } }
-  never_reconciles: { text: "{{ cluster.version }}", is: ["0.5.0", "0.6.0", "0.7.0", "0.7.1", "0.8.0"] }
-  blocks_traffic: { all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
-  simulates: { all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+  has_zookeeper: { say: the cluster uses ZooKeeper, not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+  has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
+  never_reconciles: { say: Aurora is older than 0.9, text: "{{ cluster.version }}", is: ["0.5.0", "0.6.0", "0.7.0", "0.7.1", "0.8.0"] }
+  blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
+  simulates: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
   no_host_is_back: { text: "{{ session.back }}", is: [none] }
-  seems_recoverable: { text: "{{ outputs.verdict.decision }}", is: [survivor] }
-  seems_lost: { text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
-  replaces_log: { text: "{{ inputs.keep_log }}", is: ["no"] }
-  can_recover_log: { all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
-  log_was_rebuilt: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
-  wants_earlier_state: { all: [{ mode: recovery }, { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }] }
+  seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }
+  seems_lost: { say: the log is lost, text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
+  replaces_log: { say: the log is being replaced, text: "{{ inputs.keep_log }}", is: ["no"] }
+  can_recover_log: { say: the stopped log can be recovered, all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
+  log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
+  wants_earlier_state:
+    say: you recover although a quorum is good
+    all: [{ mode: recovery }, { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }]
   trains_on_healthy_log: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
   many_are_orphaned: { text: "{{ outputs.frameworks.orphaned }}", is: [many, most] }
   plan_saves_orphans:
     all:
       - { text: "{{ outputs.frameworks.orphaned }}", is: [most] }
       - { text: "{{ outputs.plans.first.orphans }}", less_than: "{{ outputs.frameworks.orphans }}" }
-  has_several_frameworks: { text: "{{ outputs.frameworks.several }}", is: ["yes"] }
+  has_several_frameworks: { say: the master has several frameworks of Aurora, text: "{{ outputs.frameworks.several }}", is: ["yes"] }
   has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
   a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
-  wants_other_backup: { text: "{{ inputs.course }}", is: [another backup] }
-  undoes_mistake: { text: "{{ inputs.course }}", is: [undo a mistake] }
+  wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup] }
+  undoes_mistake: { say: you chose to undo a mistake, text: "{{ inputs.course }}", is: [undo a mistake] }
   # For an answers file, `restore` alone names no plan: its `survivor` and `backup` do.
   names_a_plan: { any: [{ not: { text: "{{ inputs.course }}", is: [restore] } }, { text: "{{ inputs.pause_updates }}", is: ["yes"] }] }
-  plan_loses_nothing: { text: "{{ outputs.plan.plan.loses_nothing }}", is: ["yes"] }
-  updates_go_on: { not: { text: "{{ outputs.plan.plan.updates }}", is: [""] } }
-  writes_backup_first: { text: "{{ inputs.new_backup }}", is: ["yes"] }
+  plan_loses_nothing: { say: the plan loses nothing, text: "{{ outputs.plan.plan.loses_nothing }}", is: ["yes"] }
+  updates_go_on: { say: the plan has rolling updates, not: { text: "{{ outputs.plan.plan.updates }}", is: [""] } }
+  writes_backup_first: { say: you chose to write a backup first, text: "{{ inputs.new_backup }}", is: ["yes"] }
   log_is_not_best: { all: [{ text: "{{ outputs.repaired.best }}", known: true }, { not: { text: "{{ outputs.repaired.best }}", is: [log] } }] }
   all_logs_were_read: { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }
   repairs_log: { text: "{{ inputs.survivor }}", is: [repair] }
-  log_is_lost: { text: "{{ outputs.final.decision }}", is: [reinitialize] }
+  log_is_lost: { say: the stopped log is lost, text: "{{ outputs.final.decision }}", is: [reinitialize] }
   kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
-  writes_recovered_log: { text: "{{ inputs.survivor }}", is: [copy] }
+  writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
   plans_with_log:
+    say: your plan recovers the log
     any:
       - writes_recovered_log
       - { text: "{{ inputs.course }}", is: [log] }
       - all: [{ text: "{{ inputs.course }}", is: [restore] }, { text: "{{ outputs.plans.first.way }}", is: [log] }]
-  checks_copies: { text: "{{ inputs.survivor }}", is: [copy, copied] }
+  checks_copies: { say: the recovered log was copied, text: "{{ inputs.survivor }}", is: [copy, copied] }
   ends_recovered:
+    say: the cluster was recovered without a commit
     all: [{ text: "{{ session.ending }}", is: [early] }, { any: [checks_copies, { text: "{{ inputs.other_restore }}", is: [keep it] }] }]
-  copies_are_good: { text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
-  one_copy_is_bad: { text: "{{ outputs.copied.decision }}", is: [one_replica] }
-  log_begins_at_start: { text: "{{ outputs.begin.at }}", is: [none] }
-  someone_restored: { text: "{{ outputs.other.found }}", is: ["yes"] }
+  copies_are_good: { say: every copy is good, text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
+  one_copy_is_bad: { say: only a quorum of the copies is good, text: "{{ outputs.copied.decision }}", is: [one_replica] }
+  log_begins_at_start: { say: every old log was renamed, text: "{{ outputs.begin.at }}", is: [none] }
+  someone_restored: { say: someone else has restored a backup, text: "{{ outputs.other.found }}", is: ["yes"] }
   # The backup before a training is the only change before the stop, and needs no clean-up.
-  has_changed: { text: "{{ session.stopped }}", is: ["yes"] }
-  runs_to_the_end: { text: "{{ session.ending }}", is: [none] }
-  quorum_has_state: { text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
+  has_changed: { say: this session has stopped the schedulers, text: "{{ session.stopped }}", is: ["yes"] }
+  runs_to_the_end: { say: the procedure has not ended early, text: "{{ session.ending }}", is: [none] }
+  quorum_has_state: { say: a quorum has the right state, text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
   logs_conflict: { text: "{{ outputs.meant.contrary }}", is: [several] }
-  start_is_unsafe: { any: [{ not: quorum_has_state }, logs_conflict] }
-  starts_anyway: { text: "{{ inputs.start_anyway }}", is: [start them all the same] }
+  start_is_unsafe: { say: the logs make a start unsafe, any: [{ not: quorum_has_state }, logs_conflict] }
+  starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
   log_needs_copy:
+    say: the log is not empty
     any: [{ text: "{{ outputs.last.start_loses }}", is: ["yes"] }, { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }]
-  has_committed: { text: "{{ session.no_way_back }}", is: ["yes"] }
-  can_write_backup: { not: { text: "{{ outputs.recovered.name }}", is: [""] } }
-  has_fresh_backup: { text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
-  has_leader: { text: "{{ outputs.leads.name }}", known: true }
+  has_committed: { say: a backup was committed, text: "{{ session.no_way_back }}", is: ["yes"] }
+  can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
+  has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
+  has_leader: { say: a scheduler leads, text: "{{ outputs.leads.name }}", known: true }
 
 # Every action and check of a kind has these keys. `firstlight plan` shows each one in full.
 defaults:
@@ -254,37 +274,12 @@ outline:
       - { title: Start the schedulers, from: start-normal }
       - { title: Check the result, from: sweep-time }
 
-# The conditions in words, for `firstlight plan`.
+# Words for the conditions without a name, for `firstlight plan`.
 branches:
   - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
-  - { when: has_zookeeper, say: the cluster uses ZooKeeper }
-  - { when: has_several_frameworks, say: the master has several frameworks of Aurora }
-  - { when: has_firewall, say: the inventory has a firewall }
-  - { when: never_reconciles, say: Aurora is older than 0.9 }
   - { when: { not: never_reconciles }, say: Aurora is 0.9 or newer }
-  - { when: blocks_traffic, say: you chose to block traffic }
-  - { when: simulates, say: you chose a simulation }
-  - { when: seems_recoverable, say: the log can be recovered }
-  - { when: seems_lost, say: the log is lost }
-  - { when: replaces_log, say: the log is being replaced }
-  - { when: can_recover_log, say: the stopped log can be recovered }
-  - { when: log_was_rebuilt, say: a log could be built }
-  - { when: writes_recovered_log, say: you chose to recover the log }
-  - { when: plans_with_log, say: your plan recovers the log }
-  - { when: checks_copies, say: the recovered log was copied }
-  - { when: copies_are_good, say: every copy is good }
-  - { when: one_copy_is_bad, say: only a quorum of the copies is good }
-  - { when: log_begins_at_start, say: every old log was renamed }
-  - { when: someone_restored, say: someone else has restored a backup }
-  - { when: has_changed, say: this session has stopped the schedulers }
-  - { when: runs_to_the_end, say: the procedure has not ended early }
   - { when: { not: runs_to_the_end }, say: the procedure has ended early }
-  - { when: quorum_has_state, say: a quorum has the right state }
   - { when: { not: logs_conflict }, say: at most one log conflicts with it }
-  - { when: start_is_unsafe, say: the logs make a start unsafe }
-  - { when: starts_anyway, say: you chose to start anyway }
-  - { when: log_needs_copy, say: the log is not empty }
-  - { when: has_leader, say: a scheduler leads }
   - { when: { text: "{{ inputs.survivor }}", is: [restore] }, say: you prefer a backup to the recovered log }
   - { when: { not: { text: "{{ inputs.survivor }}", is: [stop here] } }, say: you did not stop before recovering the log }
   - { when: { not: { text: "{{ inputs.delete_tasks }}", is: [""] } }, say: you chose tasks to remove }
@@ -295,20 +290,10 @@ branches:
   - { when: { text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }, say: this host has the bad replica }
   - { when: { text: "{{ outputs.before.registered }}", is: ["yes"] }, say: the cluster is up }
   - { when: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }, say: the diagnosis is unchanged }
-  - { when: log_is_lost, say: the stopped log is lost }
   - { when: { not: log_is_lost }, say: the stopped log is not lost }
-  - { when: wants_earlier_state, say: you recover although a quorum is good }
-  - { when: wants_other_backup, say: you chose another backup }
-  - { when: undoes_mistake, say: you chose to undo a mistake }
   - { when: { text: "{{ inputs.course }}", is: [restore] }, say: you chose the first plan }
   - { when: { text: "{{ inputs.course }}", is: [restore, adopt, log, backup] }, say: you chose a listed plan }
-  - { when: updates_go_on, say: the plan has rolling updates }
-  - { when: plan_loses_nothing, say: the plan loses nothing }
-  - { when: writes_backup_first, say: you chose to write a backup first }
-  - { when: ends_recovered, say: the cluster was recovered without a commit }
   - { when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }, say: a scheduler leads }
-  - { when: can_write_backup, say: a scheduler is active }
-  - { when: has_fresh_backup, say: a new backup was written }
   - { when: { not: repairs_log }, say: you did not choose to repair it }
   - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
   - { when: { text: "{{ outputs.begin.sure }}", is: ["no"] }, say: the end of an old log is unknown }
@@ -320,7 +305,6 @@ branches:
   - { when: { text: "{{ outputs.meant.contrary }}", is: [one] }, say: one log conflicts with the others }
   - { when: { text: "{{ outputs.last.start_loses }}", is: ["yes"] }, say: a start would delete data }
   - { when: { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }, say: Aurora has reconciled }
-  - { when: has_committed, say: a backup was committed }
   - { when: { text: "{{ outputs.unknown.kills }}", known: true }, say: the kills were predicted }
 
 host_columns:

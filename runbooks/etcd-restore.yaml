@@ -1,5 +1,12 @@
 # Restores an etcd cluster that lost its quorum, for etcd 3.4 to 3.6.
 #
+#   diagnosis ─▶ decide ─┬─ leave it ─▶ the last checks
+#                        ├─ replace ──▶ etcd-replace-member
+#                        ▼
+#                 plan ─▶ stop ─▶ choose ─▶ aside ─▶ restore ─┬─▶ start ─┬─▶ the last checks
+#                                                       newer-is-back  goes-back ▲
+#                                           an abort ─────────┴──────────┴─▶ put-back
+#
 # Every member gets the same data: that of a member that still has it, or a snapshot. The old data is renamed and kept, never
 # deleted. Names in double braces come from the inventory (cluster, host, hosts), from the engineer's answers (inputs), and from
 # results of earlier steps (outputs).
@@ -31,32 +38,40 @@ needs:
   services: [etcd]
 
 conditions:
-  in-a-container: { text: "{{ outputs.member.in_image }}", is: "yes" }
+  in-a-container: { say: etcd runs in a container, text: "{{ outputs.member.in_image }}", is: "yes" }
   has-api-servers:
+    say: the hosts have API servers of Kubernetes
     all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }]
-  goes-back: { text: "{{ inputs.not_ready }}", is: put the old data back }
-  a-host-is-excluded: { not: { text: "{{ session.left_out }}", is: none } }
+  goes-back: { say: you chose the old data, text: "{{ inputs.not_ready }}", is: put the old data back }
+  a-host-is-excluded: { say: a host is excluded, not: { text: "{{ session.left_out }}", is: none } }
   a-host-is-back: { not: { text: "{{ session.back }}", is: none } }
-  newer-is-back: { not: { text: "{{ outputs.returned.newer }}", is: "" } }
-  replaces: { text: "{{ inputs.course }}", is: replace }
-  hands-over: { any: [replaces, { text: "{{ inputs.newer_data }}", is: start again }] }
+  newer-is-back: { say: it is back with newer data, not: { text: "{{ outputs.returned.newer }}", is: "" } }
+  replaces: { say: you replace one member, text: "{{ inputs.course }}", is: replace }
+  hands-over: { say: another session follows, any: [replaces, { text: "{{ inputs.newer_data }}", is: start again }] }
   # An excluded host has restored nothing, and does not count.
   revision-stays-low:
+    say: etcd cannot tell its clients so
     any:
       - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.now.serving }}" }
       - { text: "{{ outputs.marks.marked }}", is: "0" }
-  lacks-members: { text: "{{ outputs.unlisted.names }}", known: true }
-  unlisted-member-runs: { text: "{{ outputs.unlisted.serving }}", is: "yes" }
-  unlisted-could-serve: { text: "{{ outputs.unlisted.could_serve }}", is: "yes" }
+  lacks-members: { say: the inventory lacks members, text: "{{ outputs.unlisted.names }}", known: true }
+  unlisted-member-runs: { say: a member outside the inventory runs, text: "{{ outputs.unlisted.serving }}", is: "yes" }
+  unlisted-could-serve:
+    say: the members outside the inventory could form a quorum
+    text: "{{ outputs.unlisted.could_serve }}"
+    is: "yes"
   only-others-may-serve:
+    say: only members outside the inventory may serve
     all:
       - lacks-members
       - unlisted-member-runs
       - { text: "{{ outputs.seen.quorum }}", is: "no" }
       - { text: "{{ session.stopped }}", is: "no" }
   has-v2-keys: { text: "{{ outputs.diagnosis.v2_keys }}", is: "yes" }
-  has-only-v2-keys: { all: [{ text: "{{ outputs.diagnosis.only_v2_keys }}", is: "yes" }, { text: "{{ outputs.early.some }}", is: "no" }] }
-  can-choose: { text: "{{ outputs.early.can_choose }}", is: "yes" }
+  has-only-v2-keys:
+    say: "there are only v2 keys, and no snapshot"
+    all: [{ text: "{{ outputs.diagnosis.only_v2_keys }}", is: "yes" }, { text: "{{ outputs.early.some }}", is: "no" }]
+  can-choose: { say: the files can be compared before the stop, text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 defaults:
   etcd_unlisted: { among: members, members: seen, sources: early }
@@ -86,23 +101,9 @@ outline:
 # The conditions in words, for `firstlight plan`.
 branches:
   - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
-  - { when: in-a-container, say: etcd runs in a container }
-  - { when: has-api-servers, say: the hosts have API servers of Kubernetes }
-  - { when: can-choose, say: the files can be compared before the stop }
-  - { when: lacks-members, say: the inventory lacks members }
-  - { when: unlisted-member-runs, say: a member outside the inventory runs }
-  - { when: unlisted-could-serve, say: the members outside the inventory could form a quorum }
-  - { when: only-others-may-serve, say: only members outside the inventory may serve }
-  - { when: has-only-v2-keys, say: "there are only v2 keys, and no snapshot" }
-  - { when: replaces, say: you replace one member }
-  - { when: hands-over, say: another session follows }
-  - { when: a-host-is-excluded, say: a host is excluded }
-  - { when: newer-is-back, say: it is back with newer data }
-  - { when: goes-back, say: you chose the old data }
   - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
   - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
   - { when: { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }, say: the revision goes back }
-  - { when: revision-stays-low, say: etcd cannot tell its clients so }
   - { when: { text: "{{ inputs.source.lacks }}", is: ["0"] }, say: no revision is lost }
   - { when: { text: "{{ outputs.api.ready }}", is: ["no"] }, say: Kubernetes is not ready }
   - { when: { text: "{{ outputs.survivor.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }

@@ -337,7 +337,7 @@
   holds_until: second-backup
   gates:
     - leader: {}
-      register: final
+      register: last_leader
       say: one scheduler leads
       within: 240s
       stable_for: 3s
@@ -352,7 +352,7 @@
   by_hand: |-
     # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
     # reconciliation_initial_delay and reconciliation_schedule_spread.
-  on: { host: "{{ outputs.final.name }}" }
+  on: { host: "{{ outputs.last_leader.name }}" }
   when: runs_to_the_end
   danger: reads
   may_skip: true
@@ -405,7 +405,7 @@
     say: pause the resumed update of {{ outputs.doomed.updated_jobs }}
     aurora: { pause_updates: { updates: "{{ outputs.doomed.updates }}" } }
     when: { not: { text: "{{ outputs.doomed.updates }}", is: [""] } }
-  on: { host: "{{ outputs.final.name }}" }
+  on: { host: "{{ outputs.last_leader.name }}" }
   when: { all: [runs_to_the_end, { not: never_reconciles }] }
   danger: reads
   may_skip: true
@@ -451,7 +451,7 @@
   why: The newest backup lacks the tasks that Aurora has started since the restore. The next recovery would kill them.
   expect: The counter of successful backups goes up. The answer to the call itself proves nothing.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  on: { host: "{{ outputs.final.name }}" }
+  on: { host: "{{ outputs.last_leader.name }}" }
   when: { all: [runs_to_the_end, has_fresh_backup] }
   danger: changes
   confirm: key
@@ -471,7 +471,7 @@
   why: A training must lose nothing. The new backup shows what the leader has now.
   expect: The same jobs, tasks, quotas and cron jobs as at the stop, unless someone has changed them since the start.
   by_hand: firstlight backup diff OLD NEW   # the restored backup, and the new one
-  on: { host: "{{ outputs.final.name }}" }
+  on: { host: "{{ outputs.last_leader.name }}" }
   when: { all: [trains_on_healthy_log, has_fresh_backup] }
   danger: reads
   may_skip: true

@@ -24,6 +24,8 @@ pub(super) struct Definitions<'a> {
     /// The schema of a condition. Only runbooks have one.
     condition_schema: Option<&'a Value>,
     conditions: BTreeMap<String, Definition>,
+    /// An entry of `branches` for each condition with `say`.
+    branches: Vec<Value>,
     /// Each default with the schema of the maps that get it, and its key. The first one for a key counts.
     defaults: Vec<(&'a Value, String, Definition)>,
 }
@@ -41,7 +43,8 @@ type Member<'n> = (&'n YamlEntry, Value, DocPath);
 impl<'a> Walker<'a> {
     /// Checks the definitions of a runbook, and removes them from its values.
     pub(super) fn take_definitions(&mut self, document: &mut Value, node: &YamlNode) {
-        let Some(schema) = (self.root).pointer("/properties/conditions/additionalProperties")
+        let Some(schema) =
+            (self.root).pointer("/properties/conditions/additionalProperties/anyOf/0")
         else {
             return;
         };
@@ -51,20 +54,63 @@ impl<'a> Walker<'a> {
             let value = document.as_object_mut()?.shift_remove(key)?;
             Some(self.members(node.nearest(&path), &value, &path))
         });
-        for member in conditions.into_iter().flatten() {
-            let mut definition = self.define(schema, &member);
-            let (entry, _, path) = member;
+        for (entry, mut value, path) in conditions.into_iter().flatten() {
+            let mut entry = entry.clone();
+            let say = self.take_words(&mut entry.value, &mut value, &path);
+            let mut definition = self.define(schema, &(&entry, value, path.clone()));
             if count_maps(&definition.value) > CONDITION_PARTS_MAX {
                 let message = format!("this condition has more than {CONDITION_PARTS_MAX} parts");
                 self.report(entry.key_position, path, message, None);
                 definition.value = json!({ "mode": "recovery" });
             }
             self.definitions
+                .branches
+                .extend(say.map(|say| json!({ "when": definition.value, "say": say })));
+            self.definitions
                 .conditions
                 .insert(entry.key.clone(), definition);
         }
         for kind in defaults.into_iter().flatten() {
             self.define_defaults(kind);
+        }
+    }
+
+    /// Removes `say` from a named condition.
+    fn take_words(
+        &mut self,
+        node: &mut YamlNode,
+        value: &mut Value,
+        path: &DocPath,
+    ) -> Option<String> {
+        let YamlContent::Map(entries) = &mut node.content else {
+            return None;
+        };
+        let say = entries
+            .remove(entries.iter().position(|entry| entry.key == "say")?)
+            .value;
+        value.as_object_mut()?.shift_remove("say");
+        match say.content {
+            YamlContent::Scalar { text, .. } if !text.trim().is_empty() && !text.contains("{{") => {
+                Some(text)
+            }
+            _ => {
+                self.report(
+                    say.position,
+                    path.key("say"),
+                    "expected words that can follow “if”, without placeholders".to_owned(),
+                    None,
+                );
+                None
+            }
+        }
+    }
+
+    pub(super) fn insert_branches(&mut self, document: &mut Value) {
+        if !self.definitions.branches.is_empty()
+            && let Value::Object(keys) = document
+            && let Value::Array(all) = keys.entry("branches").or_insert(json!([]))
+        {
+            all.append(&mut self.definitions.branches);
         }
     }
 

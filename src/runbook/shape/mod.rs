@@ -49,6 +49,7 @@ pub fn check_shape(file: &str, schema: &Value, value: &mut Value, node: &YamlNod
         node,
         path: DocPath::root(),
     });
+    walker.insert_branches(value);
     walker.shape
 }
 

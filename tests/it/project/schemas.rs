@@ -127,12 +127,15 @@ fn with_includes(mut schema: Value) -> Value {
 
 /// Adds `conditions` and `defaults`, which the check of the shape inserts.
 fn add_definitions(schema: &mut Value) {
+    let mut worded = schema["$defs"]["Condition"].clone();
+    worded["properties"]["say"] =
+        json!({ "type": "string", "description": "Words that can follow “if”." });
     let conditions = json!({
         "type": "object",
         "additionalProperties": {
-            "$ref": "#/$defs/Condition"
+            "anyOf": [{ "$ref": "#/$defs/Condition" }, worded]
         },
-        "description": "Conditions by name. The name can stand for any condition, as in `when: NAME` or `not: NAME`."
+        "description": "Conditions by name. The name can stand for any condition, as in `when: NAME` or `not: NAME`. Each can have `say`: words that `firstlight plan` prints in its place."
     });
     insert_before(schema, "commands", "conditions", conditions);
     let defaults = json!({

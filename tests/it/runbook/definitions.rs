@@ -150,3 +150,22 @@ fn an_outline_in_another_order_does_not_reorder_the_plan() {
         .collect();
     assert_eq!(steps, ["1.1a", "1.2b", "1.3c", "2.1d", "2.2e"]);
 }
+
+#[test]
+fn the_words_of_a_named_condition_are_a_branch_and_change_no_digest() {
+    let [worded, listed] = [
+        "conditions: { real: { say: it is real, mode: recovery } }",
+        "conditions: { real: { mode: recovery } }\nbranches: [{ when: real, say: it is real }]",
+    ]
+    .map(|top| {
+        let text = runbook(top, "when: real");
+        let loaded = load_runbook("a", text.as_bytes()).unwrap();
+        (plan_digest(text.as_bytes(), &loaded, None, None), loaded)
+    });
+    assert_eq!(worded, listed);
+    let wrong = runbook(
+        "conditions: { real: { say: [a], mode: recovery } }",
+        "when: real",
+    );
+    assert_eq!(load_runbook("a", wrong.as_bytes()).unwrap_err().0.len(), 1);
+}

@@ -417,11 +417,11 @@ proptest! {
     }
 }
 
-/// Two steps of this runbook have the register `final`.
 #[test]
 fn a_plan_names_the_last_step_that_found_a_value() {
     let shipped = runbook::shipped::RUNBOOKS.first().unwrap();
-    let runbook = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
+    let with_two_finals = shipped.yaml().replace("last_leader", "final");
+    let runbook = load_runbook(shipped.file, with_two_finals.as_bytes()).unwrap();
     let explained = make_plan(&runbook, None, &KnownValues::default()).explained_text();
     let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
     let first = "found by the step \u{201c}Diagnose the stopped log";

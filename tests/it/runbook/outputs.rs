@@ -48,3 +48,23 @@ fn a_tally_counts_only_values_that_exist() {
         "{said}"
     );
 }
+
+#[test]
+fn a_register_of_a_shipped_runbook_has_one_type() {
+    for name in [
+        "aurora-restore-from-backup",
+        "etcd-restore",
+        "etcd-replace-member",
+    ] {
+        let loaded =
+            runbook::load_runbook(name, &driver::locate::runbook(name).unwrap().bytes).unwrap();
+        let mut kinds = std::collections::BTreeMap::new();
+        for (register, kind) in loaded.all_steps().flat_map(runbook::model::Step::writers) {
+            assert_eq!(
+                *kinds.entry(register).or_insert(kind.name()),
+                kind.name(),
+                "{name}: {register}"
+            );
+        }
+    }
+}
