@@ -1,6 +1,6 @@
 # Recovers the Aurora schedulers in four phases: prepare, assess log damage, restore, clean up.
 #
-#   diagnose ─▶ decide ─── stop here, or simulate ────────────────────────────────────────────────┐
+#      judge ─▶ decide ─── stop here, or simulate ────────────────────────────────────────────────┐
 #                 ▼                                                                               │
 #          stop-schedulers ─▶ judge-stopped                                                       │
 #                 ┌─────────────────┴─────────────────┐                                           │
@@ -15,7 +15,8 @@
 #                 ▼                                                                               ▼
 #            start-normal ─▶ reconciled, compare (if runs_to_the_end) ───────────────────▶ the last checks
 #
-# Names with `-` are steps, and those with `_` are `conditions`. Each `include` stands for the steps of one file. What the steps share comes after the phases.
+# The diagram has the ids of steps, and with `_` the names of `conditions`.
+# Each `include` stands for the steps of one file. What the steps share comes after the phases.
 #   firstlight plan --outline                        the procedure on one page
 #   firstlight runbooks aurora-restore-from-backup   all files as one
 #
@@ -136,6 +137,9 @@ conditions:
       - { text: "{{ outputs.frameworks.orphaned }}", is: [most] }
       - { text: "{{ outputs.plans.first.orphans }}", less_than: "{{ outputs.frameworks.orphans }}" }
   has_several_frameworks: { say: the master has several frameworks of Aurora, text: "{{ outputs.frameworks.several }}", is: ["yes"] }
+  log_is_first: { text: "{{ outputs.plans.first.way }}", is: [log] }
+  backup_is_first: { text: "{{ outputs.plans.first.way }}", is: [backup] }
+  has_replay: { any: [{ text: "{{ outputs.plans.replay.costs }}", known: true }, { text: "{{ outputs.plans.first.way }}", is: [replay] }] }
   has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
   a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
   wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup] }
@@ -156,7 +160,7 @@ conditions:
     any:
       - writes_recovered_log
       - { text: "{{ inputs.course }}", is: [log] }
-      - all: [{ text: "{{ inputs.course }}", is: [restore] }, { text: "{{ outputs.plans.first.way }}", is: [log] }]
+      - all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first]
   checks_copies: { say: the recovered log was copied, text: "{{ inputs.survivor }}", is: [copy, copied] }
   ends_recovered:
     say: the cluster was recovered without a commit
@@ -292,7 +296,7 @@ branches:
   - { when: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }, say: the diagnosis is unchanged }
   - { when: { not: log_is_lost }, say: the stopped log is not lost }
   - { when: { text: "{{ inputs.course }}", is: [restore] }, say: you chose the first plan }
-  - { when: { text: "{{ inputs.course }}", is: [restore, adopt, log, backup] }, say: you chose a listed plan }
+  - { when: { text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }, say: you chose a listed plan }
   - { when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }, say: a scheduler leads }
   - { when: { not: repairs_log }, say: you did not choose to repair it }
   - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }

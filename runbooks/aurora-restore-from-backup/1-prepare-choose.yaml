@@ -93,12 +93,14 @@
         - choice: log
           shown: the log as it is
           means: "{{ outputs.plans.log.costs }}"
-          when: { text: "{{ outputs.plans.log.costs }}", known: true }
+          when: { any: [{ text: "{{ outputs.plans.log.costs }}", known: true }, log_is_first] }
+          hidden: log_is_first
         - choice: backup
           shown: the backup alone
           means: "{{ outputs.plans.backup.costs }}"
           details: "{{ outputs.plans.backup.details }}"
-          when: { text: "{{ outputs.plans.backup.costs }}", known: true }
+          when: { any: [{ text: "{{ outputs.plans.backup.costs }}", known: true }, backup_is_first] }
+          hidden: backup_is_first
         - choice: undo a mistake
           means: such as “{{ outputs.plans.suspect.change }}”
           when: { text: "{{ outputs.plans.suspect.change }}", known: true }
@@ -113,6 +115,8 @@
           shown: simulate a lost log
           means: an exercise; changes nothing
           when: { mode: training }
+        # For a person it is the first plan, or one that the log itself makes needless.
+        - { choice: replay, shown: the backup with later changes, when: has_replay, hidden: has_replay }
         # It comes last, so that the other answers keep their numbers when a host returns.
         - choice: look again
           means: "{{ session.back }} is back: include it, and check all logs again"
@@ -234,7 +238,7 @@
   why: After the stop, Firstlight asks again only if this plan costs more, or is no longer the best.
   expect: The plan and its costs.
   by_hand: Write down the plan and its costs.
-  when: { text: "{{ inputs.course }}", is: [restore, adopt, log, backup] }
+  when: { text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }
   danger: reads
   do:
     - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }

@@ -407,6 +407,9 @@ impl Checker<'_> {
                 self.require_literal(&choice.value, &path.key("choice"));
             }
             self.check_when(choice.when.as_ref(), &path);
+            if let Some(hidden) = &choice.hidden {
+                self.check_condition(hidden, &path.key("hidden"));
+            }
             if let Some(advised) = &choice.advised {
                 self.check_condition(advised, &path.key("advised"));
             }

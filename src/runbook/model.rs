@@ -691,6 +691,8 @@ pub struct Choice {
     pub details: Option<Text>,
     /// Not offered unless this is true.
     pub when: Option<Condition>,
+    /// If this is true, no list shows it, but an answers file can still name it.
+    pub hidden: Option<Condition>,
     /// Recommended if this is true. The first recommended answer is selected, and used if the engineer continues.
     /// Without a terminal, only `default` counts.
     pub advised: Option<Condition>,

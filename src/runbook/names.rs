@@ -233,6 +233,7 @@ impl<'a> NameChecker<'a, '_> {
                         self.check_texts(&choice.means, &path.key("means"), &scope);
                         self.check_texts(&choice.details, &path.key("details"), &scope);
                         self.check_condition_texts(&choice.when, &path.key("when"), &scope);
+                        self.check_condition(&choice.hidden, &path.key("hidden"), &scope);
                         self.check_condition_texts(&choice.advised, &path.key("advised"), &scope);
                     }
                 }
@@ -335,21 +336,7 @@ impl<'a> NameChecker<'a, '_> {
                 .written
                 .extend(gate.register.iter().map(Register::as_str));
         }
-        if let Some(watch) = &step.watch {
-            let path = path.key("watch");
-            self.check_kind(&watch.kind, &path, &scope);
-            let later = Scope {
-                step: Some(self.steps.len()),
-                ..scope.clone()
-            };
-            self.check_condition(&watch.when, &path.key("when"), &later);
-            if let Some(service) = &watch.stops {
-                self.check_service(service, &path.key("stops"));
-            }
-            self.later_step(position, &watch.until.0, &path.key("until"));
-            let risk = watch.on_leave.as_ref().map(|on_leave| &on_leave.risk);
-            self.check_texts(risk, &path.key("on_leave").key("risk"), &scope);
-        }
+        self.check_watch(position, step, path, &scope);
         for (path, action) in path.list("undo", step.undo.actions()) {
             self.check_kind(&action.kind, &path, &scope);
             self.check_condition(&action.when, &path.key("when"), &scope);
@@ -386,6 +373,24 @@ impl<'a> NameChecker<'a, '_> {
         if let Some(ends) = &step.ends {
             self.check_condition([&ends.when], &path.key("ends").key("when"), &scope);
             self.check_texts([&ends.outcome], &path.key("ends").key("outcome"), &scope);
+        }
+    }
+
+    fn check_watch(&mut self, position: usize, step: &'a Step, path: &DocPath, scope: &Scope<'a>) {
+        if let Some(watch) = &step.watch {
+            let path = path.key("watch");
+            self.check_kind(&watch.kind, &path, scope);
+            let later = Scope {
+                step: Some(self.steps.len()),
+                ..scope.clone()
+            };
+            self.check_condition(&watch.when, &path.key("when"), &later);
+            if let Some(service) = &watch.stops {
+                self.check_service(service, &path.key("stops"));
+            }
+            self.later_step(position, &watch.until.0, &path.key("until"));
+            let risk = watch.on_leave.as_ref().map(|on_leave| &on_leave.risk);
+            self.check_texts(risk, &path.key("on_leave").key("risk"), scope);
         }
     }
 

@@ -329,6 +329,7 @@ impl<'a> RenderContext<'a> {
         choices
             .iter()
             .filter(|choice| self.applies_if_known(choice.when.as_ref()) == Some(true))
+            .filter(|choice| !choice.hidden.iter().any(|hidden| self.is_true(hidden)))
             .collect()
     }
 
