@@ -184,7 +184,7 @@ phases:
             when: { text: "{{ outputs.lost.there }}", is: "yes" }
             register: aside
           - files: { move_aside: { path: "{{ host.wal_dir }}" } }
-            when: { text: "{{ outputs.lost.old_log }}", is: "yes" }
+            when: { all: [{ not: { text: "{{ host.wal_dir }}", is: "" } }, { text: "{{ outputs.lost.old_log }}", is: "yes" }] }
             register: log_aside
         gates:
           - files: { absent: { path: "{{ host.data_dir }}/member/snap" } }

@@ -546,7 +546,7 @@ phases:
           - files: { move_aside: { path: "{{ outputs.survivor.old }}" } }
             register: aside
           - files: { move_aside: { path: "{{ host.wal_dir }}" } }
-            when: { text: "{{ outputs.survivor.old_log }}", is: "yes" }
+            when: { all: [{ not: { text: "{{ host.wal_dir }}", is: "" } }, { text: "{{ outputs.survivor.old_log }}", is: "yes" }] }
             register: log_aside
         gates:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }

@@ -13,22 +13,21 @@ use driver::{
     connect,
     exit::Exit,
     headless::{
-        AnswersFile,
+        AnswersFile, Rehearsal,
         run::{ensure_complete, ensure_same_plan, read_secrets},
     },
     locate,
     output::print,
-    predict::{self, PrecedingActions},
+    predict::{self, EarlierActions},
     run::SessionSetup,
 };
 use engine::system_clock;
 use runbook::{
     kind::Kind,
-    model::{HostName, Input, InputKind, Step},
+    model::{HostName, Step},
 };
 use session::{
-    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Command, Event, Finding, GivenAnswer,
-    RecordedAnswer, RenderContext, State, decide, normalize_answer,
+    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Event, Finding, Need, RecordedAnswer,
 };
 
 pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
@@ -39,17 +38,9 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     }
     let mut state = setup.initial_state()?;
     ensure_complete(&state, answers)?;
+    let answers = &*answers.for_session(&state);
     // Unlike the loaded one, it has the phase that undoes the changes.
     let runbook = state.runbook().clone();
-    for (_, input) in runbook.all_inputs() {
-        if !is_pick(input)
-            && let Some(text) = answers.inputs.get(&input.id)
-            && let Ok(text) = normalize_answer(&input.kind, text)
-        {
-            let (input, answer) = (input.id.clone(), Some(RecordedAnswer::Text(text)));
-            state.apply(system_clock(), &Event::Answered { input, answer })?;
-        }
-    }
     for (host, reason) in answers.hosts_to_exclude(&state.clone()) {
         let (host, reason) = (host.clone(), reason.clone());
         state.apply(system_clock(), &Event::HostExcluded { host, reason })?;
@@ -66,31 +57,44 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         "DRY RUN of {}: nothing is changed.\n",
         runbook.title
     ))?;
-    let mut earlier = PrecedingActions::new();
-    let (mut answers_valid, mut possible, mut has_ended) = (true, Finding::Holds, false);
+    let mut rehearsal = Rehearsal { state, answers };
+    let (mut earlier, mut possible) = (EarlierActions::default(), Finding::Holds);
+    let refusals = rehearsal.answer(&runbook.inputs);
+    let mut answers_valid = refusals.is_empty();
+    for why in refusals {
+        print(&format!("  REFUSED: {why}\n"))?;
+    }
     for (_, phase, step) in runbook.numbered_steps() {
         print(&format!("\n{phase} / {} [{:?}]\n", step.title, step.danger))?;
         if let Some(why) = answers.skip.get(&step.id) {
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;
         }
-        answers_valid &= apply_picks(&mut state, step, answers)?;
-        answers_valid &= has_ended || check_exclusions(&state, step, answers)?;
-        let (predicted, check_outputs) =
-            runtime.block_on(predict_step(&env, &state, step, &mut earlier));
+        let need = rehearsal.need(step);
+        for (why, is_certain) in rehearsal.refusals(step, &need) {
+            print(&format!(
+                "  {}: {why}\n",
+                if is_certain { "REFUSED" } else { "might fail" }
+            ))?;
+            answers_valid &= !is_certain;
+            possible = predict::worse(possible, Finding::Unknown);
+        }
+        if let Need::No(why) = need {
+            print(&format!("  not needed: {why}\n"))?;
+            continue;
+        }
+        let is_certain = need == Need::Yes;
+        rehearsal.begin(step);
+        let (predicted, found) =
+            runtime.block_on(predict_step(&env, &rehearsal, step, need, &mut earlier));
         for line in predicted.lines {
             print(&format!("  {line}\n"))?;
         }
-        // Steps after an early end are shown, but do not count.
-        if !has_ended {
-            possible = predict::worse(possible, predicted.possible);
+        possible = predict::worse(possible, predicted.possible);
+        rehearsal.finish(step, is_certain, &found);
+        if let Some(end) = rehearsal.end_after(step, is_certain) {
+            print(&format!("  {end}\n"))?;
         }
-        store_outputs(&mut state, step, check_outputs);
-        has_ended |= step.ends.as_ref().is_some_and(|end| {
-            RenderContext::local(&state)
-                .evaluate(&end.when)
-                .unwrap_or(false)
-        });
     }
     connect::close(&hosts)?;
     Ok(match possible {
@@ -104,56 +108,11 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         }
         Finding::Unknown => {
             tell!(
-                "firstlight: it is unknown whether all actions would work: see \u{201c}cannot tell\u{201d} above"
+                "firstlight: it is unknown whether all actions would work: see \u{201c}cannot tell\u{201d} and \u{201c}might fail\u{201d} above"
             );
             Exit::Unknown
         }
     })
-}
-
-/// Returns false if `leave_out` does not fit a step with `excludes`.
-fn check_exclusions(state: &State, step: &Step, answers: &AnswersFile) -> anyhow::Result<bool> {
-    let is_needed = RenderContext::local(state).applies_if_known(step.when.as_ref()) == Some(true);
-    let missing = answers
-        .missing_exclusions(state, step)
-        .filter(|_| is_needed);
-    let problem = step
-        .excludes
-        .as_ref()
-        .and_then(|_| missing.or_else(|| answers.unknown_exclusion(state)));
-    if let Some(problem) = &problem {
-        print(&format!("  {problem}\n"))?;
-    }
-    Ok(problem.is_none())
-}
-
-/// Applies the answers of a step that choose from a list. Returns false if one is not in the list.
-fn apply_picks(state: &mut State, step: &Step, answers: &AnswersFile) -> anyhow::Result<bool> {
-    let mut is_valid = true;
-    for input in step.inputs.iter().filter(|input| is_pick(input)) {
-        let Some(text) = answers.inputs.get(&input.id) else {
-            continue;
-        };
-        if RenderContext::local(state).pick_entries(input).is_empty() {
-            continue;
-        }
-        let command = Command::Answer {
-            input: input.id.clone(),
-            given: GivenAnswer::Pick(text.clone()),
-        };
-        match decide(state, system_clock(), &command) {
-            Ok(decision) => *state = decision.next,
-            Err(why) => {
-                print(&format!("  REFUSED: {why}\n"))?;
-                is_valid = false;
-            }
-        }
-    }
-    Ok(is_valid)
-}
-
-fn is_pick(input: &Input) -> bool {
-    matches!(input.kind, InputKind::Pick { .. })
 }
 
 /// Outputs of checks, for later steps.
@@ -162,12 +121,19 @@ type CheckOutputs = Vec<(HostName, Kind, Value)>;
 /// Predicts the actions of a step after those before it. Some checks really run, and their outputs are returned.
 async fn predict_step(
     env: &Environment,
-    state: &State,
+    rehearsal: &Rehearsal<'_>,
     step: &Step,
-    earlier: &mut PrecedingActions,
+    need: Need,
+    earlier: &mut EarlierActions,
 ) -> (predict::StepPrediction, CheckOutputs) {
-    let check_outputs = RefCell::new(Vec::new());
-    let predicted = predict::for_step(state, step, earlier, async |host, kind, earlier| {
+    let (state, check_outputs) = (&rehearsal.state, RefCell::new(Vec::new()));
+    let predicted = predict::for_step(state, step, need, earlier, async |host, kind, earlier| {
+        if kind.is_read_only() && rehearsal.lacks_results_for(kind) {
+            return ActionPrediction::new(
+                Finding::Holds,
+                format!("would check: {}", kind.describe()),
+            );
+        }
         if !provides_outputs(kind) {
             let timeout = Duration::from_millis(step.timeout_ms);
             return predict_within(
@@ -212,23 +178,4 @@ fn provides_outputs(kind: &Kind) -> bool {
         && (kind.get::<runbook::kind::Command>().is_some()
             || kind.get::<Http>().is_some()
             || kind.get::<Tally>().is_some())
-}
-
-/// Stores the outputs of a step's checks under the names that later steps use.
-fn store_outputs(state: &mut State, step: &Step, check_outputs: CheckOutputs) {
-    for (host, kind, outputs) in check_outputs {
-        let action = step.actions.iter().find(|action| {
-            RenderContext::new(state, &host)
-                .render_kind(&action.kind)
-                .is_ok_and(|rendered| rendered == kind)
-        });
-        if let Some(register) = action.and_then(|action| action.register.clone())
-            && !outputs.is_null()
-        {
-            let hosts = Arc::make_mut(&mut state.outputs)
-                .entry(register)
-                .or_default();
-            Arc::make_mut(hosts).insert(host, outputs);
-        }
-    }
 }

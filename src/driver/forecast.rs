@@ -38,7 +38,7 @@ fn without_undecided(state: &State, step: &Step) -> Option<Step> {
     let is_decided = |when: &Condition| {
         !RenderContext::local(state)
             .evaluate(when)
-            .is_err_and(|error| error.is_not_yet_known())
+            .is_err_and(|error| error.is_not_yet_known() || error.is_unforeseen())
     };
     let mut step = step.when.iter().all(is_decided).then(|| step.clone())?;
     step.actions
@@ -49,27 +49,34 @@ fn without_undecided(state: &State, step: &Step) -> Option<Step> {
 async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
     let found = RefCell::new(Vec::new());
     let all = async {
-        let mut earlier = Vec::new();
+        let (state, mut earlier) = (&state.looking_ahead(), predict::EarlierActions::default());
         for step in state
             .runbook()
             .all_steps()
             .skip_while(|step| !state.is_current(&step.id))
             .filter_map(|step| without_undecided(state, step))
         {
-            predict::for_step(state, &step, &mut earlier, async |host, kind, earlier| {
-                // A check may depend on the changes before it.
-                if kind.is_read_only() {
-                    return ActionPrediction::new(Finding::Unknown, "");
-                }
-                let prediction = executor.predict(host, kind, earlier).await;
-                if prediction.possible == Finding::Fails {
-                    found.borrow_mut().push(format!(
-                        "“{}” may fail on {host}: {}",
-                        step.title, prediction.summary
-                    ));
-                }
-                prediction
-            })
+            let need = RenderContext::local(state).need(step.when.as_ref());
+            predict::for_step(
+                state,
+                &step,
+                need,
+                &mut earlier,
+                async |host, kind, earlier| {
+                    // A check may depend on the changes before it.
+                    if kind.is_read_only() {
+                        return ActionPrediction::new(Finding::Unknown, "");
+                    }
+                    let prediction = executor.predict(host, kind, earlier).await;
+                    if prediction.possible == Finding::Fails {
+                        found.borrow_mut().push(format!(
+                            "“{}” may fail on {host}: {}",
+                            step.title, prediction.summary
+                        ));
+                    }
+                    prediction
+                },
+            )
             .await;
         }
     };

@@ -4,11 +4,11 @@
 
 use runbook::{
     kind::Kind,
-    model::{Condition, HostName, LOCAL, Step, Target},
+    model::{HostName, LOCAL, Step, Target},
     plan::describe,
     template::render_known_kind,
 };
-use session::{ActionPrediction, Finding, RenderContext, State, needed_programs};
+use session::{ActionPrediction, Finding, Need, RenderContext, State, needed_programs};
 
 /// Indents details below their line.
 const INDENT: &str = "    ";
@@ -16,11 +16,49 @@ const INDENT: &str = "    ";
 /// The actions before this one, in order, each with its host.
 pub type PrecedingActions = Vec<(HostName, Kind)>;
 
+/// The actions that were predicted so far.
+#[derive(Default)]
+pub struct EarlierActions {
+    pub all: PrecedingActions,
+    /// Those that run whatever the open conditions turn out to be.
+    pub certain: PrecedingActions,
+}
+
 /// The prediction for a step.
 pub struct StepPrediction {
     pub lines: Vec<String>,
     /// Whether all actions would work.
     pub possible: Finding,
+}
+
+impl StepPrediction {
+    /// Says what a condition means for the run. Returns whether it is certainly true; `None` if it is false.
+    fn note(&mut self, host: &str, need: Need) -> Option<bool> {
+        let (line, is_certain) = match need {
+            Need::Yes => return Some(true),
+            Need::No(why) => (format!("not needed: {why}"), None),
+            Need::Perhaps(why) => (format!("may run: {why}"), Some(false)),
+            Need::Undecidable(why) => {
+                self.possible = worse(self.possible, Finding::Unknown);
+                (
+                    format!("cannot tell whether it is needed, so the run stops here: {why}"),
+                    Some(false),
+                )
+            }
+        };
+        self.lines.push(format!("{host}{line}"));
+        is_certain
+    }
+
+    fn fail(&mut self, host: &HostName, why: &str, is_certain: bool) {
+        let (verb, finding) = if is_certain {
+            ("could not", Finding::Fails)
+        } else {
+            ("might fail", Finding::Unknown)
+        };
+        self.lines.push(format!("{host}: {verb}: {why}"));
+        self.possible = worse(self.possible, finding);
+    }
 }
 
 /// Combines two findings. An action that would fail counts more than an unknown one.
@@ -36,18 +74,17 @@ pub fn worse(so_far: Finding, next: Finding) -> Finding {
 pub async fn for_step(
     state: &State,
     step: &Step,
-    earlier: &mut PrecedingActions,
+    need: Need,
+    earlier: &mut EarlierActions,
     predict: impl AsyncFn(&HostName, &Kind, &PrecedingActions) -> ActionPrediction,
 ) -> StepPrediction {
     let mut predicted = StepPrediction {
         lines: Vec::new(),
         possible: Finding::Holds,
     };
-    let local = HostName::from(LOCAL);
-    if let Some(why) = why_not_needed(state, &local, step.when.as_ref()) {
-        predicted.lines.push(why);
+    let Some(runs) = predicted.note("", need) else {
         return predicted;
-    }
+    };
     let hosts = step_hosts(state, step).unwrap_or_else(|host| {
         predicted.lines.extend(
             step.actions
@@ -59,10 +96,13 @@ pub async fn for_step(
     for host in hosts {
         let context = RenderContext::new(state, &host);
         for action in &step.actions {
-            if let Some(why) = why_not_needed(state, &host, action.when.as_ref()) {
-                predicted.lines.push(format!("{host}: {why}"));
+            let Some(applies) = predicted.note(
+                &format!("{host}: "),
+                context.action_need(action.when.as_ref()),
+            ) else {
                 continue;
-            }
+            };
+            let is_certain = runs && applies;
             let mut kind = match context.render_kind(&action.kind) {
                 Ok(kind) => kind,
                 Err(error) if error.is_not_yet_known() => {
@@ -72,11 +112,11 @@ pub async fn for_step(
                     continue;
                 }
                 Err(error) => {
-                    predicted.lines.push(format!(
-                        "{host}: could not: {error} ({})",
-                        describe_known(state, &host, &action.kind)
-                    ));
-                    predicted.possible = Finding::Fails;
+                    predicted.fail(
+                        &host,
+                        &format!("{error} ({})", describe_known(state, &host, &action.kind)),
+                        is_certain,
+                    );
                     continue;
                 }
             };
@@ -84,22 +124,38 @@ pub async fn for_step(
             kind.assign_attempt_names(&format!(
                 "{}-a{}",
                 state.session.opened.session,
-                earlier.len()
+                earlier.all.len()
             ));
-            let prediction = predict(&host, &kind, earlier).await;
-            add_prediction(&mut predicted, &host, &kind, &prediction, earlier);
-            earlier.push((host.clone(), kind));
+            let mut prediction = predict(&host, &kind, &earlier.all).await;
+            let mut is_sure = is_certain;
+            // The actions that may run can also be left out.
+            if is_certain && !kind.is_read_only() && earlier.certain.len() < earlier.all.len() {
+                let without = predict(&host, &kind, &earlier.certain).await;
+                is_sure = without.possible == prediction.possible;
+                if prediction.possible == Finding::Holds && !is_sure {
+                    prediction = without;
+                }
+            }
+            add_prediction(
+                &mut predicted,
+                &host,
+                &kind,
+                &prediction,
+                &earlier.all,
+                is_sure,
+            );
+            earlier
+                .certain
+                .extend(is_certain.then(|| (host.clone(), kind.clone())));
+            earlier.all.push((host.clone(), kind));
         }
         let programs = needed_programs(state, &host, &[step]);
         if !programs.is_empty() {
             let needed = Kind::programs_exist(programs);
-            let prediction = predict(&host, &needed, earlier).await;
+            let prediction = predict(&host, &needed, &earlier.all).await;
             if prediction.possible == Finding::Fails {
                 let missing = prediction.details.join("; ");
-                predicted.lines.push(format!(
-                    "{host}: could not: a program is missing: {missing}"
-                ));
-                predicted.possible = Finding::Fails;
+                predicted.fail(&host, &format!("a program is missing: {missing}"), runs);
             }
         }
     }
@@ -117,20 +173,25 @@ fn add_prediction(
     kind: &Kind,
     prediction: &ActionPrediction,
     earlier: &PrecedingActions,
+    is_certain: bool,
 ) {
     let is_early = kind.is_read_only() && earlier.iter().any(|(_, kind)| !kind.is_read_only());
-    // A scheduler answers differently after the earlier steps.
-    let is_certain = !is_early && kind.system().is_none();
-    let would = &prediction.summary;
-    predicted.lines.push(match prediction.possible {
-        Finding::Fails if !is_early => format!("{host}: could not: {would} ({})", describe(kind)),
-        Finding::Unknown if !is_early => {
-            format!("{host}: cannot tell: {would} ({})", describe(kind))
+    let (would, so_far) = (&prediction.summary, predicted.possible);
+    match prediction.possible {
+        Finding::Fails if !is_early => {
+            predicted.fail(host, &format!("{would} ({})", describe(kind)), is_certain);
         }
-        _ => format!("{host}: {would}"),
-    });
-    if is_certain {
-        predicted.possible = worse(predicted.possible, prediction.possible);
+        Finding::Unknown if !is_early => {
+            predicted
+                .lines
+                .push(format!("{host}: cannot tell: {would} ({})", describe(kind)));
+            predicted.possible = worse(so_far, Finding::Unknown);
+        }
+        _ => predicted.lines.push(format!("{host}: {would}")),
+    }
+    // A system answers differently after the earlier steps.
+    if kind.system().is_some() {
+        predicted.possible = so_far;
     }
     // The sentence may contain the command already.
     let details = prediction
@@ -140,13 +201,6 @@ fn add_prediction(
     predicted
         .lines
         .extend(details.map(|line| format!("{INDENT}{line}")));
-}
-
-/// Returns why a step or an action is not needed, if that is known yet.
-fn why_not_needed(state: &State, host: &HostName, when: Option<&Condition>) -> Option<String> {
-    let context = RenderContext::new(state, host);
-    when.filter(|when| context.evaluate(when).is_ok_and(|applies| !applies))
-        .map(|when| format!("not needed: {}", context.why_false(when)))
 }
 
 /// Describes an action that needs the result of an earlier step.

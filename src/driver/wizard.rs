@@ -136,10 +136,15 @@ fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
         let Some(step) = state.runbook_step(id) else {
             return Vec::new();
         };
-        let mut before = Vec::new();
-        let foreseen = predict::for_step(state, step, &mut before, async |host, kind, before| {
-            executor.predict(host, kind, before).await
-        });
+        let (state, mut before) = (&state.looking_ahead(), predict::EarlierActions::default());
+        let need = session::RenderContext::local(state).need(step.when.as_ref());
+        let foreseen = predict::for_step(
+            state,
+            step,
+            need,
+            &mut before,
+            async |host, kind, before| executor.predict(host, kind, before).await,
+        );
         runtime.block_on(foreseen).lines
     })
 }

@@ -140,6 +140,9 @@ pub enum LookupError {
     /// The command that should print it has run, but did not print it.
     #[error("was not printed by its command")]
     NotPrinted,
+    /// In a prediction: it depends on a step that has not really run.
+    #[error("is known only during the run")]
+    Unforeseen,
 }
 
 /// The reason why a text could not be rendered.
@@ -189,6 +192,16 @@ impl RenderError {
             self,
             Self::NoValue {
                 why: LookupError::NotYet,
+                ..
+            }
+        )
+    }
+
+    pub fn is_unforeseen(&self) -> bool {
+        matches!(
+            self,
+            Self::NoValue {
+                why: LookupError::Unforeseen,
                 ..
             }
         )
@@ -401,6 +414,7 @@ fn evaluate_list(
         // be true.
         errors.sort_by_key(RenderError::is_not_yet_known);
     }
+    errors.sort_by_key(|error| !error.is_unforeseen());
     errors.into_iter().next().map_or(Ok(!deciding_value), Err)
 }
 

@@ -24,7 +24,7 @@ use runbook::{
 /// Renders texts and evaluates conditions for one host.
 #[derive(Debug, Clone, Copy)]
 pub struct RenderContext<'a> {
-    state: &'a State,
+    pub(crate) state: &'a State,
     host: &'a HostName,
 }
 
@@ -101,7 +101,11 @@ impl<'a> RenderContext<'a> {
 
     /// Returns whether a condition is true. An unknown value is an error, unless the other parts decide.
     pub fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
-        template::evaluate(condition, self.state.session.opened.mode, self)
+        template::evaluate(
+            condition,
+            self.state.session.opened.mode,
+            &crate::foresight::Certain(*self),
+        )
     }
 
     /// Explains why a condition is false, with the current values of the parts that make it false.
@@ -148,7 +152,7 @@ impl<'a> RenderContext<'a> {
                 }
             },
             Condition::All(parts) | Condition::Any(parts) => {
-                let parts = parts.iter().filter(|part| !self.is_true(part));
+                let parts = parts.iter().filter(|part| self.rules_out(part));
                 parts
                     .map(|part| self.why_false(part))
                     .collect::<Vec<_>>()
@@ -170,6 +174,7 @@ impl<'a> RenderContext<'a> {
         let mut steps = self.state.runbook().all_steps();
         let step = steps.find(|step| step.inputs.iter().any(|own| own.id == input.id));
         if step.is_some_and(|step| !self.state.was_started(&step.id))
+            && self.state.foresight.is_none()
             && !self.state.answers.contains_key(&input.id)
         {
             return Some(format!("“{title}” was not asked"));
@@ -220,7 +225,7 @@ impl<'a> RenderContext<'a> {
         };
         let subject =
             subject.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
-        match self.render(text) {
+        match template::render(text, &crate::foresight::Certain(*self)) {
             Ok(value) if value.is_empty() => format!("{subject} nothing{suffix}"),
             Ok(value) => format!("{subject} {value}{suffix}"),
             Err(_) if path.first() == Some(&"inputs") => format!(

@@ -34,6 +34,7 @@ mod excluded_hosts;
 mod failed_answers;
 mod favours;
 mod force_stop;
+mod foresight;
 mod gate;
 mod ids;
 mod inventory_change;
@@ -88,6 +89,7 @@ pub use questions::{OpenInput, Question, StepQuestion};
 pub use remedies::{Remedy, RemedyAction};
 pub use side_action::{OpenOffer, SideAction};
 
+pub use foresight::{Foresight, Need};
 pub use gate::{GateView, gate_view};
 pub use ids::{AttemptId, UndoId};
 pub use inventory_change::inventory_differences;

@@ -73,7 +73,7 @@ impl State {
         }))
     }
 
-    fn open_inputs<'a>(&self, asked: impl Iterator<Item = &'a Input>) -> Vec<OpenInput<'a>> {
+    pub fn open_inputs<'a>(&self, asked: impl Iterator<Item = &'a Input>) -> Vec<OpenInput<'a>> {
         asked
             .filter(|input| !self.answers.contains_key(&input.id))
             .map(|input| OpenInput {

@@ -74,6 +74,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// Only the copy of a state that a prediction works on has this.
+    pub foresight: Option<Box<crate::Foresight>>,
     /// True once the action that a step offers has succeeded.
     pub has_taken_offer: bool,
     /// Hosts whose service manager could not block a start, each with the step that tried it.

@@ -278,7 +278,7 @@ fn next_before_begin(
 }
 
 /// Answers a question that is still open. `of_step` names its step in messages.
-fn answer_input(
+pub(super) fn answer_input(
     state: &State,
     OpenInput { input, is_required }: OpenInput<'_>,
     of_step: &str,

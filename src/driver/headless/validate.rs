@@ -320,6 +320,24 @@ impl<'a> KnownAtStart<'a> {
         if input.kind == InputKind::Secret && answers.secrets.contains_key(&input.id) {
             return;
         }
+        if given.is_none()
+            && is_asked != Some(false)
+            && let Some(agreed) = input
+                .agreed
+                .as_ref()
+                .filter(|agreed| agreed.unattended.is_some())
+            && let applies @ (None | Some(true)) = self.applies(agreed.unattended.as_ref())
+        {
+            // The agreed answer replaces the default.
+            if applies == Some(true)
+                && is_asked == Some(true)
+                && matches!(input.kind, InputKind::Choice(_))
+                && let Ok(answer) = template::render(&agreed.answer, self)
+            {
+                self.inputs.insert(input.id.as_str(), answer);
+            }
+            return;
+        }
         if is_open && given.is_none() && !input.optional && input.default.is_none() {
             gaps.add(
                 is_asked,
@@ -345,6 +363,10 @@ impl<'a> KnownAtStart<'a> {
 }
 
 impl Lookup for KnownAtStart<'_> {
+    fn is_forecast(&self) -> bool {
+        true
+    }
+
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         match path {
             ["cluster", _] | ["session", "mode"] => RenderContext::local(self.state).get(path),

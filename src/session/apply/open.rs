@@ -79,6 +79,7 @@ impl State {
 
             is_paused: false,
             side_actions: Vec::new(),
+            foresight: None,
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),
             blocked_hosts: std::collections::BTreeSet::new(),

@@ -4,7 +4,7 @@ use super::{
     DecideResult, DecisionDraft, Refusal, cannot_render, not_yet, operator::NOT_CONFIRMED,
 };
 use crate::{
-    ActionRequest, AttemptId, EarlierOutputs, Effect, Event, Outcome, RenderContext, Report,
+    ActionRequest, AttemptId, EarlierOutputs, Effect, Event, Need, Outcome, RenderContext, Report,
     RowStatus, UndoEntry, UndoId, questions::lost_secret_message,
 };
 use runbook::{
@@ -35,12 +35,11 @@ impl DecisionDraft<'_> {
         let Some(action) = model.actions.get(next) else {
             return self.begin_gates(id, model, host);
         };
-        if let Some(when) = &action.when {
-            let applies = RenderContext::new(&self.state, host)
-                .evaluate(when)
-                .map_err(cannot_render("whether an action is needed"))?;
-            if !applies {
-                return self.skip_action(id, host, next);
+        match RenderContext::new(&self.state, host).action_need(action.when.as_ref()) {
+            Need::Yes => {}
+            Need::No(_) => return self.skip_action(id, host, next),
+            Need::Perhaps(why) | Need::Undecidable(why) => {
+                return Err(cannot_render("whether an action is needed")(why));
             }
         }
         let step = self.step(id)?;

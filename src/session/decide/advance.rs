@@ -2,7 +2,7 @@
 
 use super::{DecideResult, DecisionDraft, Refusal, changes_are};
 use crate::{
-    Event, OutcomeParts, RenderContext,
+    Event, Need, OutcomeParts, RenderContext,
     outdated::OutdatedCause,
     state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
     step_status::not_ready_reasons,
@@ -64,14 +64,8 @@ impl DecisionDraft<'_> {
     /// Makes a step the current one, or marks it as not needed.
     fn unlock_step(&mut self, model: &Step) -> DecideResult {
         let (step, context) = (model.id.clone(), RenderContext::local(&self.state));
-        // The condition may depend on a skipped step; then it does not apply. If it will never be known, the step
-        // is shown with that reason.
-        if let Some(when) = &model.when
-            && !context
-                .evaluate(when)
-                .unwrap_or_else(|error| error.is_never_known())
-        {
-            let why = context.why_false(when);
+        // If it will never be known, the step is shown with that reason.
+        if let Need::No(why) = context.need(model.when.as_ref()) {
             return self.emit(Event::StepNotNeeded { step, why });
         }
         self.emit(Event::StepReady { step })

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{DecideResult, DecisionDraft, Refusal, cannot_render};
 use crate::{
-    CheckPurpose, Effect, Event, Finding, GateEvidence, RenderContext, RenderedGate, Report,
+    CheckPurpose, Effect, Event, Finding, GateEvidence, Need, RenderContext, RenderedGate, Report,
     RowStatus, gate_view,
 };
 use runbook::model::{Gate, HostName, Step, StepId};
@@ -44,16 +44,13 @@ impl DecisionDraft<'_> {
         gate: &Gate,
     ) -> Result<RenderedGate, Refusal> {
         let context = RenderContext::new(&self.state, host);
-        let mut not_needed = None;
-        if let Some(when) = &gate.when {
-            match context.evaluate(when) {
-                Ok(true) => {}
-                Err(error) if error.is_never_known() => {
-                    return Err(cannot_render("whether a check is needed")(error));
-                }
-                Ok(false) | Err(_) => not_needed = Some(context.why_false(when)),
+        let mut not_needed = match context.need(gate.when.as_ref()) {
+            Need::Yes => None,
+            Need::No(why) => Some(why),
+            Need::Perhaps(why) | Need::Undecidable(why) => {
+                return Err(cannot_render("whether a check is needed")(why));
             }
-        }
+        };
         let by_hand = self
             .state
             .row(id, host)

@@ -92,7 +92,7 @@ impl DecisionDraft<'_> {
         self.state.why_answer_is_final(id).map_or(Ok(()), not_yet)?;
         let context = RenderContext::local(&self.state);
         if let Some(when) = &input.when
-            && !context.is_true(when)
+            && context.rules_out(when)
         {
             let why = format!(
                 "“{}” is not asked: {}",
@@ -191,7 +191,7 @@ impl DecisionDraft<'_> {
                 let choice = choices.iter().find(|choice| choice.value == text);
                 let context = RenderContext::local(&self.state);
                 if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
-                    && !context.is_true(when)
+                    && context.rules_out(when)
                 {
                     return Err(format!(
                         "“{text}” is not offered: {}",

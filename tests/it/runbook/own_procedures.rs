@@ -195,6 +195,48 @@ fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
     assert!(shop.service("status"), "a dry run stopped it");
 }
 
+#[test]
+fn a_dry_run_takes_the_branches_of_the_run_or_says_that_a_step_may_run() {
+    const FAILS: &str = "{ files: { copy: { from: DIR/none, to: DIR/x } } }";
+    let shop = Shop::new();
+    let read = "{ command: { argv: [echo, a], reads: true, capture: text }, register: r }";
+    let stop = "{ service: { stop: search } }";
+    let stop_and_read = &*format!("{stop}, {read}");
+    let agreed = "inputs: [{ id: i, title: I, type: choice, choices: [a, b], default: a, agreed: { answer: b, unattended: { mode: recovery } } }]";
+    let skipped = &*format!("when: {{ mode: training }}, {agreed}");
+    let ends = "ends: { when: { mode: recovery }, outcome: o }";
+    for (first, keys, name, comparison, code) in [
+        (read, "", "outputs.r.text", "is: a", 22),
+        (read, "", "outputs.r.text", "is: b", 0),
+        (read, "", "outputs.r.text", "at_least: 1", 16),
+        (stop_and_read, "", "outputs.r.text", "is: b", 16),
+        (stop_and_read, "", "outputs.r.text", "known: true", 16),
+        (read, skipped, "outputs.r.text", "known: true", 0),
+        (read, agreed, "inputs.i", "is: b", 22),
+        (read, agreed, "inputs.i", "is: a", 0),
+        (read, skipped, "inputs.i", "is: b", 0),
+        (stop, "", "session.stopped", "is: yes", 22),
+        (read, "", "session.changed", "is: yes", 0),
+        (read, ends, "outputs.r.text", "is: a", 0),
+    ] {
+        let action = FAILS.replacen(
+            '{',
+            &format!("{{ when: {{ text: '{{{{ {name} }}}}', {comparison} }},"),
+            1,
+        );
+        let (found, said) = shop.run_steps(&[(first, keys), (&action, NONE)], &["--dry-run"]);
+        assert_eq!(found, Some(code), "{first}, {keys}, {action}\n{said}");
+    }
+    // It fails only if the action before it does not run.
+    let creates =
+        "{ when: { text: '{{ outputs.r.text }}', is: a }, command: { shell: 'date > DIR/none' } }";
+    let (code, said) = shop.run_steps(
+        &[(stop_and_read, ""), (creates, NONE), (FAILS, NONE)],
+        &["--dry-run"],
+    );
+    assert!(code == Some(16) && said.contains("may run"), "{said}");
+}
+
 /// The command ends only when its first line has reached the file that gets Firstlight's output.
 #[test]
 #[ignore = "long"]
