@@ -39,7 +39,7 @@ pub static HOOKS: Hooks = Hooks {
             .iter()
             .find_map(|system| system.outage_note(state.inventory()))
     },
-    remaining_repairs: |state, host| crate::cli::settle::check_repaired(state, host).err(),
+    remaining_repairs: |state, host| crate::doctor::check_repaired(state, host, SYSTEMS).err(),
     observer: drills::recorder,
     debrief: drills::debrief_of,
     complaint: drills::complaint_of,

@@ -1,6 +1,9 @@
 //! `settle` (`repaired`): confirms that an excluded host has been repaired, after checking it.
 
-use crate::{doctor::check_returned_host, systems::HOOKS};
+use crate::{
+    doctor::check_repaired,
+    systems::{HOOKS, SYSTEMS},
+};
 use driver::{
     exit::bad_input,
     locate,
@@ -12,7 +15,7 @@ use engine::{
     system_clock,
 };
 use runbook::model::HostName;
-use session::{Command, State, decide};
+use session::{Command, decide};
 
 #[derive(clap::Args)]
 pub struct SettleArgs {
@@ -51,7 +54,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
     let log_problems = if args.gone {
         Vec::new()
     } else {
-        check_repaired(&state, &host).map_err(bad_input)?
+        check_repaired(&state, &host, SYSTEMS).map_err(bad_input)?
     };
     let now = system_clock();
     let command = Command::MarkRepaired {
@@ -71,21 +74,6 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
         );
     }
     Ok(())
-}
-
-/// Refuses a host that has not been repaired. Returns why its log is not known to be good yet.
-pub fn check_repaired(state: &State, host: &HostName) -> Result<Vec<String>, String> {
-    let check = check_returned_host(state, host, crate::systems::SYSTEMS)
-        .map_err(|error| format!("cannot check {host}: {error:#}"))?;
-    if check.leftovers.is_empty() {
-        return Ok(check.log);
-    }
-    let todo = check.leftovers.join("; ");
-    let cluster = &state.session.opened.inventory_name;
-    Err(format!(
-        "{host} is not repaired yet. {todo}. `firstlight doctor {cluster}` shows how to fix it; then confirm it again. If the host never \
-         returns: `firstlight settle {host} --gone --because HOW`"
-    ))
 }
 
 /// Finds the newest session with something to repair on the host.

@@ -135,7 +135,7 @@ pub struct ReturnedHostProblems {
 }
 
 /// Checks a host that was away. An unreachable host is not repaired.
-pub fn check_returned_host(
+fn check_returned_host(
     state: &session::State,
     host: &HostName,
     systems: &[&dyn System],
@@ -154,4 +154,23 @@ pub fn check_returned_host(
     });
     runtime.block_on(doctor.env.hosts.close());
     Ok(problems)
+}
+
+/// Refuses a host that has not been repaired. Returns why its log is not known to be good yet.
+pub fn check_repaired(
+    state: &session::State,
+    host: &HostName,
+    systems: &[&dyn System],
+) -> Result<Vec<String>, String> {
+    let check = check_returned_host(state, host, systems)
+        .map_err(|error| format!("cannot check {host}: {error:#}"))?;
+    if check.leftovers.is_empty() {
+        return Ok(check.log);
+    }
+    let todo = check.leftovers.join("; ");
+    let cluster = &state.session.opened.inventory_name;
+    Err(format!(
+        "{host} is not repaired yet. {todo}. `firstlight doctor {cluster}` shows how to fix it; then confirm it again. If the host never \
+         returns: `firstlight settle {host} --gone --because HOW`"
+    ))
 }

@@ -26,7 +26,7 @@ const ONLY_IN: &[(&str, &[&str])] = &[
             "aurora/practice/control.rs",
         ],
     ),
-    ("cli", &["cli/", "lib.rs", "main.rs", "systems.rs"]),
+    ("cli", &["cli/", "lib.rs", "main.rs"]),
     ("println!", &["driver/output.rs", "main.rs"]),
     ("print!", &["driver/output.rs", "main.rs"]),
     ("eprintln!", &["driver/output.rs", "main.rs"]),
@@ -496,6 +496,7 @@ fn outputs_are_read_as_types() {
         ("aurora/kinds/remote_check.rs", "a request from any version"),
         ("drills/debrief.rs", "the inventory"),
         ("drills/watch.rs", "a line of the journal"),
+        ("etcd/formats/", "objects of Kubernetes"),
         ("session/inventory_change.rs", "the inventory"),
     ];
     let looks_up = |source: &Source| {
