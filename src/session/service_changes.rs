@@ -27,14 +27,6 @@ pub struct ServiceChange {
     pub changed_nothing: bool,
     /// True if the step has to do it again.
     pub must_repeat: bool,
-    pub by: ChangedBy,
-}
-
-/// The part of a step that has changed a service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ChangedBy {
-    Action,
-    Watch,
 }
 
 impl ServiceChange {
@@ -60,7 +52,6 @@ impl ServiceChange {
             finished_at,
             changed_nothing: false,
             must_repeat: false,
-            by: ChangedBy::Action,
         })
     }
 
@@ -197,7 +188,6 @@ impl State {
                     let mut later = self.service_changes.iter().skip(at + 1);
                     !stop.is_start
                         && !stop.changed_nothing
-                        && stop.by == ChangedBy::Action
                         && self.exclusion(&stop.host).is_none()
                         && !later.any(|later| later.is_start && later.is_same_service(stop))
                 });
@@ -245,10 +235,7 @@ impl State {
     /// Marks that a step has to start or stop its services again.
     pub(super) fn mark_service_changes_for_repeat(&mut self, step: &StepId, hosts: &[HostName]) {
         for change in Arc::make_mut(&mut self.service_changes) {
-            if &change.step == step
-                && change.by == ChangedBy::Action
-                && (hosts.is_empty() || hosts.contains(&change.host))
-            {
+            if &change.step == step && (hosts.is_empty() || hosts.contains(&change.host)) {
                 change.must_repeat = true;
             }
         }

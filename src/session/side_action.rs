@@ -114,13 +114,7 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn side_action_finished(
-        &mut self,
-        host: &HostName,
-        succeeded: bool,
-        seen: &str,
-        at: crate::Stamp,
-    ) {
+    pub(super) fn side_action_finished(&mut self, host: &HostName, succeeded: bool, seen: &str) {
         let mut actions = self.side_actions.iter_mut();
         if let Some(action) = actions.find(|action| &action.host == host) {
             let offer = action
@@ -133,9 +127,8 @@ impl State {
                 .extend((succeeded && action.kind.blocks_start()).then(|| host.clone()));
             let seen = seen.to_owned();
             action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
-            if succeeded && let Some(service) = action.kind.stopped_service().cloned() {
-                self.watch_stop_finished(host, service.as_str(), at);
-            }
+            let kind = action.kind.clone();
+            self.note_stop_result(host, &kind, succeeded);
         }
     }
 }

@@ -74,6 +74,7 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    pub(crate) watch_stops: Vec<crate::watch_stops::WatchStop>,
     /// Only the copy of a state that a prediction works on has this.
     pub foresight: Option<Box<crate::Foresight>>,
     /// True once the action that a step offers has succeeded.

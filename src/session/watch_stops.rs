@@ -1,71 +1,64 @@
 //! Services that a watch has stopped. They would do harm, so only a step starts them again, and no undo.
+//!
+//! These stops are not among the `service_changes`: a stop there makes a later step repeat its start without asking.
 
-use std::sync::Arc;
-
-use crate::{
-    IrreversibleChange, ServiceChange, Stamp, State, UndoEntry, service_changes::ChangedBy,
-};
+use crate::{IrreversibleChange, State, UndoEntry};
 use runbook::{
     kind::{Kind, Role},
     model::{HostName, Step, StepId},
 };
 
+#[derive(Debug, Clone, PartialEq)]
+pub struct WatchStop {
+    step: StepId,
+    host: HostName,
+    service: String,
+    /// The number of `service_changes` before it.
+    position: usize,
+    /// False while it runs, and if it has failed or its result is lost.
+    pub has_worked: bool,
+}
+
 impl State {
     /// The stops that no start has followed, by an action or by hand.
-    fn watch_stops(&self) -> impl Iterator<Item = &ServiceChange> {
-        let all = self.service_changes.iter().enumerate();
-        all.filter(|(at, stop)| {
-            let mut later = self.service_changes.iter().skip(at + 1);
-            stop.by == ChangedBy::Watch
-                && !later.any(|later| later.is_start && later.is_same_service(stop))
-                && !self.was_started_by_hand(stop)
-        })
-        .map(|(_, stop)| stop)
-    }
-
-    fn was_started_by_hand(&self, stop: &ServiceChange) -> bool {
-        self.steps_with_models().any(|(step, model)| {
-            step.closed_at
-                .is_some_and(|at| at.utc_ms > stop.finished_at.utc_ms)
-                && step
-                    .row(&stop.host)
-                    .is_some_and(|row| row.by_hand.is_some())
-                && model
-                    .action_kinds()
-                    .any(|kind| started_service(kind) == Some(&stop.service))
+    fn lasting_watch_stops(&self) -> impl Iterator<Item = &WatchStop> {
+        self.watch_stops.iter().filter(|stop| {
+            let mut later = self.service_changes.iter().skip(stop.position);
+            !later.any(|later| {
+                later.is_start && later.host == stop.host && later.service == stop.service
+            })
         })
     }
 
-    pub(crate) fn watch_stop(&self, host: &HostName, service: &str) -> Option<&ServiceChange> {
-        self.watch_stops()
+    pub fn watch_stop(&self, host: &HostName, service: &str) -> Option<&WatchStop> {
+        self.lasting_watch_stops()
             .find(|stop| &stop.host == host && stop.service == service)
     }
 
     /// The step whose watch has stopped the service that this undo would start.
     pub(crate) fn watch_that_forbids(&self, undo: &UndoEntry) -> Option<&Step> {
-        self.runbook_step(
-            &self
-                .watch_stop(&undo.host, started_service(&undo.kind)?)?
-                .step,
-        )
+        let Role::Starts(service) = undo.kind.role()? else {
+            return None;
+        };
+        self.runbook_step(&self.watch_stop(&undo.host, service.as_str())?.step)
     }
 
     pub(crate) fn changes_by_watches(&self) -> impl Iterator<Item = IrreversibleChange> {
         // The repair of an excluded host has its own list.
         let stops = self
-            .watch_stops()
+            .lasting_watch_stops()
             .filter(|stop| self.exclusion(&stop.host).is_none());
         stops.map(|stop| IrreversibleChange {
             title: self.step_title(&stop.step).to_owned(),
             hosts: vec![stop.host.clone()],
-            advice: if stop.must_repeat {
+            advice: if stop.has_worked {
                 format!(
-                    "its watch has tried to stop {}, which MAY STILL RUN",
+                    "its watch has STOPPED {}, and no undo starts it",
                     stop.service
                 )
             } else {
                 format!(
-                    "its watch has STOPPED {}, and no undo starts it",
+                    "its watch has tried to stop {}, which MAY STILL RUN",
                     stop.service
                 )
             },
@@ -78,36 +71,30 @@ impl State {
         watch: Option<&StepId>,
         host: &HostName,
         kind: &Kind,
-        at: Stamp,
     ) {
-        if let Some(stop) =
-            watch.and_then(|step| ServiceChange::from_action(kind, step, host, at, at))
-            && self.watch_stop(host, &stop.service).is_none()
+        if let Some((step, service)) = watch.zip(kind.stopped_service())
+            && self.watch_stop(host, service.as_str()).is_none()
         {
-            Arc::make_mut(&mut self.service_changes).push(ServiceChange {
-                by: ChangedBy::Watch,
-                must_repeat: true,
-                ..stop
+            self.watch_stops.push(WatchStop {
+                step: step.clone(),
+                host: host.clone(),
+                service: service.to_string(),
+                position: self.service_changes.len(),
+                has_worked: false,
             });
         }
     }
 
-    pub(crate) fn watch_stop_finished(&mut self, host: &HostName, service: &str, at: Stamp) {
-        for stop in Arc::make_mut(&mut self.service_changes) {
-            if stop.by == ChangedBy::Watch
-                && stop.must_repeat
-                && &stop.host == host
-                && stop.service == service
+    /// Takes the result of any action. The last stop of such a service counts, whoever has asked for it.
+    pub(crate) fn note_stop_result(&mut self, host: &HostName, kind: &Kind, succeeded: bool) {
+        for stop in &mut self.watch_stops {
+            if &stop.host == host
+                && kind
+                    .stopped_service()
+                    .is_some_and(|service| service.0 == stop.service)
             {
-                (stop.must_repeat, stop.finished_at) = (false, at);
+                stop.has_worked = succeeded;
             }
         }
-    }
-}
-
-fn started_service(kind: &Kind) -> Option<&str> {
-    match kind.role()? {
-        Role::Starts(service) => Some(service.as_str()),
-        _ => None,
     }
 }

@@ -197,6 +197,7 @@ impl State {
             self.unenforced_blocks
                 .push((attempt.host.clone(), attempt.step.clone()));
         }
+        self.note_stop_result(&attempt.host, &attempt.kind, true);
         let service_change = ServiceChange::from_action(
             &attempt.kind,
             &attempt.step,

@@ -355,13 +355,13 @@ impl State {
                 watch,
             } => {
                 self.side_action_started(*attempt, host, kind)?;
-                self.watch_stop_started(watch.as_ref(), host, kind, at);
+                self.watch_stop_started(watch.as_ref(), host, kind);
             }
             Event::SideActionFinished {
                 host,
                 succeeded,
                 seen,
-            } => self.side_action_finished(host, *succeeded, seen, at),
+            } => self.side_action_finished(host, *succeeded, seen),
             Event::Paused => self.is_paused = true,
             Event::Continued => self.is_paused = false,
             Event::Left { why: _ } => {}

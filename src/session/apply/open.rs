@@ -79,6 +79,7 @@ impl State {
 
             is_paused: false,
             side_actions: Vec::new(),
+            watch_stops: Vec::new(),
             foresight: None,
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),

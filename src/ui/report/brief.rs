@@ -313,6 +313,13 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
         for change in state.service_changes.iter() {
             if change.service == last.service && state.exclusion(&change.host).is_none() {
                 let how = match (change.is_start, change.changed_nothing) {
+                    _ if let Some(stop) = state.watch_stop(&change.host, &change.service) => {
+                        if stop.has_worked {
+                            "was STOPPED by a watch"
+                        } else {
+                            "MAY RUN"
+                        }
+                    }
                     (true, _) if change.must_repeat => "has to be started again",
                     (false, _) if change.must_repeat => "MAY RUN, and has to be stopped again",
                     (true, false) => "was started by this session",
