@@ -92,6 +92,18 @@ impl State {
         all
     }
 
+    /// The prediction for the start of the services, if they were started after it and it expects a loss or is unknown.
+    pub fn loss_at_start(&self) -> Option<FoundLoss<'_>> {
+        self.predictions_and_counts().into_iter().find(|found| {
+            let predicted = self.step(&found.step.id).and_then(|step| step.started_at);
+            let mut starts = self.service_changes.iter().filter(|change| change.is_start);
+            found.role == ReportRole::LossAtStart
+                && !found.loss.facts().is_harmless
+                && predicted
+                    .is_some_and(|at| starts.any(|start| start.started_at.utc_ms >= at.utc_ms))
+        })
+    }
+
     /// By the last count, or else by the prediction that the summaries show.
     pub fn loss_extent(&self) -> LossExtent {
         if let Some(counted) = self.last_loss(ReportRole::LossCounted) {
@@ -132,6 +144,17 @@ impl State {
             .filter(|(_, loss)| !matches!(loss, StepLoss::Nothing { .. }))
             .map(|(step, loss)| format!("lost: {}", loss.describe(&step)))
             .collect();
+        if self.last_loss(ReportRole::LossCounted).is_none()
+            && let Some(loss) = self
+                .committed_prediction()
+                .or_else(|| Some(self.loss_at_start()?.loss))
+            && loss.facts().count != Some(0)
+        {
+            texts.push(format!(
+                "predicted, but not checked: {}",
+                loss.say(Topic::Amount)
+            ));
+        }
         if let Some(loss) = self.committed_prediction() {
             let has_taken_offer = self.has_taken_offer;
             texts.extend([

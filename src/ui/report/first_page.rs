@@ -134,6 +134,7 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         let lasted = duration(clock_difference_ms(from.utc_ms, until.utc_ms));
         let (from, until) = (report.clock(from), report.clock(until));
         page.text(strong("Stopped by this session:").plain(match to {
+            Some(_) if summary.service.is_none() => format!(" {service}, from {from}. It was started again by {until}, after {lasted}."),
             Some(_) => format!(" {service}, from {from}. The checks saw it serve again by {until}, after {lasted}."),
             None if summary.over => format!(" {service}, since {from}. No check had seen it serve again when the session ended, {lasted} later."),
             None if summary.is_kept_down => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),

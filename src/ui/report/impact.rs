@@ -53,26 +53,14 @@ impl From<FoundLoss<'_>> for Impact {
     }
 }
 
-/// Returns all predictions and effects of a commit, in the runbook's order. Then the prediction for the start of the
-/// services, if they were started after it and it expects a loss or is unknown.
-pub fn gather(state: &State) -> (Vec<Impact>, Option<Impact>) {
-    let (at_start, others): (Vec<_>, Vec<_>) = state
+/// All predictions and effects of a commit, in the runbook's order.
+pub fn gather(state: &State) -> Vec<Impact> {
+    state
         .predictions_and_counts()
         .into_iter()
-        .partition(|found| found.role == ReportRole::LossAtStart);
-    let at_start = at_start.into_iter().find(|found| {
-        let predicted = state.step(&found.step.id).and_then(|step| step.started_at);
-        let mut starts = state
-            .service_changes
-            .iter()
-            .filter(|change| change.is_start);
-        !found.loss.facts().is_harmless
-            && predicted.is_some_and(|at| starts.any(|start| start.started_at.utc_ms >= at.utc_ms))
-    });
-    (
-        others.into_iter().map(Impact::from).collect(),
-        at_start.map(Impact::from),
-    )
+        .filter(|found| found.role != ReportRole::LossAtStart)
+        .map(Impact::from)
+        .collect()
 }
 
 /// Describes the prediction for the start, once the loss may have come.

@@ -529,11 +529,10 @@ pub struct Losses {
 
 impl Losses {
     pub fn new(state: &State) -> Self {
-        let (radius, at_start) = impact::gather(state);
         let is_committed = state.passed_point_of_no_return().is_some();
         let mut losses = Self {
-            radius,
-            at_start,
+            radius: impact::gather(state),
+            at_start: None,
             is_committed,
             is_spared: !is_committed && state.is_over() && impact::owners_were_warned(state),
             by_step: state.found_losses(),
@@ -545,11 +544,12 @@ impl Losses {
             (losses.to_act, losses.messages_file) = (loss.to_act(), loss.messages_file());
         }
         if is_committed {
-            losses.at_start = None;
             losses.amended = state.answers.values().find_map(|answer| match answer {
                 RecordedAnswer::Picked { entry, .. } => EntryNotes::read(entry).amended,
                 RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
             });
+        } else {
+            losses.at_start = state.loss_at_start().map(Impact::from);
         }
         losses
     }

@@ -105,8 +105,13 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     write_directories(&status.remains, doc);
     let mut took = duration(summary.took_ms);
     if let Some((_, from, Some(to))) = &summary.outage {
+        let until = if summary.service.is_some() {
+            "the checks saw it serve"
+        } else {
+            "it was started again"
+        };
         took = format!(
-            "{took}; {} from the stop until the checks saw it serve",
+            "{took}; {} from the stop until {until}",
             duration(text::words::clock_difference_ms(from.utc_ms, to.utc_ms))
         );
     }
