@@ -56,7 +56,7 @@
 //! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
 //! 14. Code decides on typed facts, such as a failure's `Cause`, and new code never on Firstlight's own sentences.
-//!     `session/old_journals.rs` reads those, for events of releases that recorded nothing else. A kind's outputs
+//!     `session/protocol/old_journals.rs` reads those, for events of releases that recorded nothing else. A kind's outputs
 //!     are a type (`outputs!`) for writing, for reading and for `lint`. Raw JSON is for templates, users' commands and
 //!     the formats of other programs.
 //! 15. `State::question` says what a person answers next, and `State::problem` what blocks a step. Views only present them.

@@ -15,107 +15,71 @@
 //! An event that does not fit the state is an [`ApplyError`], for example after someone has edited the journal. No
 //! event is ever skipped.
 
-mod absence;
-mod agreed;
-mod answer;
 mod apply;
-mod aside;
-mod cause;
-mod cluster_health;
-mod command;
-mod confirmations;
-mod context;
+mod asking;
+mod changes;
 mod decide;
-mod dependencies;
-mod effect;
-mod ending;
-mod event;
-mod excluded_hosts;
-mod failed_answers;
-mod favours;
-mod force_stop;
-mod foresight;
-mod gate;
-mod ids;
-mod inventory_change;
-mod irreversible;
-mod later_actions;
-mod losses;
-mod missing_values;
-pub mod old_journals;
-mod outdated;
-mod output;
-mod overrides;
-mod picks;
-pub mod plans;
-mod prediction;
-mod problem;
-mod questions;
-mod recovered_results;
-mod remedies;
-mod returned_hosts;
-mod sections;
-mod service_changes;
-mod shared_hosts;
-pub mod shared_outputs;
-mod side_action;
-mod silent_hosts;
+mod hosts;
+mod outcome;
+mod problems;
+mod progress;
+mod protocol;
 mod state;
-mod step_status;
-mod step_times;
-mod time_factor;
-mod undo;
-mod waiver;
-mod watch_stops;
+mod values;
 
-pub use answer::normalize_answer;
 pub use apply::ApplyError;
-pub use aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
-pub use cause::Cause;
-pub use cluster_health::{Availability, ClusterHealth, HealthCheck, worst_finding};
-pub use command::{Command, GivenAnswer};
-pub use confirmations::{Confirmations, begin_commands, last_answered_step, steps_confirmed_with};
-pub use context::{RenderContext, is_advised, is_usable};
+pub use asking::answer::normalize_answer;
+pub use asking::confirmations::{
+    Confirmations, begin_commands, last_answered_step, steps_confirmed_with,
+};
+pub use asking::plans;
+pub use asking::questions::{OpenInput, Question, StepQuestion};
+pub use changes::aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
+pub use changes::side_action::{OpenOffer, SideAction};
 pub use decide::{Decision, Refusal, decide};
-pub use effect::{
+pub use hosts::excluded_hosts::{Exclusion, FollowUp};
+pub use outcome::cluster_health::{Availability, ClusterHealth, HealthCheck, worst_finding};
+pub use outcome::ending::OutcomeParts;
+pub use problems::problem::{Problem, ProblemKind};
+pub use problems::remedies::{Remedy, RemedyAction};
+pub use protocol::cause::Cause;
+pub use protocol::command::{Command, GivenAnswer};
+pub use protocol::effect::{
     ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,
     OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
 };
-pub use ending::OutcomeParts;
-pub use event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
-pub use excluded_hosts::{Exclusion, FollowUp};
-pub use problem::{Problem, ProblemKind};
-pub use questions::{OpenInput, Question, StepQuestion};
-pub use remedies::{Remedy, RemedyAction};
-pub use side_action::{OpenOffer, SideAction};
+pub use protocol::event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
+pub use protocol::old_journals;
+pub use values::context::{RenderContext, is_advised, is_usable};
+pub use values::shared_outputs;
 
-pub use foresight::{Foresight, Need};
-pub use gate::{GateView, gate_view};
-pub use ids::{AttemptId, UndoId};
-pub use inventory_change::inventory_differences;
-pub use irreversible::IrreversibleChange;
-pub use later_actions::needed_programs;
-pub use losses::{FoundLoss, LossExtent, StepLoss};
-pub use missing_values::MissingValue;
-pub use output::{
+pub use asking::picks::last_resort_warning;
+pub use changes::irreversible::IrreversibleChange;
+pub use changes::service_changes::ServiceChange;
+pub use hosts::inventory_change::inventory_differences;
+pub use hosts::shared_hosts::{PEERS_REGISTER, writers_register};
+pub use outcome::losses::{FoundLoss, LossExtent, StepLoss};
+pub use problems::waiver::UnknownCheck;
+pub use progress::gate::{GateView, gate_view};
+pub use progress::output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
 };
-pub use picks::last_resort_warning;
-pub use prediction::{ActionPrediction, Forecast};
-pub use recovered_results::RecoveredResult;
-pub use service_changes::ServiceChange;
-pub use shared_hosts::{PEERS_REGISTER, writers_register};
+pub use progress::recovered_results::RecoveredResult;
+pub use progress::step_status::{
+    Countdown, StepDisplayStatus, active_countdowns, awaits_recheck, block_reasons,
+    countdowns_after_end, display_status, row_gates, why_cannot_go_back,
+};
+pub use protocol::ids::{AttemptId, UndoId};
 pub use state::{
     Attempt, CloseReason, DriftedGate, EndReason, GateObservation, GateOverride, GateState,
     OperatorNote, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow, StepState,
     StepStatus, UndoEntry, UndoStatus,
 };
-pub use step_status::{
-    Countdown, StepDisplayStatus, active_countdowns, awaits_recheck, block_reasons,
-    countdowns_after_end, display_status, row_gates, why_cannot_go_back,
-};
 pub use text::units::Stamp;
-pub use waiver::UnknownCheck;
+pub use values::foresight::{Foresight, Need};
+pub use values::later_actions::needed_programs;
+pub use values::missing_values::MissingValue;
+pub use values::prediction::{ActionPrediction, Forecast};
 
 use runbook::kind::Kind;
 use serde::{Deserialize, Serialize};

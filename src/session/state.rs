@@ -8,9 +8,10 @@ use std::{
 use foldhash::fast::FixedState;
 use serde_json::Value;
 
-use super::{
+use crate::{
     AttemptId, Cause, Exclusion, Finding, RecordedAnswer, RecoveredResult, RenderedGate,
-    ServiceChange, SessionStart, SideAction, Stamp, UndoId, UnknownCheck, failed_answers::Failure,
+    ServiceChange, SessionStart, SideAction, Stamp, UndoId, UnknownCheck,
+    problems::failed_answers::Failure,
 };
 use runbook::{
     inventory::{Inventory, Reach},
@@ -74,7 +75,7 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
-    pub(crate) watch_stops: Vec<crate::watch_stops::WatchStop>,
+    pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,
     /// Only the copy of a state that a prediction works on has this.
     pub foresight: Option<Box<crate::Foresight>>,
     /// True once the action that a step offers has succeeded.
@@ -83,7 +84,7 @@ pub struct State {
     pub unenforced_blocks: Vec<(HostName, StepId)>,
     /// Hosts on which this session has blocked a start, and has not begun to unblock it.
     pub(super) blocked_hosts: BTreeSet<HostName>,
-    pub step_times: crate::step_times::StepTimes,
+    pub step_times: crate::progress::step_times::StepTimes,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,
     /// The problem that was open when the session was aborted.
@@ -104,7 +105,7 @@ pub struct State {
     /// Why the session has run without a lock against other sessions, if it has.
     pub missing_lock: Option<String>,
     /// Known once the session has ended.
-    pub outcome_parts: Option<super::OutcomeParts>,
+    pub outcome_parts: Option<crate::OutcomeParts>,
     /// True while the events come from a release that left some facts to its sentences.
     pub has_old_writer: bool,
     pub is_paused: bool,

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use crate::shared_outputs::{Enforcement, Undone};
+use crate::{
+    AttemptId, Cause, Event, Finding, Outcome, Report, ServiceChange, Stamp, UnknownCheck,
+    problems::failed_answers::Failure,
+    protocol::old_journals::{cause_in, replaced_path_in},
+    state::{Attempt, RowStatus, State, UndoStatus},
+    values::shared_outputs::{Enforcement, Undone},
+};
 use runbook::output::Output as _;
 use serde_json::Value;
 
 use super::{ApplyError, ApplyResult};
-use crate::{
-    AttemptId, Cause, Event, Finding, Outcome, Report, ServiceChange, Stamp, UnknownCheck,
-    failed_answers::Failure,
-    old_journals::{cause_in, replaced_path_in},
-    state::{Attempt, RowStatus, State, UndoStatus},
-};
 use runbook::model::{HostName, Register, Step, StepId};
 
 impl State {
@@ -192,7 +192,7 @@ impl State {
         // A later block does not clear this, because its result may be lost.
         if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role()
             && (Enforcement::read(&report.outputs).enforced == Some(false)
-                || crate::old_journals::is_unenforced_block(&report.seen))
+                || crate::protocol::old_journals::is_unenforced_block(&report.seen))
         {
             self.unenforced_blocks
                 .push((attempt.host.clone(), attempt.step.clone()));

@@ -71,7 +71,7 @@ impl State {
             message: seen.clone(),
             details: details.clone(),
             cause: cause.clone().or_else(|| {
-                crate::old_journals::cause_in(seen, host)
+                crate::protocol::old_journals::cause_in(seen, host)
                     .filter(|_| is_old && *finding == Finding::Unknown)
             }),
             since,

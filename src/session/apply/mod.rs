@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
-use super::{
+use crate::{
     AttemptId, Event, OutcomeParts, RecordedAnswer, Stamp, UndoId,
     state::{CloseReason, EndReason, OperatorNote, RowStatus, SessionLifecycle, State, UndoStatus},
 };
@@ -100,7 +100,7 @@ impl State {
             self.seq += 1;
         }
         if matches!(event, Event::Resumed { .. })
-            || crate::old_journals::is_takeover(event, self.has_old_writer)
+            || crate::protocol::old_journals::is_takeover(event, self.has_old_writer)
         {
             // The time without a driver belongs to no step.
             self.step_times.follow(None, self.last_event_at);
@@ -176,7 +176,7 @@ impl State {
                     *happened,
                     (
                         how,
-                        *by_person || crate::old_journals::is_said_by_person(how),
+                        *by_person || crate::protocol::old_journals::is_said_by_person(how),
                     ),
                     outputs,
                     at,
@@ -371,7 +371,7 @@ impl State {
                 version,
                 ..
             } => {
-                self.has_old_writer = crate::old_journals::is_old(version);
+                self.has_old_writer = crate::protocol::old_journals::is_old(version);
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;
                 self.resumed_at = Some(at);

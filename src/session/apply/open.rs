@@ -8,8 +8,8 @@ use std::{
 use super::ApplyError;
 use crate::{
     SessionStart, Stamp,
+    changes::undo,
     state::{SessionDefinition, SessionLifecycle, State, StepState},
-    undo,
 };
 use runbook::model::Runbook;
 
@@ -46,7 +46,7 @@ impl State {
             .map(|step| Arc::new(StepState::new(step.id.clone())))
             .collect();
         Self {
-            has_old_writer: crate::old_journals::is_old(&session.opened.version),
+            has_old_writer: crate::protocol::old_journals::is_old(&session.opened.version),
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,
             session,
@@ -84,7 +84,7 @@ impl State {
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),
             blocked_hosts: std::collections::BTreeSet::new(),
-            step_times: crate::step_times::StepTimes::default(),
+            step_times: crate::progress::step_times::StepTimes::default(),
             resumed_at: None,
             // Numbers are those of the journal.
             seq: 1,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{ApplyError, ApplyResult, lookup::unknown_step};
 use crate::{
     Stamp,
-    failed_answers::Failure,
+    problems::failed_answers::Failure,
     state::{CloseReason, State, StepRow, StepState, StepStatus},
 };
 use runbook::model::{Confirm, Danger, HostName, Register, Step, StepId, Target};

@@ -5,7 +5,7 @@ use super::{
 };
 use crate::{
     ActionRequest, AttemptId, EarlierOutputs, Effect, Event, Need, Outcome, RenderContext, Report,
-    RowStatus, UndoEntry, UndoId, questions::lost_secret_message,
+    RowStatus, UndoEntry, UndoId, asking::questions::lost_secret_message,
 };
 use runbook::{
     kind::Kind,

@@ -3,9 +3,8 @@
 use super::{DecideResult, DecisionDraft, Refusal, changes_are};
 use crate::{
     Event, Need, OutcomeParts, RenderContext,
-    outdated::OutdatedCause,
+    progress::{outdated::OutdatedCause, step_status::not_ready_reasons},
     state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
-    step_status::not_ready_reasons,
 };
 use runbook::model::{Confirm, RowOrder, Step};
 

@@ -1,7 +1,7 @@
 //! Commands about dead hosts: exclude them, include them again, mark them as repaired.
 
 use super::{DecideResult, DecisionDraft, Refusal, not_yet, require_reason};
-use crate::{Event, RecordedAnswer, outdated::OutdatedCause};
+use crate::{Event, RecordedAnswer, progress::outdated::OutdatedCause};
 use runbook::model::{Danger, HostName, InputKind, Step};
 
 impl DecisionDraft<'_> {

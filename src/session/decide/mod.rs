@@ -17,7 +17,7 @@ mod watch;
 
 use thiserror::Error;
 
-use super::{ApplyError, CheckPurpose, Command, Effect, Event, Stamp, State, StepState};
+use crate::{ApplyError, CheckPurpose, Command, Effect, Event, Stamp, State, StepState};
 use runbook::{
     model::{HostName, Phase, Step, StepId},
     template::RenderError,

@@ -8,14 +8,15 @@ use super::{
 };
 use crate::{
     AttemptId, Command, Event, GivenAnswer, RecordedAnswer, RenderContext, UndoId,
+    asking::{picks, questions::lost_secret_message},
     normalize_answer,
-    outdated::OutdatedCause,
-    picks,
-    questions::lost_secret_message,
-    state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
-    step_status::{
-        block_reasons, not_ready_reasons, row_gates, why_cannot_go_back, why_not_current,
+    progress::{
+        outdated::OutdatedCause,
+        step_status::{
+            block_reasons, not_ready_reasons, row_gates, why_cannot_go_back, why_not_current,
+        },
     },
+    state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
 };
 use runbook::model::{
     Confirm, Danger, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target,

@@ -3,7 +3,7 @@
 use super::{DecideResult, DecisionDraft, Refusal, result::HOST_POLL_MS};
 use crate::{
     CheckPurpose, Effect, Event, Finding, Report, RowStatus,
-    outdated::{OutdatedCause, OutdatedStep, RedoScope},
+    progress::outdated::{OutdatedCause, OutdatedStep, RedoScope},
     row_gates,
 };
 use runbook::model::{HostName, StepId};

@@ -7,8 +7,8 @@ use serde_json::json;
 use super::DecisionDraft;
 use crate::{
     CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, OWN_STOPS_REGISTER,
-    PATH_CREATOR_REGISTER, RenderContext, gate::CHECK_TIMEOUT_MS, later_actions::needed_programs,
-    state::SessionLifecycle,
+    PATH_CREATOR_REGISTER, RenderContext, progress::gate::CHECK_TIMEOUT_MS,
+    state::SessionLifecycle, values::later_actions::needed_programs,
 };
 use runbook::{
     kind::{Kind, Role},

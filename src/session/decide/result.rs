@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{DecideResult, DecisionDraft, Refusal, not_yet, resume::PHRASE_EXPIRED};
 use crate::{
     ActionRequest, Attempt, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Effect, Event,
-    Finding, Outcome, Report, gate::CHECK_TIMEOUT_MS,
+    Finding, Outcome, Report, progress::gate::CHECK_TIMEOUT_MS,
 };
 use runbook::{
     kind::{Kind, catalog},

@@ -3,8 +3,8 @@
 use super::{DecideResult, DecisionDraft, not_yet};
 use crate::{
     AttemptId, Event, Outcome, RowStatus, Stamp, StepStatus,
-    inventory_change::{inventory_differences, why_cannot_replace_inventory},
-    outdated::OutdatedCause,
+    hosts::inventory_change::{inventory_differences, why_cannot_replace_inventory},
+    progress::outdated::OutdatedCause,
 };
 use runbook::{
     inventory::Inventory,

@@ -6,7 +6,7 @@
 use super::{DecideResult, DecisionDraft};
 use crate::{
     CheckPurpose, Command, Effect, Event, Finding, RenderContext, Report, State,
-    outdated::OutdatedCause,
+    progress::outdated::OutdatedCause,
 };
 use runbook::{
     kind::catalog,

@@ -1,0 +1,195 @@
+//! Finds later steps that need no question, because the runbook confirms several steps together. The confirmation
+//! belongs to the open view, not to the record: after a resume, the engineer is asked again.
+
+use crate::{
+    Command, EndReason, GivenAnswer, RecordedAnswer, RenderContext, State, StepState, StepStatus,
+    block_reasons,
+};
+use runbook::model::{ConfirmedWith, Step, StepId};
+use text::units::Stamp;
+
+/// The confirmations since a view of the session was opened.
+#[derive(Debug, Clone, Default)]
+pub struct Confirmations(Vec<ConfirmedWith>);
+
+impl Confirmations {
+    /// The confirmations that cover one step, which runs again with another answer.
+    pub fn for_step(model: &Step) -> Self {
+        Self(model.with.clone())
+    }
+
+    /// Returns the confirmation that a command gives, if it gives one.
+    pub fn confirmed_by(command: &Command) -> Option<ConfirmedWith> {
+        match command {
+            Command::Begin => Some(ConfirmedWith::Begin),
+            Command::Abandon { .. } => Some(ConfirmedWith::Abandon),
+            Command::Run { step, .. } => Some(ConfirmedWith::Step(step.clone())),
+            _ => None,
+        }
+    }
+
+    pub fn push(&mut self, confirmation: ConfirmedWith) {
+        self.0.push(confirmation);
+    }
+
+    /// True if a step was confirmed with an earlier step or command that is complete.
+    pub fn covers(&self, state: &State, model: &Step) -> bool {
+        self.covering_confirmation(state, model).is_some()
+    }
+
+    fn covering_confirmation<'m>(
+        &self,
+        state: &State,
+        model: &'m Step,
+    ) -> Option<&'m ConfirmedWith> {
+        let context = RenderContext::local(state);
+        if model
+            .inputs
+            .iter()
+            .any(|input| context.is_preset_excluded(input) && state.is_asked(input))
+        {
+            return None;
+        }
+        model
+            .with
+            .iter()
+            .find(|with| {
+                is_complete(state, with)
+                    && (self.0.contains(with) || self.covers_series(state, with))
+            })
+            .filter(|_| !state.must_ask_again(model))
+    }
+
+    /// True if a confirmed step has the same `with`: after a resume, one question is enough for the rest of the steps.
+    fn covers_series(&self, state: &State, with: &ConfirmedWith) -> bool {
+        self.0.iter().any(|confirmed| match confirmed {
+            ConfirmedWith::Step(id) => state
+                .runbook_step(id)
+                .is_some_and(|step| step.with.contains(with) && !step.may_be_agreed()),
+            ConfirmedWith::Begin | ConfirmedWith::Abandon => false,
+        })
+    }
+
+    /// The command for the current step, if it was confirmed before and is the expected one.
+    pub fn next_command(&self, state: &State, now: Stamp) -> Option<Command> {
+        let step = state
+            .current_step()
+            .filter(|step| step.status == StepStatus::Ready && step.reopen_reason.is_none())?;
+        let model = state.runbook_step(&step.id)?;
+        let with = self.covering_confirmation(state, model)?;
+        let mut open = state
+            .questions_of(model)
+            .filter(|input| !state.answers.contains_key(&input.id));
+        if let Some(answer) = open.find_map(|input| state.agreed_command(input)) {
+            return Some(answer);
+        }
+        if state.is_paused
+            || state.awaits_forecast(model)
+            || !block_reasons(state, &step.id, now).is_empty()
+        {
+            return None;
+        }
+        let shown = match with {
+            ConfirmedWith::Step(id) => {
+                format!("confirmed together with “{}”", state.step_title(id))
+            }
+            ConfirmedWith::Begin => "confirmed at the start of the session".to_owned(),
+            ConfirmedWith::Abandon => "confirmed with the abort".to_owned(),
+        };
+        Some(Command::Run {
+            step: step.id.clone(),
+            typed: None,
+            shown,
+            seen_seq: state.seq,
+            unattended: false,
+        })
+    }
+}
+
+/// Titles of later steps that will run without a question after this one.
+pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
+    let shared: Vec<&ConfirmedWith> = step
+        .with
+        .iter()
+        .filter(|with| matches!(with, ConfirmedWith::Step(_)) && is_complete(state, with))
+        .collect();
+    state
+        .runbook()
+        .all_steps()
+        .skip_while(|later| later.id != step.id)
+        .skip(1)
+        .filter(|later| {
+            is_step_open(state, &later.id) && later.when.is_none() && !later.may_be_agreed()
+        })
+        .filter(|later| later.with.iter().any(|with| shared.contains(&with)))
+        // Steps that another open step confirms wait for that one.
+        .filter(|later| {
+            !later
+                .with
+                .iter()
+                .any(|with| matches!(with, ConfirmedWith::Step(id) if is_step_open(state, id)))
+        })
+        .map(|later| &*later.title)
+        .collect()
+}
+
+fn is_complete(state: &State, with: &ConfirmedWith) -> bool {
+    match with {
+        ConfirmedWith::Begin => true,
+        ConfirmedWith::Abandon => matches!(state.end_reason(), Some(EndReason::Abandoned { .. })),
+        ConfirmedWith::Step(id) => state.step(id).is_some_and(StepState::is_done),
+    }
+}
+
+fn is_step_open(state: &State, id: &StepId) -> bool {
+    state.step(id).is_some_and(|step| !step.is_closed())
+}
+
+/// The commands that accept the consequences, record the proposed answers and start the session.
+pub fn begin_commands(state: &State) -> Vec<Command> {
+    let context = RenderContext::local(state);
+    let unaccepted = state
+        .runbook()
+        .consequences
+        .iter()
+        .filter(|item| !state.acknowledged.contains(&item.id));
+    let acknowledge = unaccepted.map(|item| Command::Acknowledge {
+        item: item.id.clone(),
+        shown: context.display(&item.text),
+    });
+    let inputs = state
+        .runbook()
+        .inputs
+        .iter()
+        .filter(|input| state.is_asked(input));
+    let proposed = inputs.filter_map(|input| match context.proposed_answer(input)? {
+        RecordedAnswer::Text(text)
+            if context.answer(input) != Some(RecordedAnswer::Text(text.clone())) =>
+        {
+            Some(Command::Answer {
+                input: input.id.clone(),
+                given: GivenAnswer::Text(text),
+            })
+        }
+        RecordedAnswer::Text(_) | RecordedAnswer::Picked { .. } | RecordedAnswer::Secret => None,
+    });
+    acknowledge
+        .chain(proposed)
+        .chain([Command::Begin])
+        .collect()
+}
+
+/// The last completed step before this one that a person answered. People mostly go back to change an answer.
+pub fn last_answered_step(state: &State, step: &StepId) -> Option<StepId> {
+    let earlier = state.steps_with_models().take(state.position(step)?);
+    let answered =
+        earlier.filter(|(step, model)| step.is_done() && has_operator_answer(state, model));
+    answered.last().map(|(step, _)| step.id.clone())
+}
+
+/// True if a person was asked. A step that was confirmed with another one may still have a person's answer.
+fn has_operator_answer(state: &State, model: &Step) -> bool {
+    let mut inputs = model.inputs.iter();
+    !model.inputs.is_empty()
+        && (model.with.is_empty() || inputs.any(|input| state.answers.contains_key(&input.id)))
+}

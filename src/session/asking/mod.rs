@@ -1,0 +1,9 @@
+//! Questions, answers and confirmations.
+
+pub mod agreed;
+pub mod answer;
+pub mod confirmations;
+pub mod picks;
+pub mod plans;
+pub mod questions;
+pub mod sections;

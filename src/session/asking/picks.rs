@@ -1,0 +1,261 @@
+//! Finds the entry of a list that an answer means.
+
+use crate::{
+    Cause, Event, RecordedAnswer, RenderContext, State,
+    values::{
+        context::{is_advised, is_usable, may_be_default, member_text, why_unusable},
+        shared_outputs::{Advice, EntryLimits, EntryMarks, EntryName, EntryNotes, LaterEntries},
+    },
+};
+use runbook::output::{Output as _, Scalar};
+use serde_json::Value;
+
+use runbook::model::{Input, InputKind, StepId};
+
+/// The answers that mean an entry without naming it, unless an entry has that name.
+const FIRST: &str = "first";
+const RECOMMENDED: &str = "recommended";
+
+/// A refusal names this many entries.
+const NAMES_SHOWN: usize = 5;
+
+/// Returns the entry that a text means, or why it means none.
+pub(crate) fn choose(
+    input: &Input,
+    entries: &[Value],
+    text: &str,
+) -> Result<RecordedAnswer, String> {
+    let InputKind::Pick {
+        value, only_fit, ..
+    } = &input.kind
+    else {
+        return Err("this question has no list".to_owned());
+    };
+    let with_values = || {
+        let entries = entries.iter();
+        entries.filter_map(|entry| Some((member_text(entry, value)?, entry)))
+    };
+    let named = with_values()
+        .find(|(name, _)| name == text)
+        .or_else(|| with_values().find(|(name, _)| text::phrase::is_same(name, text)));
+    let by_name: Vec<_> = entries
+        .iter()
+        .filter(|entry| EntryName::read(entry).name.as_deref() == Some(text))
+        .collect();
+    let first = entries
+        .first()
+        .filter(|entry| may_be_default(entry) || EntryLimits::read(entry).last_resort);
+    let (text, entry) = match (named, first) {
+        (Some(named), _) => named,
+        (None, Some(first)) if text == FIRST => (text.to_owned(), first),
+        (None, Some(first)) if text == RECOMMENDED => {
+            let advised = entries.iter().find(|entry| is_advised(entry));
+            let allowed = || {
+                entries
+                    .iter()
+                    .find(|entry| !EntryLimits::read(entry).never_recommended)
+                    .filter(|entry| may_be_default(entry))
+            };
+            (text.to_owned(), advised.or_else(allowed).unwrap_or(first))
+        }
+        (None, _) if let [only] = by_name[..] => (text.to_owned(), only),
+        (None, _) => {
+            let why = match entries.first() {
+                Some(first) if [FIRST, RECOMMENDED].contains(&text) => {
+                    format!("the first entry has to be named{}", problems_of(first))
+                }
+                _ => format!("there is no entry {text} in the list"),
+            };
+            let names = with_values().map(|(name, _)| name);
+            return Err(why + &list_names(names.collect()));
+        }
+    };
+    if *only_fit && !is_usable(entry) {
+        return Err(format!("{text} cannot be chosen: {}", why_unusable(entry)));
+    }
+    Ok(RecordedAnswer::Picked {
+        value: text,
+        entry: entry.clone(),
+    })
+}
+
+fn list_names(mut names: Vec<String>) -> String {
+    if names.is_empty() {
+        return String::new();
+    }
+    if let more @ 1.. = names.len().saturating_sub(NAMES_SHOWN) {
+        names.truncate(NAMES_SHOWN);
+        names.push(format!("and {more} more"));
+    }
+    format!(". The list has {}", names.join(", "))
+}
+
+fn problems_of(entry: &Value) -> String {
+    if EntryNotes::read(entry).problems.is_empty() {
+        String::new()
+    } else {
+        format!(". {}", why_unusable(entry))
+    }
+}
+
+/// Returns a warning if an answer has taken a last resort without naming it.
+pub fn last_resort_warning(answer: &RecordedAnswer) -> Option<String> {
+    match answer {
+        RecordedAnswer::Picked { value, entry }
+            if EntryLimits::read(entry).last_resort
+                && [FIRST, RECOMMENDED].contains(&value.as_str()) =>
+        {
+            let name = EntryName::read(entry)
+                .name
+                .unwrap_or_else(|| "the first entry".to_owned());
+            let problems = problems_of(entry);
+            Some(format!(
+                "{name} is taken, because there is nothing else{problems}"
+            ))
+        }
+        _ => None,
+    }
+}
+
+impl State {
+    /// Remembers the entry that was chosen last, if the current step cannot use its file.
+    pub(crate) fn note_failed_entry(&mut self) {
+        let Some(step) = self.current_step().filter(|step| {
+            step.rows
+                .iter()
+                .any(|row| row.stop_cause() == Some(&Cause::UnusableFile))
+        }) else {
+            return;
+        };
+        let reached = self
+            .runbook()
+            .all_steps()
+            .take(self.position(&step.id).map_or(0, |at| at + 1));
+        let last = reached
+            .flat_map(|model| &model.inputs)
+            .filter(|input| matches!(input.kind, InputKind::Pick { .. }))
+            .last();
+        if let Some(RecordedAnswer::Picked { entry, .. }) =
+            last.and_then(|input| self.answers.get(&input.id)).cloned()
+            && EntryName::read(&entry).path.is_some()
+        {
+            std::sync::Arc::make_mut(&mut self.failed_entries).push(entry);
+        }
+    }
+
+    /// A file that has failed comes last, and is never proposed. Someone who has repaired it can still name it.
+    pub(crate) fn marked_if_failed(&self, mut entry: Value) -> Value {
+        let file = |entry| {
+            let EntryName {
+                host, path, sha256, ..
+            } = EntryName::read(entry);
+            (host, path, sha256)
+        };
+        if self
+            .failed_entries
+            .iter()
+            .any(|failed| file(failed) == file(&entry))
+        {
+            EntryMarks {
+                fit: Some(false),
+                rank: Some(i64::MAX),
+                advised: Some(false),
+            }
+            .add_to(&mut entry);
+            let problems = vec![Scalar("it has failed in this session".to_owned())];
+            EntryNotes {
+                problems,
+                ..EntryNotes::default()
+            }
+            .add_to(&mut entry);
+        }
+        entry
+    }
+
+    /// Says what the recommended entry would have saved, if a step runs with another one.
+    pub fn better_entry_warning(&self, step: &StepId) -> Option<String> {
+        let context = RenderContext::local(self);
+        self.runbook_step(step)?.inputs.iter().find_map(|input| {
+            let RecordedAnswer::Picked { entry, .. } = context.answer(input)? else {
+                return None;
+            };
+            let better = context
+                .pick_entries(input)
+                .into_iter()
+                .find(is_advised)
+                .filter(|better| *better != entry)?;
+            Some(format!(
+                "`{}: {RECOMMENDED}` would save {}",
+                input.id,
+                EntryNotes::read(&better).saves?.0
+            ))
+        })
+    }
+
+    /// Warns if a step starts with an entry of an excluded host, or if the host of an entry in use is excluded. Release
+    /// 0.4.0 dropped such entries and the others keep them, so a runbook may expect either.
+    pub fn excluded_entry_warnings(&self, event: &Event) -> Vec<String> {
+        let context = RenderContext::local(self);
+        let steps = self.steps_with_models().filter(|(step, _)| match event {
+            Event::StepStarted { step: started, .. } => step.id == *started,
+            Event::HostExcluded { .. } => step.started_at.is_some(),
+            _ => false,
+        });
+        let inputs = steps.flat_map(|(_, model)| self.questions_of(model));
+        let warnings = inputs.filter_map(|input| {
+            let RecordedAnswer::Picked { entry, .. } = context.answer(input)? else {
+                return None;
+            };
+            Some(format!(
+                "input `{}` takes an entry of {}, although that host is excluded. To leave such entries out, add \
+                 `drop_excluded: true` to this input in the runbook",
+                input.id,
+                context.excluded_host_of(&entry)?
+            ))
+        });
+        warnings.collect()
+    }
+
+    /// Returns why `recommended` will mean nothing, if a comparison of plans has said so.
+    pub fn why_none_is_recommended(&self, input: &Input, text: &str) -> Option<String> {
+        if text != RECOMMENDED || input.agreed.is_none() {
+            return None;
+        }
+        self.all_results()
+            .find_map(|advice: Advice| advice.no_recommendation)
+    }
+
+    /// Returns why the answer to a pick will be refused, if the preview of its list already shows that.
+    pub fn foreseen_refusal(&self, input: &Input, text: &str) -> Option<String> {
+        self.foreseen_answer(input, text)?.err()
+    }
+
+    /// Returns why a gate will fail after this answer to a pick, if the preview of its list already shows that.
+    pub fn foreseen_failure(&self, input: &Input, text: &str) -> Option<String> {
+        match self.foreseen_answer(input, text)?.ok()? {
+            RecordedAnswer::Picked { entry, .. } => Some(EntryNotes::read(&entry).fails_gate?.0),
+            RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
+        }
+    }
+
+    fn foreseen_answer(&self, input: &Input, text: &str) -> Option<Result<RecordedAnswer, String>> {
+        let InputKind::Pick {
+            preview_from: Some(preview),
+            ..
+        } = &input.kind
+        else {
+            return None;
+        };
+        let context = RenderContext::local(self);
+        let mut entries = context.pick_entries_in(input, preview);
+        // Without a preview, nothing is known.
+        entries.first()?;
+        let previews = self
+            .outputs
+            .get(preview)?
+            .iter()
+            .filter(|(host, _)| context.results_count(host));
+        entries.extend(previews.flat_map(|(_, outputs)| LaterEntries::read(outputs).later));
+        Some(choose(input, &entries, text))
+    }
+}

@@ -1,0 +1,183 @@
+//! What keeps a service down while nobody drives the session. No watch runs then, so a start block has to replace it.
+
+use crate::{
+    AttemptId, Event, RenderContext, State, UndoEntry,
+    decide::{DecideResult, DecisionDraft, not_yet},
+};
+use runbook::{
+    inventory::ServiceManager,
+    kind::{Kind, Role, catalog},
+    model::{HostName, Target},
+    overview::OnLeave,
+};
+
+/// An open watch with `on_leave`.
+struct Guarded<'a> {
+    on_leave: &'a OnLeave,
+    service: &'a str,
+    hosts: Vec<HostName>,
+}
+
+impl State {
+    fn guarded(&self) -> Option<Guarded<'_>> {
+        self.runbook().all_steps().find_map(|model| {
+            let (watch, Target::Group(group)) = (model.watch.as_ref()?, &model.on) else {
+                return None;
+            };
+            Some(Guarded {
+                on_leave: watch.on_leave.as_ref()?,
+                service: watch.stops.as_deref()?,
+                hosts: self.included_hosts(group),
+            })
+            .filter(|guarded| {
+                guarded
+                    .hosts
+                    .iter()
+                    .any(|host| self.open_watch(model, host).is_some())
+            })
+        })
+    }
+
+    /// True if this session has stopped and blocked the service there, and has seen nothing else since.
+    fn is_stopped_and_blocked(&self, host: &HostName) -> bool {
+        let is_secured = self.side_actions.iter().any(|action| {
+            &action.host == host
+                && action.kind.stopped_service().is_some()
+                && matches!(action.result, Some(Ok(_)))
+        });
+        let last = self
+            .service_changes
+            .iter()
+            .rfind(|change| &change.host == host);
+        let is_undisturbed = self.unwanted_service().is_none()
+            && self.relevant_drift().next().is_none()
+            && self
+                .current_step()
+                .is_none_or(|step| step.reopen_reason.is_none());
+        self.blocked_hosts.contains(host)
+            && (is_secured || is_undisturbed && last.is_some_and(|last| !last.is_start))
+    }
+
+    /// Under runit and Upstart, a block only prevents automatic starts.
+    fn blocks_every_start(&self, service: &str) -> bool {
+        let templates = self.inventory().services.get(service);
+        templates.is_some_and(|templates| match &templates.managed {
+            Some(managed) if managed.start_block_file().is_some() => {
+                managed.manager == ServiceManager::Systemd
+            }
+            _ => !templates.hold.is_empty(),
+        })
+    }
+
+    /// Says what [`Command::Secure`](crate::Command::Secure) does, if it is recommended before leaving.
+    pub fn securing(&self) -> Option<String> {
+        let Guarded { service, hosts, .. } = self.guarded()?;
+        let block = if self.blocks_every_start(service) {
+            "block its start"
+        } else {
+            "mark it as blocked (others CAN STILL START it)"
+        };
+        hosts
+            .iter()
+            .any(|host| !self.is_stopped_and_blocked(host))
+            .then(|| format!("stop every {service}, and {block}"))
+    }
+
+    /// Says whether a cluster that this session keeps down stays so if the engineer leaves now.
+    pub fn describe_absence(&self) -> Option<String> {
+        self.describe_downtime()?;
+        let service = self.main_service()?;
+        let first = self
+            .service_changes
+            .iter()
+            .find(|change| change.service == service)?;
+        let mut open = self.included_hosts(self.service_group(&first.host, service)?);
+        open.retain(|host| {
+            !(self.blocks_every_start(service) && self.is_stopped_and_blocked(host))
+        });
+        let open = open
+            .iter()
+            .map(HostName::as_str)
+            .collect::<Vec<_>>()
+            .join(", ");
+        Some(match self.guarded() {
+            _ if open.is_empty() => {
+                "Starts are blocked, so it stays down until you resume this session.".to_owned()
+            }
+            None => format!("Nothing keeps others from starting {service} on {open}."),
+            Some(Guarded { on_leave, .. }) => format!(
+                "NOT SAFE without a running session: nothing prevents a start on {open}. {}",
+                RenderContext::local(self).display(&on_leave.risk)
+            ),
+        })
+    }
+
+    /// An attempt to unblock may work although nobody sees its result.
+    pub(crate) fn block_may_end(&mut self, host: &HostName, kind: &Kind) {
+        if let Some(Role::Blocks {
+            is_release: true, ..
+        }) = kind.role()
+        {
+            self.blocked_hosts.remove(host);
+        }
+    }
+
+    /// Lists the block as a change when it begins, because its result may be lost.
+    pub(crate) fn absence_block_started(&mut self, host: &HostName, kind: &Kind) {
+        if kind.blocks_start()
+            && self.absence_block(host).is_none()
+            && let Some(step) = self.guarded().map(|guarded| guarded.on_leave.block.clone())
+            && let Some(entry) = kind
+                .inverse()
+                .and_then(|release| self.push_undo(&step, host, release))
+        {
+            entry.ends_at_start = true;
+        }
+    }
+
+    pub(crate) fn absence_block(&self, host: &HostName) -> Option<&UndoEntry> {
+        self.open_changes()
+            .find(|entry| entry.ends_at_start && &entry.host == host)
+    }
+}
+
+impl DecisionDraft<'_> {
+    /// The block comes first, so that nothing starts the service between the two.
+    pub(crate) fn secure(&mut self) -> DecideResult {
+        let Some(Guarded {
+            on_leave, hosts, ..
+        }) = self.state.guarded()
+        else {
+            return not_yet("nothing has to be stopped before you leave");
+        };
+        if self.state.is_busy() {
+            return not_yet("an action is still running: wait for it");
+        }
+        let model = self.runbook_step(&on_leave.block)?;
+        let Some(block) = model.action_kinds().find(|kind| kind.blocks_start()) else {
+            return not_yet(format!("step {} blocks no start", model.id));
+        };
+        if !self.state.is_paused {
+            self.emit(Event::Paused)?;
+        }
+        for host in hosts {
+            let mut kind = self.render_kind(&model.id, &host, block)?;
+            let (session, attempt) = (
+                &self.state.session.opened.session,
+                AttemptId(self.state.next_attempt),
+            );
+            kind.assign_attempt_names(&format!("{session}-{attempt}"));
+            self.start_side_action(&host, kind)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn stop_after_block(&mut self, host: &HostName) -> DecideResult {
+        match self.state.guarded() {
+            Some(Guarded { service, .. }) => {
+                self.start_side_action(host, (catalog().built_in.stop_service)(service.into()))
+            }
+            None => Ok(()),
+        }
+    }
+}

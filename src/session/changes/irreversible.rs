@@ -1,0 +1,199 @@
+//! Changes that Firstlight does not undo: the runbook says that there is no way back, or a person made them.
+
+use std::fmt;
+
+use crate::{
+    RenderContext, RowStatus, State, StepState, UndoStatus, changes::undo::is_added_undo_step,
+    state::StepRow,
+};
+use runbook::{
+    CHANGES_NOTHING,
+    kind::{Kind, Role},
+    model::{Danger, HostName, LOCAL, Step, UndoPolicy},
+};
+
+/// Longer instructions are not repeated in a list of changes.
+const REMINDER_BYTES_MAX: usize = 120;
+
+/// The changes by a step that Firstlight does not undo.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IrreversibleChange {
+    pub title: String,
+    /// The hosts, or `local` for a step without hosts.
+    pub hosts: Vec<HostName>,
+    /// The runbook's reason, or how a person undoes it.
+    pub advice: String,
+}
+
+impl fmt::Display for IrreversibleChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "“{}”{}: {}",
+            self.title,
+            on_hosts(&self.hosts),
+            self.advice
+        )
+    }
+}
+
+/// Returns ` on A, B`. The engineer's own machine is not named.
+pub(crate) fn on_hosts(hosts: &[HostName]) -> String {
+    let hosts: Vec<&str> = hosts
+        .iter()
+        .map(HostName::as_str)
+        .filter(|host| *host != LOCAL)
+        .collect();
+    if hosts.is_empty() {
+        String::new()
+    } else {
+        format!(" on {}", hosts.join(", "))
+    }
+}
+
+impl State {
+    /// The changes that Firstlight does not undo, newest first. After a completed session only those of watches,
+    /// because the others were wanted.
+    pub fn irreversible_changes(&self) -> Vec<IrreversibleChange> {
+        if self.is_over() && self.end_reason().is_none() {
+            return self.changes_by_watches().collect();
+        }
+        self.steps_with_phases()
+            .rev()
+            .filter(|(_, phase, model)| !phase.always && !self.is_made_permanent(model))
+            .filter_map(|(step, _, model)| self.irreversible_change_of(step, model))
+            .chain(self.changes_by_watches())
+            .collect()
+    }
+
+    /// True once this session may have changed the cluster, even if the changes are undone: by an action, or by a
+    /// person's work.
+    pub fn has_changed_anything(&self) -> bool {
+        self.has_run_a_change() || self.was_changed_by_hand()
+    }
+
+    /// True once an action of this session may have changed the cluster.
+    pub(crate) fn has_run_a_change(&self) -> bool {
+        self.steps.iter().any(|step| step.has_acted()) || self.changes_by_watches().next().is_some()
+    }
+
+    /// True once a step that stops a service has begun to act.
+    pub(crate) fn has_run_a_stop(&self) -> bool {
+        self.steps_with_models().any(|(step, model)| {
+            step.has_acted()
+                && model
+                    .action_kinds()
+                    .any(|kind| kind.stopped_service().is_some())
+        })
+    }
+
+    fn irreversible_change_of(&self, step: &StepState, model: &Step) -> Option<IrreversibleChange> {
+        let changed: Vec<&StepRow> = step
+            .rows
+            .iter()
+            .filter(|row| has_row_changed(model, row))
+            .collect();
+        let advice = match &model.undo {
+            UndoPolicy::None(why) if why == CHANGES_NOTHING => {
+                let by_hand = RenderContext::local(self).display(&model.by_hand);
+                let reminder = Some(by_hand.trim())
+                    .filter(|text| text.lines().count() == 1 && text.len() <= REMINDER_BYTES_MAX);
+                let reminder = reminder
+                    .map(|text| format!(" (what was done: {text})"))
+                    .unwrap_or_default();
+                format!("it was done by hand, so undo it by hand{reminder}")
+            }
+            UndoPolicy::None(why) => why.clone(),
+            UndoPolicy::Inverse => {
+                let by_hand = changed.iter().find_map(|row| row.by_hand.as_deref())?;
+                format!("it was done by hand, so undo it by hand (what was done: {by_hand})")
+            }
+            UndoPolicy::Actions(_) | UndoPolicy::Unneeded(_) => return None,
+        };
+        let has_no_undo = matches!(model.undo, UndoPolicy::None(_));
+        let hosts: Vec<HostName> = changed
+            .into_iter()
+            .filter(|row| {
+                has_no_undo || row.by_hand.is_some() && !self.has_undo(&step.id, &row.host)
+            })
+            .filter(|row| !self.is_replaced(model, &row.host))
+            .map(|row| row.host.clone())
+            .collect();
+        (!hosts.is_empty()).then(|| IrreversibleChange {
+            title: model.title.clone(),
+            hosts,
+            advice,
+        })
+    }
+
+    /// True if a completed step makes the changes by this one permanent.
+    fn is_made_permanent(&self, model: &Step) -> bool {
+        self.done_models().any(|done| self.settles(done, &model.id))
+    }
+
+    /// True if nothing is left of a step's changes on a host: a later step has started or stopped the same services, or
+    /// the change is in a place whose old contents were renamed. The entry for that rename then covers it.
+    fn is_replaced(&self, model: &Step, host: &HostName) -> bool {
+        let mut changes = model
+            .changes()
+            .filter(|kind| !kind.facts().only_saves_data)
+            .peekable();
+        changes.peek().is_some() && changes.all(|kind| self.is_kind_replaced(model, host, kind))
+    }
+
+    fn is_kind_replaced(&self, model: &Step, host: &HostName, kind: &Kind) -> bool {
+        let position = self.position(&model.id);
+        let place = match kind.role() {
+            Some(Role::Starts(service) | Role::Stops(service) | Role::Blocks { service, .. }) => {
+                let mut later_changes = self.service_changes.iter().filter(|change| {
+                    &change.host == host && self.position(&change.step) > position
+                });
+                return later_changes.any(|change| change.service == service.as_str())
+                    || self.has_own_cleanup();
+            }
+            Some(Role::Creates { path, .. }) => Some(path),
+            _ => kind.owned_path(),
+        };
+        let Some(Ok(place)) = place.map(|place| RenderContext::new(self, host).render(place))
+        else {
+            return false;
+        };
+        let mut earlier = self
+            .undo
+            .iter()
+            .filter(|entry| &entry.host == host && self.position(&entry.step) < position);
+        earlier.any(|entry| match entry.kind.role() {
+            Some(Role::Restores { to, .. }) => {
+                // If the rename was made final, what took its place is wanted, too.
+                !matches!(entry.status, UndoStatus::LeftAsFound { .. })
+                    && place.starts_with(to.as_str().trim_end_matches('/'))
+            }
+            _ => false,
+        })
+    }
+
+    /// True if the runbook has its own cleanup, which also takes care of the services. Services that it leaves stopped
+    /// are reported separately ([`Self::step_that_left_stopped`]).
+    fn has_own_cleanup(&self) -> bool {
+        self.runbook()
+            .steps_with_phases()
+            .any(|(phase, step)| phase.always && !is_added_undo_step(step))
+    }
+
+    /// True if a person has started a step without actions that changes something, according to the runbook.
+    fn was_changed_by_hand(&self) -> bool {
+        self.steps_with_models().any(|(step, model)| {
+            is_done_by_person(model) && step.rows.iter().any(|row| has_row_changed(model, row))
+        })
+    }
+}
+
+fn is_done_by_person(model: &Step) -> bool {
+    model.danger > Danger::Reads && !model.has_changes()
+}
+
+/// Someone who confirmed a step without actions has done the work, or has started it.
+fn has_row_changed(model: &Step, row: &StepRow) -> bool {
+    let begun = !matches!(row.status, RowStatus::Waiting | RowStatus::Excluded { .. });
+    row.has_acted || is_done_by_person(model) && begun
+}

@@ -1,0 +1,9 @@
+//! What a session has changed on the cluster, and how that is undone.
+
+pub mod absence;
+pub mod aside;
+pub mod irreversible;
+pub mod service_changes;
+pub mod side_action;
+pub mod undo;
+pub mod watch_stops;

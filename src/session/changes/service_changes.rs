@@ -1,0 +1,243 @@
+//! Services that this session starts and stops, and how long the cluster is down because of that.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use serde_json::{Value, json};
+
+use crate::{Stamp, State};
+use runbook::{
+    kind::{Kind, Role},
+    model::{HostName, Step, StepId},
+};
+use text::words::utc_time;
+
+/// A service that this session started or stopped.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ServiceChange {
+    pub step: StepId,
+    pub host: HostName,
+    pub service: String,
+    /// True if it was started.
+    pub is_start: bool,
+    /// When the action started.
+    pub started_at: Stamp,
+    /// When the action was done.
+    pub finished_at: Stamp,
+    /// True if the service was already in that state.
+    pub changed_nothing: bool,
+    /// True if the step has to do it again.
+    pub must_repeat: bool,
+}
+
+impl ServiceChange {
+    /// Returns the service that a completed action has started or stopped.
+    pub(crate) fn from_action(
+        kind: &Kind,
+        step: &StepId,
+        host: &HostName,
+        started_at: Stamp,
+        finished_at: Stamp,
+    ) -> Option<Self> {
+        let (service, is_start) = match kind.role()? {
+            Role::Starts(service) => (service, true),
+            Role::Stops(service) => (service, false),
+            _ => return None,
+        };
+        Some(Self {
+            step: step.clone(),
+            host: host.clone(),
+            service: service.to_string(),
+            is_start,
+            started_at,
+            finished_at,
+            changed_nothing: false,
+            must_repeat: false,
+        })
+    }
+
+    pub(crate) fn is_same_service(&self, other: &Self) -> bool {
+        (&self.host, &self.service) == (&other.host, &other.service)
+    }
+}
+
+impl State {
+    /// Hosts on which a service must not start after the end of this session. On those in `unenforced_blocks`, only a
+    /// file says so.
+    pub fn hosts_left_blocked(&self) -> Vec<&HostName> {
+        let blocking_steps = self.steps_with_models().filter(|(step, model)| {
+            step.is_done()
+                && model.action_kinds().any(|kind| {
+                    matches!(
+                        kind.role(),
+                        Some(Role::Blocks {
+                            outlasts_session: true,
+                            ..
+                        })
+                    )
+                })
+        });
+        blocking_steps
+            .flat_map(|(step, _)| &step.rows)
+            .filter(|row| row.has_acted)
+            .map(|row| &row.host)
+            .collect()
+    }
+
+    /// The hosts on which only a file said that the service must not start, each once.
+    pub fn unblockable_hosts(
+        &self,
+        is_meant: impl Fn(&HostName, &StepId) -> bool,
+    ) -> Option<String> {
+        let hosts: std::collections::BTreeSet<_> = self
+            .unenforced_blocks
+            .iter()
+            .filter(|(host, step)| is_meant(host, step))
+            .map(|(host, _)| host.as_str())
+            .collect();
+        (!hosts.is_empty()).then(|| Vec::from_iter(hosts).join(", "))
+    }
+
+    /// Warns of them until this session starts a service.
+    pub fn unblocked_start_warning(&self) -> Option<String> {
+        let last = self.service_changes.last()?;
+        let is_stopped = !last.is_start
+            && !self
+                .runbook_step(&self.current_step()?.id)?
+                .starts_service();
+        let hosts = self
+            .unblockable_hosts(|host, _| self.exclusion(host).is_none())
+            .filter(|_| is_stopped)?;
+        Some(format!(
+            "Starts cannot be blocked on {hosts}: tell others to start no {}",
+            last.service
+        ))
+    }
+
+    /// The outage that this session has caused: the service, the time of the first stop, and when the cluster served
+    /// again, once the session is over. If the service was already down everywhere, it counts from the start of this session.
+    pub fn outage(&self) -> Option<(&str, Stamp, Option<Stamp>)> {
+        let first = self
+            .service_changes
+            .iter()
+            .find(|change| !change.is_start && !change.changed_nothing)?;
+        let since = self.downtime().map_or(first.started_at, |(since, _)| since);
+        Some((&first.service, since, self.served_again_at()))
+    }
+
+    /// Since when the cluster is down because of this session, or was found down by it; and whether it still is. A
+    /// service that runs with prepared flags counts as down.
+    pub fn downtime(&self) -> Option<(Stamp, bool)> {
+        let service = self.main_service()?;
+        let mut stops: Vec<&ServiceChange> = Vec::new();
+        let mut since = None;
+        let mut all_stopped = false;
+        for change in self
+            .service_changes
+            .iter()
+            .filter(|change| change.service == service)
+        {
+            stops.retain(|stop| stop.host != change.host);
+            stops.extend((!change.is_start).then_some(change));
+            let group = self.service_group(&change.host, service)?;
+            all_stopped = self
+                .included_hosts(group)
+                .iter()
+                .all(|host| stops.iter().any(|stop| &stop.host == host));
+            if all_stopped && since.is_none() {
+                let stop_times = stops
+                    .iter()
+                    .filter(|stop| !stop.changed_nothing)
+                    .map(|stop| stop.started_at);
+                since = Some(
+                    stop_times
+                        .min_by_key(|from| from.utc_ms)
+                        .unwrap_or(self.session.opened_at),
+                );
+            }
+        }
+        since.map(|since| (since, all_stopped || self.has_prepared_flags()))
+    }
+
+    /// Says since when the cluster is down, while this session keeps it down.
+    pub fn describe_downtime(&self) -> Option<String> {
+        let (since, _) = self
+            .downtime()
+            .filter(|(_, is_still_down)| *is_still_down && !self.is_over())?;
+        // An earlier session, or somebody else, had stopped it.
+        let (before, after) = if since == self.session.opened_at {
+            ("before ", "")
+        } else {
+            // It may not have served before the stop, either.
+            ("", " or earlier")
+        };
+        Some(format!(
+            "{} is DOWN since {before}{}{after}",
+            self.inventory().cluster,
+            utc_time(since.utc_ms)
+        ))
+    }
+
+    /// The step that left services stopped, unless the undo list has an entry that starts them.
+    pub fn step_that_left_stopped(&self) -> Option<&Step> {
+        let mut lasting_stops =
+            self.service_changes
+                .iter()
+                .enumerate()
+                .rev()
+                .filter(|(at, stop)| {
+                    let mut later = self.service_changes.iter().skip(at + 1);
+                    !stop.is_start
+                        && !stop.changed_nothing
+                        && self.exclusion(&stop.host).is_none()
+                        && !later.any(|later| later.is_start && later.is_same_service(stop))
+                });
+        let model = self.runbook_step(&lasting_stops.next()?.1.step)?;
+        let has_no_open_undo = !self.open_changes().any(|entry| entry.step == model.id);
+        (has_no_open_undo && !self.has_later_start(&model.id)).then_some(model)
+    }
+
+    /// True while flags are changed by this session. A leader with such flags must not be found by others.
+    pub fn has_prepared_flags(&self) -> bool {
+        self.open_changes()
+            .filter_map(|entry| self.runbook_step(&entry.step))
+            .any(|model| model.action_kinds().any(|kind| kind.facts().hides_service))
+    }
+
+    /// True if a later step starts services. Its result may be lost after a crash, although the services run.
+    fn has_later_start(&self, stop: &StepId) -> bool {
+        self.steps_with_models()
+            .skip_while(|(step, _)| step.id != *stop)
+            .skip(1)
+            .any(|(step, model)| {
+                step.rows.iter().any(|row| row.next_action > 0) && model.starts_service()
+            })
+    }
+
+    /// When this session had stopped a service on each host: pairs of start and end in milliseconds UTC.
+    pub(crate) fn own_stops(&self) -> BTreeMap<HostName, Value> {
+        let mut stops: BTreeMap<HostName, Vec<(i64, i64)>> = BTreeMap::new();
+        for stop in self
+            .service_changes
+            .iter()
+            .filter(|change| !change.is_start)
+        {
+            stops
+                .entry(stop.host.clone())
+                .or_default()
+                .push((stop.started_at.utc_ms, stop.finished_at.utc_ms));
+        }
+        stops
+            .into_iter()
+            .map(|(host, times)| (host, json!(times)))
+            .collect()
+    }
+
+    /// Marks that a step has to start or stop its services again.
+    pub(crate) fn mark_service_changes_for_repeat(&mut self, step: &StepId, hosts: &[HostName]) {
+        for change in Arc::make_mut(&mut self.service_changes) {
+            if &change.step == step && (hosts.is_empty() || hosts.contains(&change.host)) {
+                change.must_repeat = true;
+            }
+        }
+    }
+}

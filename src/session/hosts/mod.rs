@@ -1,0 +1,7 @@
+//! Hosts that are silent, excluded, back, or newly described.
+
+pub mod excluded_hosts;
+pub mod inventory_change;
+pub mod returned_hosts;
+pub mod shared_hosts;
+pub mod silent_hosts;

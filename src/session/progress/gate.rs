@@ -1,0 +1,70 @@
+//! Decides whether a check has passed, and says why not.
+
+use crate::{Finding, GateState, Stamp};
+use runbook::model::Gate;
+use text::words::duration;
+
+/// Longest time for a check, unless the runbook allows more, in milliseconds.
+pub(crate) const CHECK_TIMEOUT_MS: u64 = 15_000;
+
+/// The state of a check at one moment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GateView {
+    /// True if it has passed, or counts as passed.
+    pub has_passed: bool,
+    /// True if it has not passed within the time that the runbook allows.
+    pub overdue: bool,
+    /// Why it has passed or not.
+    pub reason: String,
+}
+
+/// The state of a check. `since` is when the checks of this host started.
+pub fn gate_view(gate: &Gate, gate_state: &GateState, since: Stamp, now: Stamp) -> GateView {
+    let (has_passed, reason) = evaluate_gate(gate, gate_state, now);
+    // However short the limit is, the first check gets the time that it may take.
+    let limit_ms = match gate_state.observation {
+        Some(_) => gate.within_ms,
+        None => gate.within_ms.max(CHECK_TIMEOUT_MS),
+    };
+    GateView {
+        has_passed,
+        overdue: !has_passed && now.since(since) > limit_ms,
+        reason,
+    }
+}
+
+fn evaluate_gate(gate: &Gate, gate_state: &GateState, now: Stamp) -> (bool, String) {
+    if let Some(why) = &gate_state.rendered.not_needed {
+        return (true, format!("not needed: {why}"));
+    }
+    if let Some(reason) = &gate_state.override_reason {
+        return (true, format!("overridden: {reason}"));
+    }
+    let Some(observation) = &gate_state.observation else {
+        return (false, "not checked yet".to_owned());
+    };
+    let (text, age, stable) = (
+        &observation.message,
+        now.since(observation.checked_at),
+        observation.checked_at.since(observation.since),
+    );
+    match observation.finding {
+        Finding::Unknown => (false, format!("unknown: {text}")),
+        Finding::Fails => (false, text.clone()),
+        Finding::Holds if age > gate.valid_for_ms => {
+            let age = duration(age);
+            (
+                false,
+                format!("{text}, but that was {age} ago: checking again"),
+            )
+        }
+        Finding::Holds if stable < gate.stable_for_ms => {
+            let (stable, needed) = (duration(stable), duration(gate.stable_for_ms));
+            (
+                false,
+                format!("{text}; unchanged for {stable}, needs {needed}"),
+            )
+        }
+        Finding::Holds => (true, text.clone()),
+    }
+}

@@ -1,0 +1,9 @@
+//! How far each step is, and whether its result still counts.
+
+pub mod dependencies;
+pub mod gate;
+pub mod outdated;
+pub mod output;
+pub mod recovered_results;
+pub mod step_status;
+pub mod step_times;

@@ -1,0 +1,9 @@
+//! The values in texts and conditions, also as a prediction sees them.
+
+pub mod context;
+pub mod foresight;
+pub mod later_actions;
+pub mod missing_values;
+pub mod prediction;
+pub mod shared_outputs;
+pub mod time_factor;
