@@ -6,15 +6,14 @@
 
 use std::time::Duration;
 
-use super::{
+use crate::{
+    content::{
+        model::{self, PageItem},
+        pending_decision::ConfirmationTracker,
+    },
     dialog::{Dialog, DialogKind},
-    handlers::UiRequest,
-    keymap::KeyContext,
-    model::{self, PageItem},
-    mouse::ClickTarget,
-    pending_decision::ConfirmationTracker,
-    secret::SecretQueue,
-    table_viewer::TableViewer,
+    flows::table_viewer::TableViewer,
+    keys::{handlers::UiRequest, keymap::KeyContext, mouse::ClickTarget, secret::SecretQueue},
 };
 use ratatui::layout::Rect;
 use runbook::model::{HostName, InputId, Step, StepId};

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 
 use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
-    compose::{JoinDisplay, only_if, unique},
-    doc::Doc,
-    editor::Editor,
-    handlers::Situation,
-    model,
+    content::model,
+    drawing::{
+        compose::{JoinDisplay, only_if, unique},
+        doc::Doc,
+        theme::TextRole,
+    },
+    keys::{editor::Editor, handlers::Situation},
     report::{self, status::Losses},
-    theme::TextRole,
     ui_state::UiState,
     view::Scene,
 };
@@ -181,7 +182,9 @@ fn describe_undo(state: &State) -> String {
         .filter(|entry| !entry.is_partial && !state.was_tried_again(entry))
         .collect();
     if changed.is_empty() {
-        return if state.irreversible_changes().is_empty() && !crate::model::has_followed_text(state) {
+        return if state.irreversible_changes().is_empty()
+            && !crate::content::model::has_followed_text(state)
+        {
             "nothing: no change is left on the cluster"
         } else {
             "nothing that Firstlight can undo"

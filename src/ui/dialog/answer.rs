@@ -2,8 +2,11 @@
 
 use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, model, secret, theme::TextRole,
-    ui_state::UiState, view::Scene,
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{editor::Editor, handlers::Situation, secret},
+    ui_state::UiState,
+    view::Scene,
 };
 use runbook::model::InputId;
 use session::{Command, GivenAnswer, RenderContext};

@@ -2,7 +2,11 @@
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    doc::Doc, handlers::Situation, messages, theme::TextRole, ui_state::UiState, view::Scene,
+    content::messages,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::handlers::Situation,
+    ui_state::UiState,
+    view::Scene,
 };
 use session::Command;
 

@@ -1,7 +1,7 @@
 //! Shows the status of the session, to paste into a chat.
 
 use super::{DialogContent, DialogOptions};
-use crate::{doc::Doc, handlers::Situation, report, view::Scene};
+use crate::{drawing::doc::Doc, keys::handlers::Situation, report, view::Scene};
 
 #[derive(Clone)]
 pub struct Brief(pub String);

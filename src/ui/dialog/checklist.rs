@@ -2,13 +2,15 @@
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    checklist::{Item, sections},
-    compose::only_if,
-    doc::Doc,
-    handlers::{self, Situation},
-    keymap::KeyContext,
-    model::PageItem,
-    theme::TextRole,
+    content::{
+        checklist::{Item, sections},
+        model::PageItem,
+    },
+    drawing::{compose::only_if, doc::Doc, theme::TextRole},
+    keys::{
+        handlers::{self, Situation},
+        keymap::KeyContext,
+    },
     ui_state::UiState,
     view::{Scene, item_mark},
 };

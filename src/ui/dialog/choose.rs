@@ -2,16 +2,19 @@
 
 use super::{DialogContent, DialogHeight, DialogOptions, PassCheck, ReasonFor, ask_reason};
 use crate::{
-    compose::{JoinDisplay, non_empty, only_if, prefixed},
-    correction,
-    doc::Doc,
-    evidence_files::{self, SavedFile},
-    handlers::Situation,
-    keymap::KeyContext,
-    messages,
-    model::{self, PageItem},
-    pending_decision, pick_list, secret, step_keys, table_viewer,
-    theme::TextRole,
+    content::{
+        evidence_files::{self, SavedFile},
+        messages,
+        model::{self, PageItem},
+        pending_decision, pick_list,
+    },
+    drawing::{
+        compose::{JoinDisplay, non_empty, only_if, prefixed},
+        doc::Doc,
+        theme::TextRole,
+    },
+    flows::{correction, table_viewer},
+    keys::{handlers::Situation, keymap::KeyContext, secret, step_keys},
     ui_state::UiState,
     view::Scene,
 };

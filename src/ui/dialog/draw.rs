@@ -8,10 +8,12 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{Dialog, DialogHeight, choose::DETAILS_MAX};
 use crate::{
-    canvas::{Canvas, split_bottom, text_width},
-    doc::{Doc, scroll_to},
-    editor::Editor,
-    theme::TextRole,
+    drawing::{
+        canvas::{Canvas, split_bottom, text_width},
+        doc::{Doc, scroll_to},
+        theme::TextRole,
+    },
+    keys::editor::Editor,
     view::Scene,
 };
 

@@ -1,7 +1,11 @@
 //! Shows which results of earlier steps have changed.
 
 use super::{DialogContent, DialogOptions};
-use crate::{compose::grouped, doc::Doc, model, theme::TextRole, view::Scene};
+use crate::{
+    content::model,
+    drawing::{compose::grouped, doc::Doc, theme::TextRole},
+    view::Scene,
+};
 use session::Finding;
 
 #[derive(Clone)]

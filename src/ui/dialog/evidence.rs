@@ -2,9 +2,8 @@
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    doc::Doc,
-    model::{self, PageItem, ago},
-    theme::TextRole,
+    content::model::{self, PageItem, ago},
+    drawing::{doc::Doc, theme::TextRole},
     view::{Scene, row_text, write_decision_table},
 };
 use runbook::output::Output as _;

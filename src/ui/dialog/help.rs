@@ -2,13 +2,14 @@
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    available_keys::is_available,
-    doc::Doc,
-    handlers::Situation,
-    keymap::{self, Binding, HelpSection, Intent},
-    model::PageItem,
-    selection::selected_item,
-    theme::TextRole,
+    content::model::PageItem,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{
+        available_keys::is_available,
+        handlers::Situation,
+        keymap::{self, Binding, HelpSection, Intent},
+        selection::selected_item,
+    },
     ui_state::UiState,
     view::Scene,
 };

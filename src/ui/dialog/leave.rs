@@ -2,12 +2,12 @@
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    doc::Doc,
-    handlers::{self, Situation},
-    keymap::KeyContext,
-    messages,
-    model::PageItem,
-    theme::TextRole,
+    content::{messages, model::PageItem},
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{
+        handlers::{self, Situation},
+        keymap::KeyContext,
+    },
     ui_state::UiState,
     view::Scene,
 };

@@ -2,11 +2,9 @@
 
 use super::{DialogContent, DialogOptions, ReasonFor, ask_reason};
 use crate::{
-    compose::JoinDisplay,
-    doc::Doc,
-    handlers::Situation,
-    model,
-    theme::TextRole,
+    content::model,
+    drawing::{compose::JoinDisplay, doc::Doc, theme::TextRole},
+    keys::handlers::Situation,
     ui_state::UiState,
     view::{Scene, write_manual_commands},
 };
@@ -33,7 +31,7 @@ impl Manual {
 
     /// The block that `y` copies next, with its number.
     fn next_code(&self, state: &State) -> Option<(usize, String)> {
-        let blocks = crate::instructions::code_blocks(
+        let blocks = crate::flows::instructions::code_blocks(
             state,
             state.runbook_step(&self.step)?,
             self.host.as_ref(),

@@ -30,15 +30,16 @@ mod take_rows;
 
 use std::time::Duration;
 
-use super::{
-    doc::Doc,
-    editor::Editor,
-    handlers::{KeyPress, Situation},
-    key::KeyCombo,
-    keymap::{Intent, KeyContext},
-    messages,
-    model::PageItem,
-    mouse::ClickTarget,
+use crate::{
+    content::{messages, model::PageItem},
+    drawing::doc::Doc,
+    keys::{
+        editor::Editor,
+        handlers::{KeyPress, Situation},
+        key::KeyCombo,
+        keymap::{Intent, KeyContext},
+        mouse::ClickTarget,
+    },
     ui_state::UiState,
     view::Scene,
 };

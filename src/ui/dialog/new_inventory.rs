@@ -3,9 +3,8 @@
 
 use super::{DialogContent, DialogHeight, DialogKind, DialogOptions};
 use crate::{
-    doc::Doc,
-    handlers::{self, Situation, UiRequest},
-    theme::TextRole,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::handlers::{self, Situation, UiRequest},
     ui_state::UiState,
     view::Scene,
 };

@@ -1,7 +1,12 @@
 //! Asks whether to run the action that a waiting step offers.
 
 use super::{DialogContent, DialogOptions};
-use crate::{doc::Doc, handlers::Situation, theme::TextRole, ui_state::UiState, view::Scene};
+use crate::{
+    drawing::{doc::Doc, theme::TextRole},
+    keys::handlers::Situation,
+    ui_state::UiState,
+    view::Scene,
+};
 use runbook::{model::StepId, plan};
 use session::{Command, State};
 

@@ -2,12 +2,13 @@
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    compose::{JoinDisplay, non_empty},
-    doc::Doc,
-    handlers::Situation,
-    keymap::KeyContext,
-    model::PageItem,
-    theme::{TextRole, Theme},
+    content::model::PageItem,
+    drawing::{
+        compose::{JoinDisplay, non_empty},
+        doc::Doc,
+        theme::{TextRole, Theme},
+    },
+    keys::{handlers::Situation, keymap::KeyContext},
     ui_state::UiState,
     view::Scene,
 };

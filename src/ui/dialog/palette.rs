@@ -2,15 +2,15 @@
 
 use super::{DialogContent, DialogFooter, DialogHeight, DialogOptions};
 use crate::{
-    available_keys::is_available,
-    doc::Doc,
-    editor::Editor,
-    handlers::{self, Situation},
-    keymap::{self, Binding},
-    messages,
-    model::PageItem,
-    selection,
-    theme::TextRole,
+    content::{messages, model::PageItem},
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{
+        available_keys::is_available,
+        editor::Editor,
+        handlers::{self, Situation},
+        keymap::{self, Binding},
+        selection,
+    },
     ui_state::{UiState, page_context},
     view::Scene,
 };

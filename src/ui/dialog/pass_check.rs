@@ -2,7 +2,9 @@
 
 use super::{DialogContent, DialogFooter, DialogOptions, check_command};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, step_keys, theme::TextRole, ui_state::UiState,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{editor::Editor, handlers::Situation, step_keys},
+    ui_state::UiState,
     view::Scene,
 };
 use runbook::model::StepId;

@@ -2,7 +2,11 @@
 
 use super::{DialogContent, DialogKind, DialogOptions};
 use crate::{
-    doc::Doc, handlers::UiRequest, model, theme::TextRole, ui_state::UiState, view::Scene,
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::handlers::UiRequest,
+    ui_state::UiState,
+    view::Scene,
 };
 use runbook::model::StepId;
 use session::State;

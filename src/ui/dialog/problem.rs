@@ -9,13 +9,16 @@ use super::{
     propose_reason,
 };
 use crate::{
-    doc::Doc,
-    handlers::{self, KeyPress, Situation},
-    keymap::KeyContext,
-    model::{self, PageItem},
-    pending_decision::pending_decision,
-    secret, step_keys,
-    theme::TextRole,
+    content::{
+        model::{self, PageItem},
+        pending_decision::pending_decision,
+    },
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{
+        handlers::{self, KeyPress, Situation},
+        keymap::KeyContext,
+        secret, step_keys,
+    },
     ui_state::UiState,
     view::Scene,
 };

@@ -2,7 +2,10 @@
 
 use super::{DialogContent, DialogFooter, DialogOptions, check_command};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, model, theme::TextRole, ui_state::UiState,
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{editor::Editor, handlers::Situation},
+    ui_state::UiState,
     view::Scene,
 };
 use runbook::{

@@ -2,12 +2,9 @@
 
 use super::{DialogContent, DialogFooter, DialogHeight, DialogOptions};
 use crate::{
-    doc::Doc,
-    editor::Editor,
-    handlers::Situation,
-    keymap::KeyContext,
-    model, step_keys,
-    theme::TextRole,
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{editor::Editor, handlers::Situation, keymap::KeyContext, step_keys},
     ui_state::UiState,
     view::{Scene, write_confirmation},
 };

@@ -2,8 +2,10 @@
 
 use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
-    doc::Doc, editor::Editor, handlers::Situation, keymap::Intent, output_search, theme::TextRole,
-    ui_state::UiState, view::Scene,
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{editor::Editor, handlers::Situation, keymap::Intent, output_search},
+    ui_state::UiState,
+    view::Scene,
 };
 
 #[derive(Clone, Default)]

@@ -2,13 +2,13 @@
 
 use super::{DialogContent, DialogOptions, check_command};
 use crate::{
-    compose::{JoinDisplay, unique},
-    doc::Doc,
-    handlers::Situation,
-    keymap::KeyContext,
-    model::PageItem,
-    step_keys,
-    theme::TextRole,
+    content::model::PageItem,
+    drawing::{
+        compose::{JoinDisplay, unique},
+        doc::Doc,
+        theme::TextRole,
+    },
+    keys::{handlers::Situation, keymap::KeyContext, step_keys},
     ui_state::UiState,
     view::Scene,
 };

@@ -4,7 +4,11 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{DialogContent, DialogOptions};
 use crate::{
-    correction, doc::Doc, handlers::Situation, model, theme::TextRole, ui_state::UiState,
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+    flows::correction,
+    keys::handlers::Situation,
+    ui_state::UiState,
     view::Scene,
 };
 use runbook::model::InputId;

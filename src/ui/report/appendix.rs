@@ -7,7 +7,7 @@ use super::{
     page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::{finding_word, status_word},
 };
-use crate::compose::{grouped, non_empty, only_if, prefixed};
+use crate::drawing::compose::{grouped, non_empty, only_if, prefixed};
 use session::Finding;
 use text::words::duration;
 

@@ -12,8 +12,8 @@ use super::{
     unknowns::list_unknowns,
 };
 use crate::{
-    compose::{JoinDisplay, only_if, prefixed},
-    model::{self, DONE, duration_in_seconds, ms_between, steps},
+    content::model::{self, DONE, duration_in_seconds, ms_between, steps},
+    drawing::compose::{JoinDisplay, only_if, prefixed},
 };
 use runbook::output::Output as _;
 use runbook::{
@@ -331,7 +331,7 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
             }
         }
         for (how, hosts) in
-            crate::compose::grouped(by_host.into_iter().map(|(host, how)| (how, host)))
+            crate::drawing::compose::grouped(by_host.into_iter().map(|(host, how)| (how, host)))
         {
             parts.push(format!(
                 "{} {how} on {}",
@@ -534,7 +534,8 @@ fn describe_risks(
                 ));
             }
         } else if state.end_reason().is_none()
-            && let Some(headline) = crate::compose::non_empty(&predicted.loss.say(Topic::Headline))
+            && let Some(headline) =
+                crate::drawing::compose::non_empty(&predicted.loss.say(Topic::Headline))
         {
             let headline = headline.trim_end_matches('.');
             risks.push(match state.pending_point_of_no_return() {

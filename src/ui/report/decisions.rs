@@ -5,8 +5,8 @@ use super::{
     sentence::{question_title, title},
 };
 use crate::{
-    compose::{JoinDisplay, non_empty},
-    model::{self, on_host},
+    content::model::{self, on_host},
+    drawing::compose::{JoinDisplay, non_empty},
 };
 use engine::journal::JournalRecord;
 use runbook::{

@@ -13,7 +13,7 @@ use super::{
     sentence::finding_word,
     status::{Leftovers, STILL_CHANGED},
 };
-use crate::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique};
+use crate::drawing::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique};
 use runbook::{Mode, kind::loss::Topic};
 use session::{Availability, Finding};
 use text::words::{capitalized, clock_difference_ms, duration, utc_time};

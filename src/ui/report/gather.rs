@@ -20,8 +20,8 @@ use super::{
     status::StatusReport,
 };
 use crate::{
-    compose::only_if,
-    model::{ms_between, on_host},
+    content::model::{ms_between, on_host},
+    drawing::compose::only_if,
 };
 use engine::journal::JournalRecord;
 use runbook::{

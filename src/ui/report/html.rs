@@ -6,7 +6,7 @@ use super::{
     markup::escaped,
     page::{ReportBlock, ReportLine, ReportPage, ReportSpan, TimelineItem, Tone},
 };
-use crate::compose::{JoinDisplay, only_if};
+use crate::drawing::compose::{JoinDisplay, only_if};
 use text::clean;
 
 /// The style for screens, phones and paper.

@@ -1,6 +1,6 @@
 //! Escapes texts for Markdown and HTML, so that texts by people and hosts never become markup.
 
-use crate::compose::only_if;
+use crate::drawing::compose::only_if;
 use text::clean;
 
 /// A text inside a line of Markdown.

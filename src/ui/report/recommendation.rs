@@ -1,6 +1,6 @@
 //! Recommends the next commands to type if the cluster is down after a session.
 
-use crate::{compose::only_if, model::is_done};
+use crate::{content::model::is_done, drawing::compose::only_if};
 use runbook::{
     model::{Step, Target},
     shipped::RUNBOOKS,

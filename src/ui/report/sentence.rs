@@ -1,8 +1,8 @@
 //! Describes each event in a sentence, for the report's timeline and for the line mode.
 
 use crate::{
-    compose::{only_if, prefixed},
-    model,
+    content::model,
+    drawing::compose::{only_if, prefixed},
 };
 use runbook::{
     model::{HostName, InputId, StepId},

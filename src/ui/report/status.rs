@@ -12,8 +12,8 @@ use super::{
     sentence::title,
 };
 use crate::{
-    compose::{JoinDisplay, non_empty, only_if, prefixed, unique},
-    model,
+    content::model,
+    drawing::compose::{JoinDisplay, non_empty, only_if, prefixed, unique},
 };
 use runbook::{
     kind::{

@@ -1,7 +1,7 @@
 //! Lists what is unknown at this moment. A later check of any step removes an entry.
 
 use super::sentence::title;
-use crate::model;
+use crate::content::model;
 use runbook::{
     kind::Kind,
     model::{HostName, LOCAL, Step, Target},

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::fixture::{Fixture, opened};
-use crate::{correctable_step_of_input, corrections, handlers::UiRequest, messages};
+use crate::{content::messages, correctable_step_of_input, corrections, keys::handlers::UiRequest};
 use engine::WriteAccess;
 use runbook::Mode;
 use session::{Outcome, RecordedAnswer, Report, SessionLifecycle, State, StepStatus};
@@ -204,7 +204,7 @@ fn a_resume_resets_the_waiting_time() {
     let mut fixture = working();
     let waited = |fixture: &Fixture| {
         let step = fixture.state.current_step().unwrap();
-        let since = crate::model::waiting_since(&fixture.state, step).unwrap();
+        let since = crate::content::model::waiting_since(&fixture.state, step).unwrap();
         fixture.now.since(since)
     };
     assert!(waited(&fixture) >= 12_000);
@@ -426,7 +426,7 @@ fn an_early_end_puts_no_condition_on_a_step_that_always_runs() {
     let state = State::open(opened, Fixture::recovery().now)
         .unwrap_or_else(|problems| panic!("{problems}"));
     assert_eq!(
-        crate::pending_decision::covered_step_titles(&state, &"stop".into()),
+        crate::content::pending_decision::covered_step_titles(&state, &"stop".into()),
         [
             "Copy the log (only if the plan needs it)",
             "Start the schedulers"

@@ -5,13 +5,15 @@ use std::{sync::Arc, time::Duration};
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use ratatui::{buffer::Buffer, layout::Rect};
 
-pub(crate) use crate::scripted::text_of;
+pub(crate) use crate::runtime::scripted::text_of;
 use crate::{
     dialog::Preview,
-    handlers::{self, KeyPress, Situation, UiRequest},
-    mouse,
-    table_viewer::{self, LoadedTable},
-    theme::{Colours, SymbolSet, Theme},
+    drawing::theme::{Colours, SymbolSet, Theme},
+    flows::table_viewer::{self, LoadedTable},
+    keys::{
+        handlers::{self, KeyPress, Situation, UiRequest},
+        mouse,
+    },
     ui_state::{FrameLayout, UiState},
     view::{Scene, StaticInfo, draw},
 };
@@ -291,7 +293,7 @@ impl Fixture {
         self.clock += Duration::from_millis(50);
         let at = self.clock;
         self.ui.record_frame(facts, at);
-        if self.with_ui(crate::phrase_field::follow) {
+        if self.with_ui(crate::keys::phrase_field::follow) {
             self.frame()
         } else {
             buffer

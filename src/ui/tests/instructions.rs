@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 use proptest::{prelude::*, sample::select};
 
 use super::fixture::{Fixture, opened};
-use crate::handlers::UiRequest;
+use crate::keys::handlers::UiRequest;
 use runbook::{Mode, markdown::runbook_from_page};
 use session::{Command, SessionStart, State};
 

@@ -6,11 +6,13 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::{fixture::Fixture, screens::blocked};
 use crate::{
+    content::messages,
     dialog::{DialogKind, ReasonFor},
-    exclusion,
-    handlers::{self, UiRequest},
-    keymap::{self, KeyContext},
-    messages,
+    flows::exclusion,
+    keys::{
+        handlers::{self, UiRequest},
+        keymap::{self, KeyContext},
+    },
 };
 use session::{Command, Event, Outcome, Report, SessionLifecycle, StepStatus, UndoStatus};
 

@@ -6,7 +6,7 @@ use super::{
     decisions::{choice, plan},
     fixture::Fixture,
 };
-use crate::{dialog::DialogKind, window_title::title};
+use crate::{dialog::DialogKind, runtime::window_title::title};
 use session::{RecordedAnswer, SessionLifecycle};
 
 #[test]

@@ -15,7 +15,7 @@ use async_trait::async_trait;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
 use super::fixture::{backups, opened};
-use crate::{TuiExit, TuiOptions, messages::NOT_DRAWN, run, wakeup_channel};
+use crate::{TuiExit, TuiOptions, content::messages::NOT_DRAWN, run, wakeup_channel};
 use engine::journal::{Journal, JournalHead, MemoryDisk};
 use engine::{Engine, Executor, system_clock};
 use runbook::Mode;

@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 
 use super::fixture::{Fixture, opened};
-use crate::{handlers::UiRequest, messages};
+use crate::{content::messages, keys::handlers::UiRequest};
 use runbook::{Mode, model::InputId};
 use session::{Command, Outcome, State};
 

@@ -6,7 +6,7 @@ use crossterm::event::KeyCode;
 use serde_json::{Value, json};
 
 use super::fixture::{Fixture, opened};
-use crate::messages;
+use crate::content::messages;
 use engine::{LeaderDisplay, LeaderPhase};
 use runbook::{Mode, model::LOCAL};
 use session::{

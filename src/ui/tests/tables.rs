@@ -4,12 +4,10 @@ use crossterm::event::KeyCode;
 
 use super::fixture::{BARE, Fixture, staged, text_of};
 use crate::{
+    content::{messages, model::PageItem},
     dialog::{DialogKind, TakeRows},
-    handlers::UiRequest,
-    keymap::KeyContext,
-    messages,
-    model::PageItem,
-    table_viewer::{self, KEYS_MAX, LoadedTable},
+    flows::table_viewer::{self, KEYS_MAX, LoadedTable},
+    keys::{handlers::UiRequest, keymap::KeyContext},
 };
 use session::{Command, GivenAnswer, RecordedAnswer};
 use text::table::{Column, Table, TableBrowser};

@@ -4,11 +4,12 @@ use crossterm::event::KeyCode;
 
 use super::fixture::Fixture;
 use crate::{
-    doc::scroll_to,
-    editor::Editor,
-    key::KeyCombo,
+    drawing::{
+        doc::scroll_to,
+        theme::{Colours, SymbolSet, Theme},
+    },
+    keys::{editor::Editor, key::KeyCombo},
     snapshot_svg,
-    theme::{Colours, SymbolSet, Theme},
 };
 
 const FINE: Theme = Theme {

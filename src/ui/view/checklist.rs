@@ -5,11 +5,13 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::Scene;
 use crate::{
-    canvas::{Canvas, last_columns, right_of},
-    checklist::{Item, sections},
-    doc::centred_start,
-    mouse::ClickTarget,
-    theme::{TextRole, Theme},
+    content::checklist::{Item, sections},
+    drawing::{
+        canvas::{Canvas, last_columns, right_of},
+        doc::centred_start,
+        theme::{TextRole, Theme},
+    },
+    keys::mouse::ClickTarget,
 };
 use session::StepDisplayStatus;
 use text::words::clock;

@@ -1,6 +1,6 @@
 //! The debrief of a drill.
 
-use crate::{doc::Doc, theme::TextRole};
+use crate::drawing::{doc::Doc, theme::TextRole};
 
 /// A paragraph after its label. An empty one is a gap.
 #[derive(Debug, Clone)]

@@ -6,13 +6,17 @@ use super::{
     step_page,
 };
 use crate::{
-    compose::{max_chars, only_if},
-    correction,
-    doc::Doc,
-    model::{self, PageItem},
-    pending_decision::{self, PendingDecision},
-    pick_list,
-    theme::TextRole,
+    content::{
+        model::{self, PageItem},
+        pending_decision::{self, PendingDecision},
+        pick_list,
+    },
+    drawing::{
+        compose::{max_chars, only_if},
+        doc::Doc,
+        theme::TextRole,
+    },
+    flows::correction,
 };
 use runbook::model::{Confirm, Danger, DecisionScreen, InputKind, LOCAL, StepId};
 use session::{RenderContext, State, StepState};

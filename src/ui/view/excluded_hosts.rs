@@ -1,6 +1,6 @@
 //! Shows the repairs for excluded hosts, and which of these hosts are back.
 
-use crate::{doc::Doc, theme::TextRole};
+use crate::drawing::{doc::Doc, theme::TextRole};
 use session::State;
 
 /// Adds the work on the hosts that answer again, or on those that do not. Returns whether there is any.

@@ -7,10 +7,12 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::Scene;
 use crate::{
-    canvas::{Canvas, GAP, right_of},
-    compose::{JoinDisplay, only_if},
-    model,
-    theme::TextRole,
+    content::model,
+    drawing::{
+        canvas::{Canvas, GAP, right_of},
+        compose::{JoinDisplay, only_if},
+        theme::TextRole,
+    },
 };
 use runbook::{
     inventory::scalar_text,

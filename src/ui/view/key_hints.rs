@@ -5,15 +5,19 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{Scene, screen::PageKind};
 use crate::{
-    available_keys::is_available,
-    canvas::{Canvas, GAP, right_of},
+    content::{model::PageItem, pending_decision},
     dialog::{Dialog, DialogKind, DialogOptions},
-    exclusion,
-    keymap::{self, Binding, Intent, KeyContext},
-    model::PageItem,
-    mouse::ClickTarget,
-    pending_decision, step_keys,
-    theme::TextRole,
+    drawing::{
+        canvas::{Canvas, GAP, right_of},
+        theme::TextRole,
+    },
+    flows::exclusion,
+    keys::{
+        available_keys::is_available,
+        keymap::{self, Binding, Intent, KeyContext},
+        mouse::ClickTarget,
+        step_keys,
+    },
 };
 
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
@@ -22,7 +26,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         context: scene.ui.key_context(scene.state()),
         selected: scene.selected(),
         has_unread: canvas.layout.read_step.is_none()
-            && crate::instructions::has_unread(scene.state(), scene.ui),
+            && crate::flows::instructions::has_unread(scene.state(), scene.ui),
         dialog_options: scene
             .ui
             .dialog

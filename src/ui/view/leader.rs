@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::Scene;
-use crate::{
+use crate::drawing::{
     canvas::{Canvas, GAP, last_columns},
     compose::only_if,
     theme::TextRole,

@@ -2,14 +2,17 @@
 
 use super::{Scene, StaticInfo};
 use crate::{
-    compose::{JoinDisplay, non_empty, only_if, prefixed},
+    content::{
+        evidence_files, messages,
+        model::{self, PageItem},
+    },
     dialog,
-    doc::Doc,
-    evidence_files,
-    handlers::Situation,
-    messages,
-    model::{self, PageItem},
-    theme::Theme,
+    drawing::{
+        compose::{JoinDisplay, non_empty, only_if, prefixed},
+        doc::Doc,
+        theme::Theme,
+    },
+    keys::handlers::Situation,
     ui_state::UiState,
 };
 use engine::{LeaderDisplay, LeaderPhase, WriteAccess};

@@ -3,11 +3,13 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
-    canvas::{GAP, width_with_gaps},
-    compose::JoinDisplay,
-    doc::Doc,
-    model::PageItem,
-    theme::TextRole,
+    content::model::PageItem,
+    drawing::{
+        canvas::{GAP, width_with_gaps},
+        compose::JoinDisplay,
+        doc::Doc,
+        theme::TextRole,
+    },
 };
 use runbook::markdown::{Block, Span, SpanKind, parse, plain_text};
 

@@ -1,6 +1,10 @@
 //! What a person can do while the current step waits.
 
-use crate::{dialog::owner_messages, doc::Doc, model, theme::TextRole};
+use crate::{
+    content::model,
+    dialog::owner_messages,
+    drawing::{doc::Doc, theme::TextRole},
+};
 use session::{Finding, RenderContext, State};
 
 /// `key` writes a key as the front end takes it.

@@ -3,11 +3,15 @@
 
 use super::{Scene, screen::PageKind};
 use crate::{
-    compose::{JoinDisplay, grouped},
-    doc::Doc,
-    messages,
-    model::{self, HostProgress, NAMED_HOSTS_MAX, PageItem},
-    theme::TextRole,
+    content::{
+        messages,
+        model::{self, HostProgress, NAMED_HOSTS_MAX, PageItem},
+    },
+    drawing::{
+        compose::{JoinDisplay, grouped},
+        doc::Doc,
+        theme::TextRole,
+    },
 };
 use engine::WriteAccess;
 use runbook::model::{Danger, HostName, Step, StepId};
@@ -265,7 +269,7 @@ fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: 
 fn write_next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     let (state, now) = (scene.state(), scene.situation.now);
     // On a selected question, Enter answers it.
-    let key = if crate::step_keys::enter_runs_step(scene.situation, scene.ui) {
+    let key = if crate::keys::step_keys::enter_runs_step(scene.situation, scene.ui) {
         "Enter"
     } else {
         "r"

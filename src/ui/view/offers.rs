@@ -4,11 +4,15 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
-    compose::only_if,
-    doc::{Doc, centred_start},
-    pending_decision::{self, Offer},
-    pick_list,
-    theme::TextRole,
+    content::{
+        pending_decision::{self, Offer},
+        pick_list,
+    },
+    drawing::{
+        compose::only_if,
+        doc::{Doc, centred_start},
+        theme::TextRole,
+    },
 };
 use runbook::model::{Input, InputKind};
 use session::{RenderContext, State};

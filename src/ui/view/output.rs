@@ -5,7 +5,11 @@ use ratatui::layout::Rect;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::Scene;
-use crate::{canvas::Canvas, output_search, theme::TextRole, ui_state::OutputView};
+use crate::{
+    drawing::{canvas::Canvas, theme::TextRole},
+    keys::output_search,
+    ui_state::OutputView,
+};
 use session::{OutputLineRef, Stream};
 
 /// Longer host names are cut.

@@ -2,11 +2,12 @@
 
 use super::{Scene, step_page};
 use crate::{
-    compose::{JoinDisplay, only_if, prefixed},
-    doc::Doc,
-    messages,
-    model::PageItem,
-    theme::TextRole,
+    content::{messages, model::PageItem},
+    drawing::{
+        compose::{JoinDisplay, only_if, prefixed},
+        doc::Doc,
+        theme::TextRole,
+    },
 };
 use runbook::model::{Danger, SUBSECTION_MARK};
 use session::RenderContext;
@@ -29,7 +30,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             &format!(
                 "{}, with {}",
                 state.inventory().cluster,
-                crate::model::host_list(&hosts)
+                crate::content::model::host_list(&hosts)
             ),
         );
     }

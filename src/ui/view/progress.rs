@@ -1,7 +1,10 @@
 //! The page between two decisions: the running step, the time that is left, and what to do meanwhile.
 
 use super::{Scene, meanwhile};
-use crate::{doc::Doc, model, theme::TextRole};
+use crate::{
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+};
 use engine::LeaderPhase;
 use runbook::model::{Confirm, Step};
 use session::{

@@ -10,14 +10,17 @@ use super::{
     progress, step_page, summary, table, top_line,
 };
 use crate::{
-    canvas::{Canvas, below, right_of, split_bottom, split_top, text_width},
+    content::{
+        model::PageItem,
+        pending_decision::{self, PendingDecision},
+    },
     dialog::{self, DialogFooter, DialogKind},
-    doc::{Doc, scroll_to},
-    handlers::Situation,
-    model::PageItem,
-    pending_decision::{self, PendingDecision},
-    selection,
-    theme::Theme,
+    drawing::{
+        canvas::{Canvas, below, right_of, split_bottom, split_top, text_width},
+        doc::{Doc, scroll_to},
+        theme::Theme,
+    },
+    keys::{handlers::Situation, selection},
     ui_state::{FrameLayout, PLAN_QUESTION, UiState},
 };
 use runbook::model::Step;
@@ -343,7 +346,7 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
     }
     let visible = scroll..scroll + height;
     if doc.last_warning >= Some(visible.end)
-        && crate::instructions::has_unread(scene.state(), scene.ui)
+        && crate::flows::instructions::has_unread(scene.state(), scene.ui)
     {
         let text = format!(
             "{:1$}",
@@ -352,7 +355,7 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
         );
         canvas.write(
             split_bottom(notices_area, 1).1,
-            crate::theme::TextRole::Bad,
+            crate::drawing::theme::TextRole::Bad,
             &text,
         );
     }

@@ -2,12 +2,16 @@
 
 use super::Scene;
 use crate::{
-    compose::{max_chars, only_if, prefixed},
-    doc::Doc,
-    evidence_files, exclusion,
-    go_back::failed_choice,
-    model::{self, NAMED_HOSTS_MAX, PageItem, ago},
-    theme::TextRole,
+    content::{
+        evidence_files,
+        model::{self, NAMED_HOSTS_MAX, PageItem, ago},
+    },
+    drawing::{
+        compose::{max_chars, only_if, prefixed},
+        doc::Doc,
+        theme::TextRole,
+    },
+    flows::{exclusion, go_back::failed_choice},
 };
 use runbook::model::{
     Confirm, Danger, HostName, Input, LOCAL, SUBSECTION_MARK, Step, StepId, UndoPolicy,

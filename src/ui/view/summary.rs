@@ -5,14 +5,16 @@ use std::collections::BTreeSet;
 
 use super::{Scene, excluded_hosts, notices};
 use crate::{
-    compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique},
-    doc::Doc,
-    model::{self, DONE, ms_between},
+    content::model::{self, DONE, ms_between},
+    drawing::{
+        compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique},
+        doc::Doc,
+        theme::TextRole,
+    },
     report::{
         describe_unchecked,
         status::{ClusterStatus, Leftovers, SessionSummary, StatusReport},
     },
-    theme::TextRole,
 };
 use runbook::{kind::loss::Topic, model::Danger};
 use session::{

@@ -5,15 +5,17 @@ use unicode_width::UnicodeWidthStr;
 
 use super::Scene;
 use crate::{
-    canvas::{
-        Canvas, GAP, below, last_columns, right_of, split_bottom, text_width, width_with_gaps,
+    content::messages,
+    drawing::{
+        canvas::{
+            Canvas, GAP, below, last_columns, right_of, split_bottom, text_width, width_with_gaps,
+        },
+        compose::{max_chars, non_empty, only_if},
+        doc::{Doc, scroll_to},
+        theme::{TextRole, Theme},
     },
-    compose::{max_chars, non_empty, only_if},
-    doc::{Doc, scroll_to},
-    messages,
-    mouse::ClickTarget,
-    table_viewer::{LoadState, LoadedTable, TableViewer},
-    theme::{TextRole, Theme},
+    flows::table_viewer::{LoadState, LoadedTable, TableViewer},
+    keys::mouse::ClickTarget,
 };
 use text::{
     table::{ColumnKind, ListEntry, Table, TableBrowser},

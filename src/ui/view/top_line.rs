@@ -5,10 +5,12 @@ use unicode_width::UnicodeWidthStr;
 
 use super::Scene;
 use crate::{
-    canvas::{Canvas, GAP, last_columns, right_of, width_with_gaps},
-    compose::only_if,
-    messages, model,
-    theme::TextRole,
+    content::{messages, model},
+    drawing::{
+        canvas::{Canvas, GAP, last_columns, right_of, width_with_gaps},
+        compose::only_if,
+        theme::TextRole,
+    },
 };
 use runbook::Mode;
 use session::{Countdown, active_countdowns};

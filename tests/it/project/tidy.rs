@@ -270,7 +270,7 @@ fn generic_packages_depend_on_no_system() {
     }
 }
 
-/// `session/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
+/// `session/progress/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
 #[test]
 fn etcd_stays_in_its_folder() {
     let allowed = [
@@ -497,7 +497,7 @@ fn outputs_are_read_as_types() {
         ("drills/debrief.rs", "the inventory"),
         ("drills/watch.rs", "a line of the journal"),
         ("etcd/formats/", "objects of Kubernetes"),
-        ("session/inventory_change.rs", "the inventory"),
+        ("session/hosts/inventory_change.rs", "the inventory"),
     ];
     let looks_up = |source: &Source| {
         let code = source.code();

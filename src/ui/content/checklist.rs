@@ -1,0 +1,196 @@
+//! The checklist of a session: the runbook's outline, with only the items on the path that this session takes.
+
+use std::ops::Range;
+
+use crate::{content::model, drawing::compose::JoinDisplay};
+use runbook::model::{Condition, Danger, Phase, Step, StepId};
+use session::{
+    Availability, CloseReason, RenderContext, Stamp, State, StepDisplayStatus, StepState,
+    StepStatus, display_status,
+};
+
+pub struct Section<'a> {
+    pub title: &'a str,
+    pub items: Vec<Item<'a>>,
+}
+
+pub struct Item<'a> {
+    pub title: &'a str,
+    pub status: StepDisplayStatus,
+    /// The positions of its steps.
+    pub steps: Range<usize>,
+    /// The step that shows it best: the current one, else the first one that was needed.
+    pub step: &'a StepId,
+    pub is_current: bool,
+    pub took_ms: Option<u64>,
+    pub has_no_undo: bool,
+    pub was_overridden: bool,
+}
+
+type Part<'a> = (&'a StepState, (&'a Phase, &'a Step));
+/// The title of an item, the position of its first step, and its condition.
+type Declared<'a> = (&'a str, usize, Option<&'a Condition>);
+
+pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
+    let parts: Vec<Part<'_>> = state
+        .steps
+        .iter()
+        .map(AsRef::as_ref)
+        .zip(state.runbook().steps_with_phases())
+        .collect();
+    let declared = declared_sections(state);
+    let all = declared.iter().flat_map(|(_, items)| items);
+    let mut starts: Vec<usize> = all.clone().map(|(_, start, _)| *start).collect();
+    starts.sort_unstable();
+    let range = |start: usize| {
+        start
+            ..starts
+                .get(starts.partition_point(|other| *other <= start))
+                .copied()
+                .unwrap_or(parts.len())
+    };
+    let own = |start| parts.get(range(start)).unwrap_or_default();
+    let applies =
+        |when: Option<&Condition>| RenderContext::local(state).applies_if_known(when) == Some(true);
+    let ending_branch = all
+        .filter(|(_, start, when)| {
+            when.is_some()
+                && !state.runbook().outline.is_empty()
+                && applies(*when)
+                && own(*start)
+                    .iter()
+                    .any(|(step, (_, model))| model.ends.is_some() && !step.is_closed())
+        })
+        .map(|(_, start, _)| *start)
+        .min();
+    let is_listed = |&&(_, start, when): &&Declared<'_>| {
+        let mut needed = own(start).iter().filter(|(step, _)| was_needed(step));
+        let is_cut_off =
+            state.end_reason().is_some() || ending_branch.is_some_and(|branch| branch < start);
+        needed.any(|(step, (phase, _))| {
+            step.status != StepStatus::Locked || applies(when) && (phase.always || !is_cut_off)
+        })
+    };
+    let listed = declared.iter().map(|(title, items)| Section {
+        title,
+        items: items
+            .iter()
+            .filter(is_listed)
+            .filter_map(|&(title, start, _)| item(state, now, title, range(start), own(start)))
+            .collect(),
+    });
+    // An outline always shows the same phases, also one that a branch leaves out.
+    let has_outline = !state.runbook().outline.is_empty();
+    listed
+        .filter(|section| has_outline || !section.items.is_empty())
+        .collect()
+}
+
+impl Section<'_> {
+    pub fn heading(&self) -> String {
+        format!(
+            "{}{}",
+            self.title,
+            crate::drawing::compose::only_if(self.items.is_empty(), ": left out")
+        )
+    }
+}
+
+fn declared_sections(state: &State) -> Vec<(&str, Vec<Declared<'_>>)> {
+    let runbook = state.runbook();
+    if runbook.outline.is_empty() {
+        let phases = runbook.phases.iter().map(|phase| {
+            let steps = phase.steps.iter().filter_map(|step| {
+                Some((&*step.title, state.position(&step.id)?, step.when.as_ref()))
+            });
+            (&*phase.title, steps.collect())
+        });
+        return phases.collect();
+    }
+    let sections = runbook.outline.iter().map(|section| {
+        let items = section.items.iter().filter_map(|item| {
+            Some((
+                &*item.title,
+                state.position(&item.from)?,
+                item.when.as_ref(),
+            ))
+        });
+        (&*section.title, items.collect())
+    });
+    sections.collect()
+}
+
+/// An abort closes even a step that has begun as not needed.
+fn was_needed(step: &StepState) -> bool {
+    !model::is_not_needed(step) || step.has_acted()
+}
+
+fn item<'a>(
+    state: &State,
+    now: Stamp,
+    title: &'a str,
+    steps: Range<usize>,
+    parts: &[Part<'a>],
+) -> Option<Item<'a>> {
+    let all = parts.iter().map(|(step, _)| *step);
+    let needed = all.clone().filter(|step| was_needed(step));
+    let open = all.clone().find(|step| !step.is_closed());
+    let current =
+        open.filter(|step| step.status != StepStatus::Locked && state.is_current(&step.id));
+    let is_aborted = matches!(
+        state.end_reason(),
+        Some(session::EndReason::Abandoned { .. })
+    );
+    let is_incomplete = all.clone().any(|step| match &step.status {
+        StepStatus::Closed(CloseReason::Skipped { .. }) => true,
+        StepStatus::Closed(CloseReason::NotNeeded { .. }) => is_aborted && step.is_cut_off,
+        _ => false,
+    });
+    let health = parts
+        .iter()
+        .any(|(_, (phase, _))| phase.serves)
+        .then(|| state.cluster_health())
+        .flatten();
+    let status = match (current, health.map(|health| health.availability)) {
+        (Some(step), _) => display_status(state, step, now),
+        _ if open.is_some() => StepDisplayStatus::Locked,
+        (_, Some(Availability::Down)) => StepDisplayStatus::Failed,
+        (_, Some(Availability::Unknown)) => StepDisplayStatus::InDoubt,
+        _ if is_incomplete => StepDisplayStatus::Skipped,
+        _ => StepDisplayStatus::Done,
+    };
+    let took_ms =
+        (open.is_none() || current.is_some()).then(|| state.step_times.sum_ms(steps.clone(), now));
+    Some(Item {
+        title,
+        status,
+        steps,
+        step: &current.or(needed.clone().next())?.id,
+        is_current: current.is_some(),
+        took_ms,
+        has_no_undo: parts
+            .iter()
+            .any(|(_, (_, model))| model.danger == Danger::PointOfNoReturn),
+        was_overridden: state
+            .overrides
+            .iter()
+            .any(|entry| all.clone().any(|step| step.id == entry.step)),
+    })
+}
+
+/// The checklist in words, for line mode.
+pub fn checklist_text(state: &State, now: Stamp) -> String {
+    let theme = crate::Theme::PLAIN_TEXT;
+    let sections = sections(state, now).into_iter().map(|section| {
+        let items = section.items.iter().map(|item| {
+            let no_undo = crate::drawing::compose::only_if(item.has_no_undo, ", no undo");
+            format!(
+                "\n  {}: {}{no_undo}",
+                item.title,
+                theme.condition(item.status).1
+            )
+        });
+        section.heading() + &items.joined("")
+    });
+    theme.clean(&sections.joined("\n"))
+}

@@ -1,0 +1,103 @@
+//! The texts that several parts of the wizard share. Texts of the session, such as the reasons for a block, are shown
+//! unchanged.
+
+use crate::drawing::compose::JoinDisplay;
+use runbook::Mode;
+use session::State;
+
+// Keys that confirm nothing.
+pub const NOT_DRAWN: &str =
+    "that key came before this was on the screen; read it, then press it again";
+pub const MORE_BELOW: &str = "there is more below: PgDn shows it";
+pub const KEY_HELD: &str = "a key that is held down does not confirm";
+pub const NO_PASTE: &str = "type it: a paste does not confirm";
+pub const CHOOSE_AN_ANSWER: &str =
+    "no answer is recommended here: choose one by its number or with the arrows";
+
+// Keys that have nothing to do at this moment.
+pub const NO_MORE_EVIDENCE: &str =
+    "there is no more evidence for this question; m shows the whole step";
+pub const NOTHING_CHANGED: &str = "this session has not changed anything yet";
+pub const NO_NOTES_YET: &str =
+    "you can write notes after the start: on this page, what you type may be a password";
+pub const NOTHING_MARKED: &str = "no row is marked: space marks a row, a marks all rows shown";
+pub const NO_ROW_MATCHES: &str = "no row matches; Esc shows all rows again";
+
+pub fn not_available(label: &str) -> String {
+    format!("{label}: nothing to show or do here")
+}
+
+pub const LEAVING: &str =
+    "Firstlight leaves when the running actions have ended; it starts nothing new";
+/// The first message after a resume.
+pub const RESUMED: &str =
+    "resumed: checking the results of earlier steps; any that changed will be listed";
+
+/// Where a resumed session was, and what has changed since.
+pub fn resumed(state: &State) -> String {
+    let place = crate::content::model::steps(state)
+        .filter(|(step, model)| step.is_done() && !model.may_be_agreed())
+        .last()
+        .map(|(_, model)| format!(" after “{}”", model.title));
+    let is_reopened = state
+        .current_step()
+        .is_some_and(|step| step.reopen_reason.is_some());
+    let since = match state.relevant_drift().next() {
+        _ if is_reopened => ": the cluster has changed since",
+        Some(_) => ": not all earlier results could be confirmed",
+        None if state.relies_on_any_gate() => ": the results of earlier steps are unchanged",
+        None => "",
+    };
+    format!(
+        "resumed{}{since}{}",
+        place.unwrap_or_default(),
+        crate::drawing::compose::prefixed(". ", state.describe_downtime())
+    )
+}
+
+/// The mode, for the top line.
+pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
+    match (practice, mode) {
+        (true, Mode::Recovery) => "PRACTICE",
+        (true, Mode::Training) => "PRACTICE TRAINING",
+        (false, Mode::Recovery) => "RECOVERY",
+        (false, Mode::Training) => "TRAINING",
+    }
+}
+
+/// The mode, for the plan.
+pub fn mode_sentence(mode: Mode, practice: bool) -> &'static str {
+    match (practice, mode) {
+        (true, Mode::Recovery) => "PRACTICE on this machine. No real cluster is touched.",
+        (true, Mode::Training) => {
+            "TRAINING on a practice cluster on this machine. No real cluster is touched."
+        }
+        (false, Mode::Recovery) => "RECOVERY of a real cluster. These steps change it.",
+        (false, Mode::Training) => "TRAINING on a real, healthy cluster. These steps change it.",
+    }
+}
+
+/// Changes that are not on the undo list, one per line; empty if there are none.
+pub fn unlisted_changes(state: &State) -> String {
+    let remaining = state
+        .irreversible_changes()
+        .into_iter()
+        .map(|remaining| format!("STILL IN PLACE, not undone by Firstlight: {remaining}"));
+    left_stopped(state)
+        .into_iter()
+        .chain(remaining)
+        .joined("\n")
+}
+
+/// Describes the services that a step has left stopped, if there are any.
+pub fn left_stopped(state: &State) -> Option<String> {
+    let title = &state.step_that_left_stopped()?.title;
+    let until = if state.end_reason().is_some() {
+        "someone starts them"
+    } else {
+        "the session continues"
+    };
+    Some(format!(
+        "The services that \u{201c}{title}\u{201d} stopped stay stopped until {until}."
+    ))
+}

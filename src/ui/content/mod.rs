@@ -1,0 +1,9 @@
+//! Prepares the state of a session for the pages.
+
+pub mod checklist;
+pub mod evidence_files;
+pub mod messages;
+pub mod model;
+pub mod pending_decision;
+pub mod pick_list;
+pub mod story;

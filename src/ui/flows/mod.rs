@@ -1,0 +1,7 @@
+//! What the engineer does over several keys.
+
+pub mod correction;
+pub mod exclusion;
+pub mod go_back;
+pub mod instructions;
+pub mod table_viewer;
