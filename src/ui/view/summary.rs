@@ -105,19 +105,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     excluded_hosts::write_repairs(state, doc, false);
     write_remaining_changes(state, &status, doc);
     write_directories(&status.remains, doc);
-    let mut took = duration(summary.took_ms);
-    if let Some((_, from, Some(to))) = &summary.outage {
-        let until = if summary.service.is_some() {
-            "the checks saw it serve"
-        } else {
-            "it was started again"
-        };
-        took = format!(
-            "{took}; {} from the stop until {until}",
-            duration(text::words::clock_difference_ms(from.utc_ms, to.utc_ms))
-        );
-    }
-    doc.fact("took     ", &took);
+    write_durations(summary, doc);
     if let Some(report) = &scene.info.report_path {
         doc.fact("report   ", report);
     }
@@ -157,6 +145,23 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     for note in &state.notes {
         doc.fact("note     ", &note.text);
     }
+}
+
+/// Adds how long the session and the outage took.
+fn write_durations(summary: &SessionSummary, doc: &mut Doc) {
+    let mut took = duration(summary.took_ms);
+    if let Some((_, from, Some(to))) = &summary.outage {
+        let until = if summary.service.is_some() {
+            "the checks saw it serve"
+        } else {
+            "it was started again"
+        };
+        took = format!(
+            "{took}; {} from the stop until {until}",
+            duration(text::words::clock_difference_ms(from.utc_ms, to.utc_ms))
+        );
+    }
+    doc.fact("took     ", &took);
 }
 
 /// Adds whether the cluster is up.
