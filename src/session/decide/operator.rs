@@ -194,8 +194,14 @@ impl DecisionDraft<'_> {
                 if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
                     && context.rules_out(when)
                 {
+                    let offered: Vec<_> = context
+                        .offered_choices(input)
+                        .iter()
+                        .map(|choice| format!("“{}”", choice.value))
+                        .collect();
                     return Err(format!(
-                        "“{text}” is not offered: {}",
+                        "“{text}” is not offered, only {}. The reason: {}",
+                        offered.join(", "),
                         context.why_false(when)
                     ));
                 }

@@ -196,7 +196,10 @@ impl State {
             Availability::Down => false,
             Availability::Unknown => health.has_passed_cluster_checks(),
         };
-        if !self.cluster_health().is_none_or(is_up) {
+        if !self
+            .cluster_health()
+            .map_or(self.changes_by_watches().next().is_none(), is_up)
+        {
             return None;
         }
         // An earlier step may have made the same checks as the first one about the whole cluster.

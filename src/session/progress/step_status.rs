@@ -283,7 +283,7 @@ fn undecidable_conditions(state: &State, model: &Step, context: &RenderContext<'
         .when
         .as_ref()
         .and_then(|when| context.why_never_known(when));
-    let needed = needed.map(|why| format!("it is unknown whether this step is needed: {why}"));
+    let needed = needed.map(|why| format!("it is unknown whether this step is needed: {why}. Go back to find the value again, or abort"));
     let ended = state.done_models().filter_map(|earlier| {
         let why = context.why_never_known(&earlier.ends.as_ref()?.when)?;
         Some(format!(

@@ -109,7 +109,7 @@ fn describe_next_steps(state: &State) -> &'static str {
             .open_changes()
             .any(|entry| entry.kind.starts_service()) =>
         {
-            "Firstlight then undoes the changes listed after \u{201c}undo\u{201d}, and starts the services that it has stopped."
+            "Firstlight then undoes the changes listed after \u{201c}undo\u{201d}, which starts services."
         }
         _ if state.passed_point_of_no_return().is_some() => {
             "Firstlight then undoes only the changes listed after \u{201c}undo\u{201d}. It starts no service without asking."

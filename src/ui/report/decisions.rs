@@ -39,6 +39,7 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     let mut covers_nothing = false;
     let mut follows_own_note = false;
     let mut own_stops = std::collections::BTreeSet::new();
+    let mut listed_stops = std::collections::BTreeSet::new();
     for JournalRecord { at, event, .. } in rest {
         if let Event::SideActionStarted { host, watch, .. } = event
             && (follows_own_note || watch.is_some())
@@ -60,6 +61,13 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
         is_just_resumed |= matches!(event, Event::Resumed { .. });
         covers_nothing |= is_just_resumed;
         let decision = match event {
+            // A watch repeats its stop for as long as its check fails.
+            Event::SideActionFinished { host, seen, .. }
+                if is_automatic
+                    && !listed_stops.insert((host, seen, state.service_changes.len())) =>
+            {
+                None
+            }
             Event::Confirmed { step, typed, .. } => {
                 let was_asked = std::mem::take(&mut is_just_resumed);
                 let continued = continuation(&state, step, &mut covers_nothing)

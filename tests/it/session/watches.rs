@@ -71,6 +71,14 @@ fn a_watch_begins_late_and_every_summary_names_its_stop_once() {
         panic!("{:?}", state.irreversible_changes())
     };
     assert_eq!(stop.hosts, ["s2".into()]);
+    assert_eq!(state.served_again_at(), None);
+    let report = ui::report::build_report(&crate::ui::report::records_of(&sim), &state);
+    assert_eq!(
+        ui::report::markdown(&report)
+            .matches("Ran an action on s2")
+            .count(),
+        1
+    );
     for text in [
         ui::report::outcome(&state),
         ui::report::brief(&state, sim.now, false),
