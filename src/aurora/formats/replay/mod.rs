@@ -202,7 +202,6 @@ pub fn pause_updates(backup: &[u8], report: &mut ReplayReport) -> Result<Vec<u8>
 
 /// The part of [`amend`] that depends only on files. It can be completed again whenever the master's tasks change.
 pub struct AppliedLog {
-    state: Vec<u8>,
     /// What the backup alone loses, the worst first.
     pub setbacks: Vec<Setback>,
     /// The newest known state.
@@ -211,19 +210,22 @@ pub struct AppliedLog {
 }
 
 impl AppliedLog {
-    pub fn new(backup: &[u8], histories: &[LogPayloads]) -> Result<Self, ReplayError> {
+    /// Also returns the state for [`Self::complete`]. It is as large as the backup, so the caller decides where it waits.
+    pub fn new(backup: &[u8], histories: &[LogPayloads]) -> Result<(Self, Vec<u8>), ReplayError> {
         let backup = Store::read(backup)?;
         let before = Wanted::of(&backup)?;
         let (store, report) = checked(history::replay(backup, histories, None)?)?;
         let wanted = Wanted::of(&store)?;
         let setbacks = before.setbacks(&wanted).into_iter().collect();
         let state = store.encode();
-        Ok(Self {
+        Ok((
+            Self {
+                setbacks,
+                wanted,
+                report,
+            },
             state,
-            setbacks,
-            wanted,
-            report,
-        })
+        ))
     }
 
     /// Without a log, `setbacks` is unknown.
@@ -233,15 +235,11 @@ impl AppliedLog {
 
     pub fn complete(
         &self,
+        state: &[u8],
         master: Option<&MasterState>,
         adopt: &[String],
     ) -> Result<(Vec<u8>, ReplayReport), ReplayError> {
-        complete(
-            Store::read(&self.state)?,
-            self.report.clone(),
-            master,
-            adopt,
-        )
+        complete(Store::read(state)?, self.report.clone(), master, adopt)
     }
 }
 

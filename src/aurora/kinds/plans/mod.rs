@@ -7,6 +7,7 @@ mod file;
 mod moments;
 mod new_facts;
 mod offer;
+mod parked;
 mod recovery_plans;
 mod sources;
 

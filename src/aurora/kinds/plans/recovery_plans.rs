@@ -306,7 +306,14 @@ impl RecoveryPlans {
                 .await
         };
         match replay.await {
-            Ok(file) => built.replay = Some(file),
+            Ok(file) if self.save => built.replay = Some(file),
+            // Only its costs are needed, and the next plan needs the memory.
+            Ok(file) => {
+                built.replay = Some(PlanFile {
+                    bytes: Vec::new(),
+                    ..file
+                })
+            }
             Err(why) => built.obstacle = Some(why),
         }
         let named = chosen.and_then(|chosen| chosen.backup.as_deref());

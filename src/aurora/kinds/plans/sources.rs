@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use super::{Way, backup_soundness, best_backup, costs::Costs, file::PlanFile};
+use super::{Way, backup_soundness, best_backup, costs::Costs, file::PlanFile, parked::Parked};
 use crate::{
     backup_cache::{self, Proof},
     backups::decode_file,
@@ -57,6 +57,7 @@ pub(super) struct Applied {
     /// The digest of the backup, the quorum, and the identity of each log.
     inputs: (Option<String>, usize, Vec<(String, String, Losses)>),
     log: AppliedLog,
+    state: Parked,
     plain: BackupSide,
 }
 
@@ -138,10 +139,17 @@ impl Sources {
         self.applied = lock(&cache).take().filter(|last| last.inputs == inputs);
         if self.applied.is_none() {
             let backup = read_backup(context, base).await.map_err(Obstacle::Here)?;
+            let dir = context
+                .env
+                .evidence
+                .as_ref()
+                .map(|store| store.session_dir().to_owned());
             let applied = self.compute(context, move |sources| {
+                let (log, state) = AppliedLog::new(&backup, &sources.histories()?)?;
                 Ok(Applied {
                     inputs,
-                    log: AppliedLog::new(&backup, &sources.histories()?)?,
+                    log,
+                    state: Parked::new(state, dir.as_deref()),
                     plain: side_of(&backup)?,
                 })
             });
@@ -227,7 +235,11 @@ impl Sources {
         let mut problems = Vec::new();
         // A job whose tasks have ended since must not cost the whole replay.
         let (bytes, report) = loop {
-            match applied.log.complete(self.master(), &adopt) {
+            let state = applied
+                .state
+                .read()
+                .map_err(|error| Obstacle::Here(error.to_string()))?;
+            match applied.log.complete(&state, self.master(), &adopt) {
                 Err(ReplayError::NothingToAdopt(job)) => {
                     adopt.retain(|other| *other != job);
                     let why = self.master().map_or(

@@ -352,10 +352,10 @@ fn repaired_and_adopted_tasks_keep_their_ports() {
         let master = MasterState::from_slice(&recorded(disaster, "master")).unwrap();
         let replicas =
             Vec::from_iter(log.map(|host| directory(&format!("disasters/{disaster}/{host}"))));
-        let applied =
+        let (applied, state) =
             AppliedLog::new(&recorded(disaster, "backup"), &histories(&replicas)).unwrap();
         let unknown = applied
-            .complete(Some(&master), &[])
+            .complete(&state, Some(&master), &[])
             .unwrap()
             .1
             .unknown_jobs
@@ -364,7 +364,7 @@ fn repaired_and_adopted_tasks_keep_their_ports() {
             .filter(|job| job.can_adopt)
             .map(|job| job.job)
             .collect();
-        let (bytes, _) = applied.complete(Some(&master), &adopt).unwrap();
+        let (bytes, _) = applied.complete(&state, Some(&master), &adopt).unwrap();
         let real = snapshot(&recorded(disaster, "final")).tasks.unwrap();
         let mut ports = 0;
         for task in snapshot(&bytes).tasks.unwrap().iter() {
@@ -476,8 +476,8 @@ fn a_replay_stops_at_a_position_or_a_time() {
 
 #[test]
 fn adoption_keeps_the_tasks_of_the_chosen_jobs() {
-    let applied = AppliedLog::new(&file("backup"), &[]).unwrap();
-    let (bytes, report) = applied.complete(Some(&master()), &[]).unwrap();
+    let (applied, state) = AppliedLog::new(&file("backup"), &[]).unwrap();
+    let (bytes, report) = applied.complete(&state, Some(&master()), &[]).unwrap();
     assert_eq!(killed(&bytes).len(), 16);
     // Only its command was updated, which the master does not show.
     assert!(
@@ -492,7 +492,7 @@ fn adoption_keeps_the_tasks_of_the_chosen_jobs() {
         .filter(|job| job.can_adopt)
         .map(|job| job.job)
         .collect();
-    let (bytes, _) = applied.complete(Some(&master()), &adopt).unwrap();
+    let (bytes, _) = applied.complete(&state, Some(&master()), &adopt).unwrap();
     assert_eq!(killed(&bytes).len(), 3);
 }
 
@@ -516,11 +516,15 @@ fn adopted(change: impl Fn(&mut serde_json::Value)) -> (Snapshot, Vec<(String, b
         .for_each(change);
     state["frameworks"][0]["completed_tasks"] = serde_json::json!([]);
     let master = MasterState::from_slice(state.to_string().as_bytes()).unwrap();
-    let applied = AppliedLog::new(&recorded("adoption", "backup"), &[]).unwrap();
-    let mut jobs = applied.complete(Some(&master), &[]).unwrap().1.unknown_jobs;
+    let (applied, state) = AppliedLog::new(&recorded("adoption", "backup"), &[]).unwrap();
+    let mut jobs = applied
+        .complete(&state, Some(&master), &[])
+        .unwrap()
+        .1
+        .unknown_jobs;
     jobs.retain(|job| job.can_adopt);
     let names: Vec<_> = jobs.iter().map(|job| job.job.clone()).collect();
-    let (bytes, _) = applied.complete(Some(&master), &names).unwrap();
+    let (bytes, _) = applied.complete(&state, Some(&master), &names).unwrap();
     (
         snapshot(&bytes),
         jobs.into_iter()
@@ -563,6 +567,7 @@ fn the_losses_of_the_plain_backup_have_names() {
     let setbacks = |name| {
         AppliedLog::new(&recorded("power-cut", name), &logs)
             .unwrap()
+            .0
             .setbacks
     };
     assert_eq!(
