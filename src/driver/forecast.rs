@@ -56,7 +56,7 @@ async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
             .skip_while(|step| !state.is_current(&step.id))
             .filter_map(|step| without_undecided(state, step))
         {
-            let need = RenderContext::local(state).need(step.when.as_ref());
+            let need = state.step_need(&step);
             predict::for_step(
                 state,
                 &step,

@@ -127,6 +127,9 @@ pub async fn for_step(
                 earlier.all.len()
             ));
             let mut prediction = predict(&host, &kind, &earlier.all).await;
+            if action.may_fail {
+                prediction.possible = Finding::Holds;
+            }
             let mut is_sure = is_certain;
             // The actions that may run can also be left out.
             if is_certain && !kind.is_read_only() && earlier.certain.len() < earlier.all.len() {

@@ -137,7 +137,7 @@ fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
             return Vec::new();
         };
         let (state, mut before) = (&state.looking_ahead(), predict::EarlierActions::default());
-        let need = session::RenderContext::local(state).need(step.when.as_ref());
+        let need = state.step_need(step);
         let foreseen = predict::for_step(
             state,
             step,

@@ -484,6 +484,9 @@ impl Checker<'_> {
             self.check_kind(&action.kind, &path);
             self.check_register(action.register.as_ref(), &path);
             self.check_when(action.when.as_ref(), &path);
+            if action.may_fail {
+                self.require_read_only(&action.kind, &path, "an action with `may_fail`");
+            }
         }
         for (path, gate) in path.list("gates", &mut step.gates) {
             self.check_gate(gate, &path);
@@ -493,6 +496,21 @@ impl Checker<'_> {
             self.check_condition(when, &path.key("by_hand_when"));
         }
         self.check_when(step.when.as_ref(), path);
+        if let Some(unless) = &step.unless {
+            self.check_condition(unless, &path.key("unless"));
+        }
+        for (index, (path, input)) in path.list("inputs", &step.inputs).into_iter().enumerate() {
+            let can_switch = index > 0
+                && step.decision.is_some()
+                && input.default.is_some()
+                && !input.kind.choice_values().is_empty();
+            if input.switch && !can_switch {
+                self.error(
+                    &path.key("switch"),
+                    "a switch is a `choice` with a `default`, after the question of a `decision`",
+                );
+            }
+        }
         self.check_items(&path.list("checklist", &step.checklist));
         self.check_inputs(&step.inputs, path);
         for (path, kind) in path.list("guard", &step.guard) {

@@ -211,6 +211,14 @@ pub struct Step {
     pub order: RowOrder,
     /// The step is skipped unless this is true.
     pub when: Option<Condition>,
+    /// For a step of the usual route: it is left out if this is known to be true. Until then, predictions and the check
+    /// of an answers file expect the step to run.
+    pub unless: Option<Condition>,
+    /// The ids of steps whose part this one plays on another route. If their `unless` leaves them out, a `holds_until`
+    /// or a watch that names them lasts until this step. If one has the same phrase, it is typed only here. An answers
+    /// file's `type` for that phrase counts here, too, and so does its `override` if this step only reads.
+    #[serde(default)]
+    pub stands_for: Vec<StepId>,
     /// The danger for the cluster. Needed if an action changes something. Without it, `changes` for the work of a
     /// person, and `reads` for other steps.
     #[schemars(with = "Option<Danger>")]
@@ -277,6 +285,10 @@ pub struct Step {
     /// abort, a step that only reads makes nothing final.
     #[serde(default)]
     pub settles: Vec<StepId>,
+    /// The ids of earlier steps that no longer count once this step is done. No step needs their gates, they are no
+    /// point of no return, and the changes that they have settled can be undone again.
+    #[serde(default)]
+    pub takes_back: Vec<StepId>,
     /// Instructions for a host that was excluded from this step, once it returns. They stay on the session's list of
     /// follow-up tasks.
     pub on_return: Option<Text>,
@@ -436,6 +448,10 @@ pub struct Action {
     pub register: Option<Register>,
     /// Skipped unless this is true.
     pub when: Option<Condition>,
+    /// For a check: true if the step goes on although it fails or is unknown. Its only output is then `problem`, with the
+    /// reason. A host that does not answer still stops the step.
+    #[serde(default)]
+    pub may_fail: bool,
 }
 
 /// One check that must pass: exactly one kind, with the keys that the step adds to it.
@@ -596,6 +612,10 @@ pub struct Input {
     /// True if the step can run without an answer.
     #[serde(default)]
     pub optional: bool,
+    /// For a `choice` with a `default`, after the question of a decision: true if it is one line below that question's
+    /// answers, instead of a question of its own.
+    #[serde(default)]
+    pub switch: bool,
     /// Not asked unless this is true.
     pub when: Option<Condition>,
 }

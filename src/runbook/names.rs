@@ -142,7 +142,10 @@ impl<'a> NameChecker<'a, '_> {
                 let writer = RegisterWriter {
                     step: position,
                     on: &step.on,
-                    outputs: kind.outputs().strict_names(),
+                    outputs: kind
+                        .outputs()
+                        .strict_names()
+                        .filter(|_| !step.may_fail_in(register)),
                 };
                 self.registers.entry(&register.0).or_default().push(writer);
             }
@@ -172,6 +175,7 @@ impl<'a> NameChecker<'a, '_> {
         for (path, section) in root.list("outline", &runbook.outline) {
             for (path, item) in path.list("items", &section.items) {
                 self.find_step(&item.from.0, &path.key("from"));
+                self.check_condition(&item.unless, &path.key("unless"), &scope);
                 self.check_condition(&item.when, &path.key("when"), &scope);
             }
         }
@@ -262,6 +266,7 @@ impl<'a> NameChecker<'a, '_> {
             ..Scope::default()
         };
         self.check_condition(&step.when, &path.key("when"), &scope);
+        self.check_condition(&step.unless, &path.key("unless"), &scope);
         self.check_inputs(&step.inputs, path, scope.clone());
         if let Some(decision) = &step.decision {
             let path = path.key("decision");
@@ -408,6 +413,10 @@ impl<'a> NameChecker<'a, '_> {
         }
         let mut earlier = path.list("settles", &step.settles);
         earlier.retain(|(_, id)| **id != step.id);
+        earlier.extend(path.list("takes_back", &step.takes_back));
+        for (path, id) in path.list("stands_for", &step.stands_for) {
+            self.find_step(&id.0, &path);
+        }
         for (entry, with) in path.list("with", &step.with) {
             if let ConfirmedWith::Step(id) = with {
                 earlier.push((

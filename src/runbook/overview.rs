@@ -47,6 +47,8 @@ pub struct OutlineItem {
     /// For a branch: until the session gets there, it is listed only if this is true. If one of its steps `ends` the
     /// procedure, it hides the items that would then not run.
     pub when: Option<Condition>,
+    /// While this is known to be true, it is listed only if it asks, or has changed something. No branch hides such an item.
+    pub unless: Option<Condition>,
 }
 
 /// A condition in words.

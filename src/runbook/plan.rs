@@ -309,10 +309,7 @@ impl<'a> Planner<'a> {
         self.blocks.push(Block::Heading(3, heading));
         self.push_field("why", step_context.display(&step.why));
         self.push_field("expect", step_context.display(&step.expect));
-        if let Some(when) = &step.when {
-            let (label, condition) = step_context.labeled_condition(when);
-            self.push_field(label, condition);
-        }
+        self.push_conditions(step);
         self.push_field("where", step_context.describe_target(step));
         match &step.confirm {
             Confirm::None => {}
@@ -427,6 +424,17 @@ impl<'a> Planner<'a> {
                 "values in <>",
                 value_sources(step_context.runbook, step, &text),
             );
+        }
+    }
+
+    fn push_conditions(&mut self, step: &Step) {
+        let step_context = self.step_context;
+        if let Some(when) = &step.when {
+            let (label, condition) = step_context.labeled_condition(when);
+            self.push_field(label, condition);
+        }
+        if let Some(unless) = &step.unless {
+            self.push_field("not if", step_context.describe_condition(unless));
         }
     }
 

@@ -6,6 +6,20 @@ use crate::{
 };
 
 impl Step {
+    /// True if one phrase confirms this step, and the one that it stands for.
+    pub fn has_phrase_of(&self, other: &Self) -> bool {
+        matches!(self.confirm, crate::model::Confirm::Phrase(_))
+            && self.confirm == other.confirm
+            && self.stands_for.contains(&other.id)
+    }
+
+    /// True if this register can have a `problem` instead of the outputs of its kind.
+    pub(crate) fn may_fail_in(&self, register: &Register) -> bool {
+        self.actions
+            .iter()
+            .any(|action| action.may_fail && action.register.as_ref() == Some(register))
+    }
+
     /// Returns what the step does to the cluster, in a few words.
     pub fn danger_label(&self) -> &'static str {
         match self.danger {

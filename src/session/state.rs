@@ -697,7 +697,9 @@ impl State {
     pub fn passed_point_of_no_return(&self) -> Option<&Step> {
         let acted = self.steps.iter().filter(|step| step.has_acted());
         let mut models = acted.filter_map(|step| self.runbook_step(&step.id));
-        models.rfind(|model| model.danger == Danger::PointOfNoReturn)
+        models.rfind(|model| {
+            model.danger == Danger::PointOfNoReturn && !self.is_taken_back(&model.id)
+        })
     }
 
     /// A step that cannot be undone, with the host, while its action is running or in doubt.

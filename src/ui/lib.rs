@@ -24,6 +24,7 @@ pub use content::checklist::checklist_text;
 pub use content::messages::mode_sentence;
 pub use content::pending_decision::{Offer, decision_question, offers, proposed_answer};
 pub use content::story::Story;
+pub use content::switch::switches;
 pub use dialog::{abandon_text, by_hand_text, messages_text, problem_text, undo_text};
 pub use drawing::svg::snapshot_svg;
 pub use drawing::theme::TextRole;

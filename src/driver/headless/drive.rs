@@ -311,7 +311,7 @@ fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove>
         let status = state.step(&model.id).map(|step| &step.status);
         status == Some(&StepStatus::Locked)
             && !answers.skip.contains_key(&model.id)
-            && RenderContext::local(state).applies_if_known(model.when.as_ref()) == Some(true)
+            && state.will_run(model) == Some(true)
     });
     let mut inputs =
         ahead.flat_map(|model| model.inputs.iter().map(move |input| (&model.id, input)));

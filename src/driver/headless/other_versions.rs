@@ -28,16 +28,51 @@ type Ids = BTreeSet<(IdOf, String)>;
 impl AnswersFile {
     /// Returns the answers as they count for a session.
     pub fn for_session(&self, state: &State) -> Cow<'_, Self> {
-        let (runbook, named) = (state.runbook(), self.named_ids());
+        let mut fitted = Cow::Borrowed(self);
+        for step in state.runbook().all_steps() {
+            for usual in step
+                .stands_for
+                .iter()
+                .filter_map(|id| state.runbook_step(id))
+            {
+                if let Some(phrase) = self
+                    .phrases
+                    .get(&usual.id)
+                    .filter(|_| step.has_phrase_of(usual))
+                {
+                    fitted
+                        .to_mut()
+                        .phrases
+                        .entry(step.id.clone())
+                        .or_insert_with(|| phrase.clone());
+                }
+                if let Some(why) = self
+                    .overrides
+                    .get(&usual.id)
+                    .filter(|_| step.danger == Danger::Reads)
+                {
+                    fitted
+                        .to_mut()
+                        .overrides
+                        .entry(step.id.clone())
+                        .or_insert_with(|| why.clone());
+                }
+            }
+        }
+        fitted
+            .for_version(state, &self.named_ids())
+            .map_or(fitted, Cow::Owned)
+    }
+
+    /// `named` are the ids that the author has written. Returns `None` if the file fits.
+    fn for_version(&self, state: &State, named: &Ids) -> Option<Self> {
+        let runbook = state.runbook();
         let own = ids_in(runbook);
         let mut by_key = runbook
             .all_steps()
             .filter(|step| step.confirm == Confirm::Key);
         let fits = named.is_subset(&own) && by_key.all(|step| self.run.contains(&step.id.0));
-        let Some(shipped) = shipped::by_file(&state.session.opened.runbook_name).filter(|_| !fits)
-        else {
-            return Cow::Borrowed(self);
-        };
+        let shipped = shipped::by_file(&state.session.opened.runbook_name).filter(|_| !fits)?;
         let mut versions = ids_of_versions(shipped);
         let known: Ids = versions.iter().flatten().cloned().collect();
         let mut fitted = self.clone();
@@ -57,7 +92,7 @@ impl AnswersFile {
                 fitted.run.only.push(id.1);
             }
         }
-        Cow::Owned(fitted)
+        Some(fitted)
     }
 
     /// True if a step changes nothing, or if the file allows a step whose confirmation includes it.

@@ -31,7 +31,7 @@ impl Rehearsal<'_> {
         if self.foresight().ends_early && !runs_always {
             return Need::No("the run has ended before it".to_owned());
         }
-        RenderContext::local(&self.state).need(step.when.as_ref())
+        self.state.step_need(step)
     }
 
     /// Answers a step. Returns each reason why the run would end there, and whether that is certain.

@@ -88,6 +88,14 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
         }
         for input in &step.inputs {
             known.add_answer(input, is_needed, is_ahead, answers, &mut gaps);
+            let has_rows = matches!(input.kind, InputKind::Rows { .. })
+                && answers
+                    .inputs
+                    .get(&input.id)
+                    .is_some_and(|rows| !rows.is_empty());
+            if has_rows && is_opening && known.is_off_route(step) {
+                gaps.certain.push(format!("input `{}` would have no effect, because this route leaves out “{}”: remove it, or take the other route", input.id, step.title));
+            }
         }
         let ends = step
             .ends
@@ -278,8 +286,15 @@ impl<'a> KnownAtStart<'a> {
         }
     }
 
+    fn is_off_route(&self, step: &Step) -> bool {
+        step.unless.is_some() && self.applies(step.unless.as_ref()) == Some(true)
+    }
+
     /// Whether a step is needed, if that is known.
     pub(super) fn is_needed(&self, step: &Step) -> Option<bool> {
+        if self.is_off_route(step) {
+            return Some(false);
+        }
         self.applies(step.when.as_ref())
     }
 

@@ -50,6 +50,8 @@ const UNWRAPPED_WIDTH: u16 = 8_000;
 pub enum ParsedInput {
     /// Send these commands, in order.
     Send(Vec<Command>),
+    /// Send this, and print the decision again.
+    Switch(Command),
     /// Send these commands, which go back to an earlier step. That step then runs again automatically.
     Correct(StepId, Vec<Command>),
     /// Store a secret. `None` keeps the one that was entered before.
@@ -145,16 +147,33 @@ pub fn parse_line(
             {
                 return print(text);
             }
+            let model = state.runbook_step(&step).into_iter();
+            let mut switches = model.flat_map(|model| ui::switches(state, model));
+            let first_switch =
+                values.len() + usize::from(question::correction_hint(state, &step).is_some());
+            if let Some(index) = number.and_then(|number| number.checked_sub(first_switch))
+                && let Some(switch) = switches.nth(index)
+            {
+                return ParsedInput::Switch(switch.command());
+            }
+            let kept = switches.filter_map(|switch| switch.keep(state));
             let index = if line.is_empty() { *default } else { number };
             let value = index
                 .and_then(|index| values.get(index))
                 .cloned()
                 .unwrap_or_else(|| line.to_owned());
-            match value.is_empty() {
-                true => print(format!("type a number from 1 to {}", values.len())),
-                false if *is_pick => send_answer(input, GivenAnswer::Pick(value)),
-                false => send_answer(input, GivenAnswer::Text(value)),
-            }
+            let given = match value.is_empty() {
+                true => return print(format!("type a number from 1 to {}", values.len())),
+                false if *is_pick => GivenAnswer::Pick(value),
+                false => GivenAnswer::Text(value),
+            };
+            ParsedInput::Send(
+                kept.chain([Command::Answer {
+                    input: input.clone(),
+                    given,
+                }])
+                .collect(),
+            )
         }
         ExpectedAnswer::Remedy => choose_remedy(state, line, now),
     }

@@ -362,6 +362,10 @@ impl Dialogue {
                 }
                 self.printed_step = None;
             }
+            ParsedInput::Switch(command) => {
+                self.send(vec![command]).await;
+                self.printed_step = None;
+            }
             ParsedInput::Send(commands) => {
                 let is_accepted = self.send(commands).await;
                 self.decided_step = chosen.filter(|_| is_accepted);

@@ -105,7 +105,7 @@ fn next_of_step(state: &State, question: &StepQuestion<'_>) -> Option<LineQuesti
         );
     }
     // Optional secrets are entered with `:answer`.
-    let mut inputs = question.inputs.iter();
+    let mut inputs = question.inputs.iter().filter(|open| !open.input.switch);
     if let Some(open) = inputs.find(|open| open.is_required || open.input.kind != InputKind::Secret)
     {
         return input_question(state, model, open.input);

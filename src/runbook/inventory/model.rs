@@ -269,6 +269,17 @@ pub fn scalar_text(value: &Value) -> String {
 }
 
 impl Inventory {
+    /// Under runit and Upstart, a block only prevents automatic starts.
+    pub fn blocks_every_start(&self, service: &str) -> bool {
+        let templates = self.services.get(service);
+        templates.is_some_and(|templates| match &templates.managed {
+            Some(managed) if managed.start_block_file().is_some() => {
+                managed.manager == super::ServiceManager::Systemd
+            }
+            _ => !templates.hold.is_empty(),
+        })
+    }
+
     /// Returns every host once, although it can be in several groups.
     pub fn all_hosts(&self) -> impl Iterator<Item = &InventoryHost> {
         let mut seen = BTreeSet::new();

@@ -16,10 +16,16 @@ use crate::{
 pub(crate) fn lint_outputs(checker: &mut Checker<'_>, runbook: &Runbook, document: &YamlNode) {
     let mut registers: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (register, kind) in runbook.all_steps().flat_map(Step::writers) {
+        let may_fail = runbook.all_steps().any(|step| step.may_fail_in(register));
+        let outputs = if may_fail {
+            super::OutputType::ANY
+        } else {
+            kind.outputs()
+        };
         registers
             .entry(register.as_str())
             .or_default()
-            .push(kind.outputs().shape);
+            .push(outputs.shape);
     }
     OutputLint {
         checker,

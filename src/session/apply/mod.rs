@@ -253,6 +253,7 @@ impl State {
             } => self.row_mut(step, host)?.status = RowStatus::Done { at },
             Event::StepDone { step } => {
                 self.close_step(step, at, CloseReason::Done)?;
+                self.reopen_changes_for(step);
                 // Findings from before the step ran again are outdated.
                 if self
                     .step(step)

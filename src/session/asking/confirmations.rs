@@ -5,7 +5,7 @@ use crate::{
     Command, EndReason, GivenAnswer, RecordedAnswer, RenderContext, State, StepState, StepStatus,
     block_reasons,
 };
-use runbook::model::{ConfirmedWith, Step, StepId};
+use runbook::model::{Confirm, ConfirmedWith, Step, StepId};
 use text::units::Stamp;
 
 /// The confirmations since a view of the session was opened.
@@ -38,7 +38,7 @@ impl Confirmations {
     }
 
     fn covering_confirmation<'m>(
-        &self,
+        &'m self,
         state: &State,
         model: &'m Step,
     ) -> Option<&'m ConfirmedWith> {
@@ -57,7 +57,13 @@ impl Confirmations {
                 is_complete(state, with)
                     && (self.0.contains(with) || self.covers_series(state, with))
             })
+            .or_else(|| self.same_phrase(state, model))
             .filter(|_| !state.must_ask_again(model))
+    }
+
+    /// The step at which the phrase of this one was typed. An abort withdraws it.
+    fn same_phrase(&self, state: &State, model: &Step) -> Option<&ConfirmedWith> {
+        self.0.iter().find(|with| matches!(with, ConfirmedWith::Step(id) if state.runbook_step(id).is_some_and(|earlier| earlier.has_phrase_of(model))) && is_complete(state, with) && state.end_reason().is_none())
     }
 
     /// True if a confirmed step has the same `with`: after a resume, one question is enough for the rest of the steps.
@@ -98,7 +104,10 @@ impl Confirmations {
         };
         Some(Command::Run {
             step: step.id.clone(),
-            typed: None,
+            typed: match &model.confirm {
+                Confirm::Phrase(phrase) => RenderContext::local(state).render_phrase(phrase).ok(),
+                Confirm::None | Confirm::Key => None,
+            },
             shown,
             seen_seq: state.seq,
             unattended: false,
@@ -119,7 +128,10 @@ pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
         .skip_while(|later| later.id != step.id)
         .skip(1)
         .filter(|later| {
-            is_step_open(state, &later.id) && later.when.is_none() && !later.may_be_agreed()
+            is_step_open(state, &later.id)
+                && later.when.is_none()
+                && !state.is_off_route(later)
+                && !later.may_be_agreed()
         })
         .filter(|later| later.with.iter().any(|with| shared.contains(&with)))
         // Steps that another open step confirms wait for that one.

@@ -5,7 +5,6 @@ use crate::{
     decide::{DecideResult, DecisionDraft, not_yet},
 };
 use runbook::{
-    inventory::ServiceManager,
     kind::{Kind, Role, catalog},
     model::{HostName, Target},
     overview::OnLeave,
@@ -58,21 +57,10 @@ impl State {
             && (is_secured || is_undisturbed && last.is_some_and(|last| !last.is_start))
     }
 
-    /// Under runit and Upstart, a block only prevents automatic starts.
-    fn blocks_every_start(&self, service: &str) -> bool {
-        let templates = self.inventory().services.get(service);
-        templates.is_some_and(|templates| match &templates.managed {
-            Some(managed) if managed.start_block_file().is_some() => {
-                managed.manager == ServiceManager::Systemd
-            }
-            _ => !templates.hold.is_empty(),
-        })
-    }
-
     /// Says what [`Command::Secure`](crate::Command::Secure) does, if it is recommended before leaving.
     pub fn securing(&self) -> Option<String> {
         let Guarded { service, hosts, .. } = self.guarded()?;
-        let block = if self.blocks_every_start(service) {
+        let block = if self.inventory().blocks_every_start(service) {
             "block its start"
         } else {
             "mark it as blocked (others CAN STILL START it)"
@@ -93,7 +81,7 @@ impl State {
             .find(|change| change.service == service)?;
         let mut open = self.included_hosts(self.service_group(&first.host, service)?);
         open.retain(|host| {
-            !(self.blocks_every_start(service) && self.is_stopped_and_blocked(host))
+            !(self.inventory().blocks_every_start(service) && self.is_stopped_and_blocked(host))
         });
         let open = open
             .iter()

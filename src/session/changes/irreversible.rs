@@ -60,7 +60,9 @@ impl State {
         }
         self.steps_with_phases()
             .rev()
-            .filter(|(_, phase, model)| !phase.always && !self.is_made_permanent(model))
+            .filter(|(_, phase, model)| {
+                !phase.always && !self.is_made_permanent(model) && !self.is_taken_back(&model.id)
+            })
             .filter_map(|(step, _, model)| self.irreversible_change_of(step, model))
             .chain(self.changes_by_watches())
             .collect()

@@ -212,6 +212,7 @@ fn undo_step(id: &str) -> Step {
         actions: vec![Action {
             kind: Kind::undo_everything(),
             register: None,
+            may_fail: false,
             when: None,
         }],
         gates: Vec::new(),
@@ -222,6 +223,9 @@ fn undo_step(id: &str) -> Step {
         holds_until: None,
         again_from: None,
         settles: Vec::new(),
+        takes_back: Vec::new(),
+        unless: None,
+        stands_for: Vec::new(),
         on_return: None,
         outcome: None,
         excludes: None,

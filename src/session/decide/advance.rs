@@ -62,9 +62,9 @@ impl DecisionDraft<'_> {
 
     /// Makes a step the current one, or marks it as not needed.
     fn unlock_step(&mut self, model: &Step) -> DecideResult {
-        let (step, context) = (model.id.clone(), RenderContext::local(&self.state));
+        let step = model.id.clone();
         // If it will never be known, the step is shown with that reason.
-        if let Need::No(why) = context.need(model.when.as_ref()) {
+        if let Need::No(why) = self.state.step_need(model) {
             return self.emit(Event::StepNotNeeded { step, why });
         }
         self.emit(Event::StepReady { step })

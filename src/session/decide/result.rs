@@ -19,11 +19,31 @@ pub(super) const HOST_POLL_MS: u64 = 10_000;
 const DOUBT_CHECK_DELAY_MS: u64 = 2_000;
 
 impl DecisionDraft<'_> {
+    /// The failure of a check with `may_fail` is its result.
+    fn tolerate(&self, attempt: &crate::state::Attempt, outcome: &Outcome) -> Option<Outcome> {
+        let Outcome::Failed { why, cause } = outcome else {
+            return None;
+        };
+        let action = self
+            .state
+            .runbook_step(&attempt.step)?
+            .actions
+            .get(attempt.action)?;
+        let is_silent = matches!(cause, Some(crate::Cause::HostUnreachable { .. }));
+        let outputs = crate::shared_outputs::Tolerated {
+            problem: Some(why.clone()),
+        };
+        (action.may_fail && attempt.undoes.is_none() && !is_silent)
+            .then(|| Outcome::Done(Report::passes(why).with_outputs(outputs.into())))
+    }
+
     pub(super) fn attempt_finished(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             // Only the first result of an attempt counts.
             return self.finish_side_action(id, outcome);
         };
+        let tolerated = self.tolerate(attempt, outcome);
+        let outcome = tolerated.as_ref().unwrap_or(outcome);
         let polled = self.state.silent_hosts();
         let (took_ms, host_was_asked) =
             (self.now.since(attempt.started_at), attempt.host_was_asked);

@@ -22,7 +22,7 @@ impl State {
         let (watch, step) = (model.watch.as_ref()?, self.step(&model.id)?);
         let has_begun = step.is_done() || step.reopen_reason.is_some();
         (has_begun
-            && !self.step(&watch.until)?.is_closed()
+            && !self.step(self.on_this_route(&watch.until))?.is_closed()
             && RenderContext::new(self, host).applies_if_known(watch.when.as_ref())?)
         .then_some(watch)
     }

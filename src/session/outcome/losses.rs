@@ -67,7 +67,11 @@ impl State {
         let (mut all, mut predicted) = (Vec::new(), None);
         for step in self.runbook().all_steps() {
             for (register, kind) in step.writers() {
-                let Some(role) = kind.report_role() else {
+                let is_last_writer = |_: &_| {
+                    self.step_with_register(register.as_str())
+                        .is_some_and(|last| last.id == step.id)
+                };
+                let Some(role) = kind.report_role().filter(is_last_writer) else {
                     continue;
                 };
                 for (host, outputs) in self
@@ -96,7 +100,10 @@ impl State {
     pub fn loss_at_start(&self) -> Option<FoundLoss<'_>> {
         self.predictions_and_counts().into_iter().find(|found| {
             let predicted = self.step(&found.step.id).and_then(|step| step.started_at);
-            let mut starts = self.service_changes.iter().filter(|change| change.is_start);
+            let mut starts = self
+                .service_changes
+                .iter()
+                .filter(|change| change.is_start && !self.is_taken_back(&change.step));
             found.role == ReportRole::LossAtStart
                 && !found.loss.facts().is_harmless
                 && predicted

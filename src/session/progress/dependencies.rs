@@ -119,10 +119,11 @@ impl State {
         };
         let until = self
             .phase_and_step_at(position)
-            .and_then(|(_, model)| self.position(model.holds_until.as_ref()?));
+            .and_then(|(_, model)| self.position(self.on_this_route(model.holds_until.as_ref()?)));
         // A later step may use up what it relies on. Once it has run on all hosts, the result no longer counts.
         until.is_some_and(|until| (position + 1..=until).any(|at| self.has_pending_action(at)))
             && self.may_still_run(step)
+            && !self.is_taken_back(&step.id)
     }
 
     /// True if the step at this position has an action that did not run yet, or may run again.

@@ -5,5 +5,6 @@ pub mod gate;
 pub mod outdated;
 pub mod output;
 pub mod recovered_results;
+pub mod routes;
 pub mod step_status;
 pub mod step_times;

@@ -339,15 +339,18 @@ impl State {
             })
     }
 
-    /// True if a step was confirmed together with this one, and can run again with it after a new answer.
+    /// True if a step was confirmed together with this one, or only puts a copy next to the data. It can then run
+    /// again after a new answer.
     pub(crate) fn reruns_with(&self, question_step: &StepId, step: &StepId) -> bool {
         let model = self.runbook_step(step);
         model.is_some_and(|model| {
             model.idempotent
                 && model.danger <= Danger::Changes
-                && model
+                && (model
                     .with
                     .contains(&ConfirmedWith::Step(question_step.clone()))
+                    || model.has_changes()
+                        && model.changes().all(|kind| kind.facts().only_saves_data))
         })
     }
 

@@ -315,10 +315,11 @@ impl<'a> RenderContext<'a> {
             });
         }
         self.answer(input).filter(|_| {
-            !self
-                .offered_choices(input)
-                .iter()
-                .any(|choice| choice.advised.is_some())
+            input.switch
+                || !self
+                    .offered_choices(input)
+                    .iter()
+                    .any(|choice| choice.advised.is_some())
         })
     }
 

@@ -157,6 +157,9 @@ fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAct
 /// Whether a step runs on this host.
 fn will_step_run(state: &State, host: &HostName, step: &Step) -> WillRun {
     let local = HostName::from(LOCAL);
+    if step.unless.is_some() && will_apply(state, &local, step.unless.as_ref()) == WillRun::Yes {
+        return WillRun::No;
+    }
     will_run_on_host(state, host, step).min(will_apply(state, &local, step.when.as_ref()))
 }
 

@@ -12,6 +12,11 @@ use runbook::{
 };
 
 outputs! {
+    /// The result of a check with `may_fail`.
+    pub struct Tolerated {
+        problem: Option<String>,
+    }
+
     /// What an entry of a list is.
     pub struct EntryName {
         name: Option<String>,

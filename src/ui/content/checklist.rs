@@ -65,10 +65,26 @@ pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
         .min();
     let is_listed = |&&(_, start, when): &&Declared<'_>| {
         let mut needed = own(start).iter().filter(|(step, _)| was_needed(step));
-        let is_cut_off =
-            state.end_reason().is_some() || ending_branch.is_some_and(|branch| branch < start);
-        needed.any(|(step, (phase, _))| {
-            step.status != StepStatus::Locked || applies(when) && (phase.always || !is_cut_off)
+        let mut items = state
+            .runbook()
+            .outline
+            .iter()
+            .flat_map(|section| &section.items);
+        let unless = items
+            .find(|item| {
+                parts
+                    .get(start)
+                    .is_some_and(|(step, _)| step.id == item.from)
+            })
+            .and_then(|item| item.unless.as_ref());
+        if unless.is_some() && applies(unless) {
+            return needed.any(|(step, _)| step.has_acted() || step.status == StepStatus::Ready);
+        }
+        let is_cut_off = state.end_reason().is_some()
+            || unless.is_none() && ending_branch.is_some_and(|branch| branch < start);
+        needed.any(|(step, (phase, model))| {
+            step.status != StepStatus::Locked
+                || applies(when) && !state.is_off_route(model) && (phase.always || !is_cut_off)
         })
     };
     let listed = declared.iter().map(|(title, items)| Section {

@@ -7,3 +7,4 @@ pub mod model;
 pub mod pending_decision;
 pub mod pick_list;
 pub mod story;
+pub mod switch;

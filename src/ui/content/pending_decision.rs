@@ -4,6 +4,7 @@ use crate::{
     content::{
         messages,
         model::{self, PageItem},
+        switch::switches,
     },
     flows::correction,
     keys::{
@@ -395,6 +396,7 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
             .find(|with| matches!(with, ConfirmedWith::Step(id) if is_open(state, id)));
         next == Some(&ConfirmedWith::Step(id.clone()))
             && step.when.is_none()
+            && !state.is_off_route(step)
             && !step.may_be_agreed()
             && is_open(state, &step.id)
     });
@@ -413,7 +415,12 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
     covered
         .map(|step| {
             step.title.clone()
-                + if may_end_before(&step.id) {
+                + if may_end_before(&step.id)
+                    || step.unless.is_some()
+                        && state
+                            .runbook_step(id)
+                            .is_some_and(|own| own.unless != step.unless)
+                {
                     " (only if the plan needs it)"
                 } else {
                     ""
@@ -439,6 +446,13 @@ pub fn accept_answer(situation: Situation<'_>, ui: &mut UiState, pending: Pendin
     let (state, id) = (situation.state, &pending.step.id);
     match selected_item(situation, ui) {
         Some(PageItem::Correction(earlier)) => correction::open_dialog(state, ui, earlier),
+        Some(PageItem::Question(id))
+            if let Some(switch) =
+                switches(state, pending.model).find(|switch| switch.input.id == id) =>
+        {
+            ui.send(switch.command());
+            ui.select(None);
+        }
         Some(PageItem::Question(input))
             if let Some(file) = crate::content::evidence_files::table_for_input(state, &input) =>
         {

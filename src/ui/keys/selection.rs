@@ -86,6 +86,10 @@ pub fn decision_items(state: &State, pending: PendingDecision<'_>) -> Vec<PageIt
             correction::refining_question(state, pending.model)
                 .map(|input| PageItem::Question(input.id.clone()))
         }))
+        .chain(
+            crate::switches(state, pending.model)
+                .map(|switch| PageItem::Question(switch.input.id.clone())),
+        )
         .collect()
 }
 

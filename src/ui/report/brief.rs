@@ -459,7 +459,7 @@ fn upcoming_lines(state: &State, now: Stamp, has_no_driver: bool) -> String {
         .skip(1)
     {
         if later.confirm != Confirm::None && later.with.is_empty() {
-            match RenderContext::local(state).applies_if_known(later.when.as_ref()) {
+            match state.will_run(later) {
                 Some(true) => return present + &line("then", format!("decision: {}", later.title)),
                 Some(false) => {}
                 // If it is unknown whether the next one comes, none is named.

@@ -335,9 +335,12 @@ fn decision_for_confirmation(
     was_asked: bool,
 ) -> Option<DecisionEntry> {
     let (step, model) = model::step(state, id)?;
-    let inputs: Vec<_> = state.questions_of(model).collect();
+    let inputs: Vec<_> = state
+        .questions_of(model)
+        .filter(|input| !input.switch || state.answers.contains_key(&input.id))
+        .collect();
     let is_anew = state.is_decided_anew(model) || was_asked && model.decision.is_some();
-    if !model.with.is_empty() && !is_anew
+    if (!model.with.is_empty() || model::has_typed_phrase_of(state, model)) && !is_anew
         || model.decision.is_none()
             && inputs.is_empty()
             && model.checklist.is_empty()

@@ -264,6 +264,7 @@ fn write_body(
             );
         }
     }
+    write_switches(state, pending, doc);
     // Only the author and the engineer can know how long a command needs.
     if model
         .changes()
@@ -287,6 +288,22 @@ fn write_body(
             TextRole::Dim,
             &(covered.join(" \u{b7} ")
                 + only_if(has_agreed_step, " \u{b7} the next steps of the checklist")),
+        );
+    }
+}
+
+/// They have the last numbers.
+fn write_switches(state: &State, pending: PendingDecision<'_>, doc: &mut Doc) {
+    let items = crate::keys::selection::decision_items(state, pending);
+    for switch in crate::switches(state, pending.model) {
+        let item = PageItem::Question(switch.input.id.clone());
+        let number = items.iter().take_while(|other| **other != item).count() + 1;
+        doc.item(
+            item,
+            TextRole::Plain,
+            &format!("{number} {}  ", switch.label()),
+            TextRole::Plain,
+            &switch.describe(),
         );
     }
 }

@@ -7,9 +7,7 @@ use crate::{
 };
 use engine::LeaderPhase;
 use runbook::model::{Confirm, Step};
-use session::{
-    Finding, RenderContext, RowStatus, State, StepState, StepStatus, active_countdowns, row_gates,
-};
+use session::{Finding, RowStatus, State, StepState, StepStatus, active_countdowns, row_gates};
 use text::{
     units::Stamp,
     words::{clock, duration},
@@ -152,7 +150,11 @@ fn write_last_notes(scene: Scene<'_>, doc: &mut Doc) {
 
 /// `None` while it is not known which step asks next.
 fn next_decision(state: &State) -> Option<&Step> {
-    let applies = |model: &Step| RenderContext::local(state).applies_if_known(model.when.as_ref());
+    let applies = |model: &Step| {
+        state
+            .will_run(model)
+            .map(|runs| runs && !model::has_typed_phrase_of(state, model))
+    };
     let mut later = model::steps(state)
         .filter(|(step, _)| step.status == StepStatus::Locked)
         .map(|(_, model)| model);

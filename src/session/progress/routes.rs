@@ -1,0 +1,68 @@
+//! Steps that a session leaves out on another route, those that stand for them, and those that are taken back.
+
+use std::sync::Arc;
+
+use crate::{Need, RenderContext, State, UndoStatus};
+use runbook::model::{Condition, Step, StepId};
+
+impl State {
+    /// True once the `unless` of a step is known to be true.
+    pub fn is_off_route(&self, model: &Step) -> bool {
+        model
+            .unless
+            .iter()
+            .any(|unless| RenderContext::local(self).is_true(unless))
+    }
+
+    /// Whether a step runs when its turn comes, if that is known already.
+    pub fn will_run(&self, model: &Step) -> Option<bool> {
+        if self.is_off_route(model) {
+            return Some(false);
+        }
+        RenderContext::local(self).applies_if_known(model.when.as_ref())
+    }
+
+    pub fn step_need(&self, model: &Step) -> Need {
+        let context = RenderContext::local(self);
+        match &model.unless {
+            Some(unless) if context.is_true(unless) => {
+                Need::No(context.why_false(&Condition::Not(unless.clone().into())))
+            }
+            _ => context.need(model.when.as_ref()),
+        }
+    }
+
+    /// The step that plays the part of this one on the session's route.
+    pub(crate) fn on_this_route<'a>(&'a self, id: &'a StepId) -> &'a StepId {
+        if !self
+            .runbook_step(id)
+            .is_some_and(|model| self.is_off_route(model))
+        {
+            return id;
+        }
+        self.runbook()
+            .all_steps()
+            .find(|other| other.stands_for.contains(id) && self.will_run(other) == Some(true))
+            .map_or(id, |other| &other.id)
+    }
+
+    pub(crate) fn is_taken_back(&self, id: &StepId) -> bool {
+        self.done_models()
+            .any(|model| model.takes_back.contains(id))
+    }
+
+    /// Puts the changes back on the list that were final because of the steps that this one takes back.
+    pub(crate) fn reopen_changes_for(&mut self, done: &StepId) {
+        let taken_back = self
+            .runbook_step(done)
+            .map(|model| model.takes_back.clone());
+        for by in taken_back.into_iter().flatten() {
+            let settled = UndoStatus::Settled { by };
+            for entry in Arc::make_mut(&mut self.undo) {
+                if entry.status == settled {
+                    entry.status = UndoStatus::Open;
+                }
+            }
+        }
+    }
+}
