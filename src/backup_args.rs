@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 
-use crate::aurora_commands::backup::{ImpactArgs, ReplayArgs};
+use crate::aurora_commands::backup::{ImpactArgs, ReplayArgs, ToLogArgs, parse_release};
 use driver::exit::Exit;
 
 /// Subcommands of `backup`.
@@ -53,11 +53,16 @@ pub enum BackupCommand {
     Verify {
         /// The file; `-` for standard input.
         file: String,
+        /// The release of Aurora that has to load it. Without it, the one that wrote it.
+        #[arg(long, value_parser = parse_release)]
+        release: Option<String>,
     },
     /// Show which running tasks a restore would kill, and whose they are.
     Impact(ImpactArgs),
     /// Add the log's later changes to a backup, to kill fewer tasks.
     Replay(ReplayArgs),
+    /// Write a backup as a replicated log that a scheduler can start with.
+    ToLog(ToLogArgs),
 }
 
 /// Returns the exit codes for the help.

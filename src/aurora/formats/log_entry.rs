@@ -498,6 +498,14 @@ pub fn split_into_frames(entry: &[u8], entry_bytes_max: usize) -> Vec<Vec<u8>> {
         .collect()
 }
 
+/// Turns a backup into an entry without decoding it. Every release reads this form.
+pub fn entry_of_backup(mut backup: Vec<u8>) -> Vec<u8> {
+    backup.reserve_exact(4);
+    backup.splice(..0, [0x0c, 0, 1]);
+    backup.push(0);
+    backup
+}
+
 /// Frames that were ignored. A scheduler ignores them, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkippedFrames {

@@ -55,7 +55,8 @@ async fn check_on_host(context: &Context<'_>, backup: &Backup) -> CheckResult {
     let report = backup_cache::report(context, path, backup_cache::version(&stat), Proof::Digest)
         .await?
         .0
-        .for_staging();
+        .for_staging()
+        .for_release(super::backups::site_release(&context.env.inventory).as_deref());
     let sha256 = report
         .sha256
         .as_deref()

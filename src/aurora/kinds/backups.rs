@@ -124,7 +124,11 @@ async fn list(
         match backup_cache::report(context, path, *version, Proof::Version).await {
             Ok((report, was_known)) => {
                 was_listed |= was_known;
-                reports.push(report.for_staging());
+                reports.push(
+                    report
+                        .for_staging()
+                        .for_release(site_release(&context.env.inventory).as_deref()),
+                );
             }
             // If the connection is lost, the other files cannot be read either.
             Err(error @ (HostError::ConnectionLost { .. } | HostError::Unreachable { .. })) => {
@@ -358,6 +362,14 @@ async fn list_files(
     let others = entries.len() - paths.len();
     let skipped = paths.len().saturating_sub(BACKUPS_MAX);
     Ok((paths.split_off(skipped), skipped, others))
+}
+
+/// The release of Aurora that an inventory names.
+pub fn site_release(inventory: &runbook::inventory::Inventory) -> Option<String> {
+    inventory
+        .cluster_var("version")
+        .as_ref()
+        .map(runbook::inventory::scalar_text)
 }
 
 /// Returns whether a backup is older than the limit. An unknown or negative age counts as too old.

@@ -62,6 +62,7 @@ mod verdict;
 
 pub use backups::{
     decode_file, list_paths as backup_paths_in, read_report as backup_report_of, read_with_digest,
+    site_release,
 };
 pub use cluster_watch::ClusterWatch;
 pub use flags::{RequestedFlags, handed::evaluate_flags_file};

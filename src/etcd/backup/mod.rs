@@ -42,7 +42,7 @@ pub fn run(command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
         BackupCommand::Inspect { file, json, all } => {
             open::is_etcd(file).then(|| inspect::inspect(file, *json, *all))
         }
-        BackupCommand::Verify { file } => open::is_etcd(file).then(|| inspect::verify(file)),
+        BackupCommand::Verify { file, .. } => open::is_etcd(file).then(|| inspect::verify(file)),
         BackupCommand::Diff {
             before,
             after,
@@ -50,6 +50,6 @@ pub fn run(command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
             all,
         } => (open::is_etcd(before) || open::is_etcd(after))
             .then(|| diff::diff(before, after, *json, *all)),
-        BackupCommand::Impact(_) | BackupCommand::Replay(_) => None,
+        BackupCommand::Impact(_) | BackupCommand::Replay(_) | BackupCommand::ToLog(_) => None,
     }
 }

@@ -223,7 +223,15 @@ async fn scan_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::
         };
         has_dir = true;
         match hosts.get(&host.name) {
-            Some(connected) => scan_host(found, &connected, directory.trim_end_matches('/')).await,
+            Some(connected) => {
+                scan_host(
+                    found,
+                    &connected,
+                    directory.trim_end_matches('/'),
+                    aurora_kinds::site_release(inventory).as_deref(),
+                )
+                .await;
+            }
             None => found.add_unread(host.name.0.clone(), "cannot be reached from here"),
         }
     }
@@ -238,7 +246,12 @@ async fn scan_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::
     Err(bad_input(why))
 }
 
-async fn scan_host(found: &mut FoundBackups, host: &Arc<dyn Host>, directory: &str) {
+async fn scan_host(
+    found: &mut FoundBackups,
+    host: &Arc<dyn Host>,
+    directory: &str,
+    release: Option<&str>,
+) {
     let name = host.name().0.clone();
     let (paths, skipped, others) = match backup_paths_in(&**host, directory).await {
         Ok(listed) => listed,
@@ -248,9 +261,10 @@ async fn scan_host(found: &mut FoundBackups, host: &Arc<dyn Host>, directory: &s
     found.other_files += others as u64;
     for path in paths {
         match backup_report_of(&**host, &path).await {
-            Ok(report) => found
-                .backups
-                .push(ListedBackup::from_report(Some(&name), report)),
+            Ok(report) => found.backups.push(ListedBackup::from_report(
+                Some(&name),
+                report.for_release(release),
+            )),
             Err(error) => found.add_unread(format!("{name}:{path}"), error.to_string()),
         }
     }

@@ -10,6 +10,7 @@ mod layout;
 mod list;
 mod open;
 mod replay;
+mod to_log;
 mod verdict;
 mod verify;
 
@@ -18,6 +19,13 @@ use driver::exit::Exit;
 
 pub use impact::ImpactArgs;
 pub use replay::ReplayArgs;
+pub use to_log::ToLogArgs;
+
+pub fn parse_release(text: &str) -> Result<String, &'static str> {
+    aurora::version::AuroraVersion::parse(text)
+        .map(|_| text.to_owned())
+        .ok_or("write a release of Aurora, such as 0.22.0")
+}
 
 pub fn run(command: &BackupCommand) -> anyhow::Result<Exit> {
     match command {
@@ -34,7 +42,8 @@ pub fn run(command: &BackupCommand) -> anyhow::Result<Exit> {
             json,
             all,
         } => diff::compare(before, after, *json, *all),
-        BackupCommand::Verify { file } => verify::verify(file),
+        BackupCommand::Verify { file, release } => verify::verify(file, release.as_deref()),
+        BackupCommand::ToLog(args) => to_log::run(args),
         BackupCommand::Impact(args) => impact::impact(args),
         BackupCommand::Replay(args) => replay::replay(args),
     }

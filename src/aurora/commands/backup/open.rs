@@ -130,10 +130,10 @@ pub(super) fn open_or_exit(path: &str) -> Result<Box<dyn Read>, ExitError> {
 
 /// Reads a backup and checks whether it is safe to restore.
 pub(super) fn read_report(path: &str) -> BackupReport {
-    read_report_with(path, |reader| read_backup_from(reader))
+    read_report_with(path, |reader| read_backup_from(reader)).for_release(None)
 }
 
-/// Does the same with another reader of its contents.
+/// Does the same with another reader of its contents, and leaves the release to the caller.
 pub(super) fn read_report_with(
     path: &str,
     read: impl FnOnce(&mut dyn Read) -> BackupSummary,

@@ -6,13 +6,14 @@ use driver::{exit::Exit, output::print};
 use text::words;
 
 /// Prints the verdict, its reasons and the digest.
-pub(super) fn verify(file: &str) -> anyhow::Result<Exit> {
+pub(super) fn verify(file: &str, release: Option<&str>) -> anyhow::Result<Exit> {
     let mut found = Vec::new();
     let report = open::read_report_with(file, |reader| {
         let summary;
         (summary, found) = read_and_check_backup(reader);
         summary
-    });
+    })
+    .for_release(release);
     verdict::ensure_opened(&report)?;
     if !report.fit {
         found.clear();

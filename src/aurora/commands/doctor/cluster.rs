@@ -298,7 +298,11 @@ async fn backups(
         } else {
             BACKUPS_READ_MAX
         }) {
-            match backup_report_of(&*host, &path).await {
+            let release = aurora_kinds::site_release(doctor.inventory());
+            match backup_report_of(&*host, &path)
+                .await
+                .map(|report| report.for_release(release.as_deref()))
+            {
                 Ok(report) if report.fit => {
                     let (host, utc_ms) = (name.0.clone(), report.timestamp_ms);
                     let soundness =

@@ -17,7 +17,7 @@ use logs::replog::{FirstPosition, FirstPositionError, OldEnds, ReplicaSummary, i
 const INSPECT_JSON_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Debug, Args)]
-pub(super) struct FirstPositionArgs {
+pub(crate) struct FirstPositionArgs {
     /// Begin at this position, the same on every host. It must lie beyond the end of every old replica, or a host that
     /// returns later can bring the old state back.
     #[arg(long, value_name = "POSITION")]

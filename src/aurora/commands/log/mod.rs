@@ -14,7 +14,7 @@ mod inspect;
 mod inspect_report;
 mod inspect_text;
 mod log_files;
-mod new_log;
+pub(super) mod new_log;
 mod progress;
 mod rebuild;
 mod scan;

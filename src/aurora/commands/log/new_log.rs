@@ -34,7 +34,7 @@ const FILE_MODE: u32 = 0o644;
 const DIR_MODE: u32 = 0o755;
 
 #[derive(Debug, Args)]
-pub(super) struct NewLogArgs {
+pub(crate) struct NewLogArgs {
     /// The owner of the new log, by name or number: the scheduler's user. Without it, the owner of the empty directory,
     /// or you.
     #[arg(long)]
@@ -63,7 +63,7 @@ fn parse_mode(text: &str) -> Result<u32, String> {
 }
 
 /// The checked options for a new log.
-pub(super) struct NewLogPlan {
+pub(crate) struct NewLogPlan {
     pub target: PathBuf,
     /// The directory in which the files are written: the target if it exists, or else a temporary one next to it.
     work_dir: PathBuf,
@@ -89,7 +89,7 @@ fn io_error(operation: &str, path: &Path, error: &io::Error) -> anyhow::Error {
 }
 
 /// Checks the directory and its owner, before anything is written.
-pub(super) fn plan(dir: &str, args: &NewLogArgs) -> anyhow::Result<NewLogPlan> {
+pub(crate) fn plan(dir: &str, args: &NewLogArgs) -> anyhow::Result<NewLogPlan> {
     let target = PathBuf::from(trim_end_slashes(dir));
     let shown = target.display();
     let (Some(parent), Some(name)) = (target.parent(), target.file_name()) else {
@@ -198,7 +198,7 @@ fn resolve_user(user: &str) -> anyhow::Result<(u32, u32)> {
 type Validator<'f> = dyn Fn(&ReplicaSummary) -> bool + 'f;
 
 /// Writes the log, and checks it before and after it gets its name. Removes it again if that fails.
-pub(super) fn create_log(
+pub(crate) fn create_log(
     planned: &NewLogPlan,
     files: &[NewFile],
     is_right: &Validator<'_>,
@@ -315,12 +315,12 @@ fn verify(path: &Path, is_right: &Validator<'_>) -> anyhow::Result<()> {
 }
 
 /// Describes the files of a new log for the JSON output.
-pub(super) fn files_json(files: &[NewFile]) -> Vec<Value> {
+pub(crate) fn files_json(files: &[NewFile]) -> Vec<Value> {
     files.iter().map(|(name, bytes)| json!({ "name": name, "bytes": bytes.len(), "sha256": sha256_hex(bytes) })).collect()
 }
 
 /// Begins the text about a new log. `done` says what happened, unless this is a dry run.
-pub(super) fn heading(path: &str, dry_run: bool, done: &str) -> TextPage {
+pub(crate) fn heading(path: &str, dry_run: bool, done: &str) -> TextPage {
     let mut page = TextPage::default();
     page.hanging("", path);
     page.hanging(

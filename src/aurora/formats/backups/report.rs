@@ -156,6 +156,9 @@ pub struct BackupReport {
     pub unknown_fields: FieldCounts,
     /// Fields with another type than declared.
     pub mistyped_fields: FieldCounts,
+    /// Parts that newer releases cannot load.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unloadable: Vec<crate::snapshot::Unloadable>,
 }
 
 /// Facts that the caller knows about the file.
@@ -212,6 +215,7 @@ impl BackupReport {
             tasks_in_sql: is_complete && summary.tasks_in_sql,
             unknown_fields: summary.unknown_fields,
             mistyped_fields: summary.mistyped_fields,
+            unloadable: summary.unloadable,
         }
     }
 
@@ -245,6 +249,24 @@ impl BackupReport {
             self.problems.insert(0, self.warnings.remove(index));
             self.fit = false;
             self.verdict = self.verdict.max(BackupVerdict::Unfit);
+        }
+        self
+    }
+
+    /// Refuses the file if this release cannot load it. Without one, the release that wrote the file counts.
+    #[must_use]
+    pub fn for_release(mut self, release: Option<&str>) -> Self {
+        let release = release
+            .filter(|text| crate::version::AuroraVersion::parse(text).is_some())
+            .or_else(|| self.written_by.as_ref()?.version.as_deref());
+        if let Some(message) =
+            crate::snapshot::load_failure(&self.unloadable, release).filter(|_| self.fit)
+        {
+            self.problems.push(BackupProblem {
+                code: BackupProblemCode::Inside(ProblemCode::Unloadable),
+                message,
+            });
+            (self.fit, self.verdict) = (false, BackupVerdict::Unfit);
         }
         self
     }

@@ -20,6 +20,7 @@
 
 mod duplicate_ids;
 mod elements;
+mod loader;
 mod log_entry;
 mod problems;
 mod replica_file;
@@ -35,6 +36,7 @@ mod utf8_check;
 mod walk;
 mod window;
 
+pub use loader::{LoaderCheck, Unloadable, load_failure};
 pub use log_entry::{SnapshotEntryInfo, walk_entry_from};
 pub use replica_file::{describe_replica_file_by_head, describe_replica_file_by_tail};
 pub use summarize::{read_and_check_backup, read_backup, read_backup_from};

@@ -57,6 +57,7 @@ fn summarize(reader: impl Read, mut tally: SnapshotTally<'_>) -> BackupSummary {
         tasks_in_sql,
         counts: tally.counts(in_sql),
         newest_event_ms: tally.newest_event_ms,
+        unloadable: std::mem::take(&mut tally.loader.0),
         lists: tally.lists(),
         unknown_fields: info.unknown_fields,
         mistyped_fields: info.mistyped_fields,
@@ -149,6 +150,7 @@ pub(super) struct SnapshotTally<'c> {
     maintenance_list: LimitedList<MaintenanceBrief>,
     newest_event_ms: Option<i64>,
     ids: DuplicateIds,
+    loader: super::LoaderCheck,
     pub(super) duplicates: u64,
     pub(super) unchecked_ids: u64,
     pub(super) incomplete: u64,
@@ -191,6 +193,7 @@ impl SnapshotSink for SnapshotTally<'_> {
     }
 
     fn cron_job(&mut self, job: StoredCronJob) {
+        self.loader.cron_job(&job);
         self.cron_jobs += 1;
         let config = job.job_configuration.unwrap_or_default();
         let (job, schedule) = (config.name(), config.schedule().to_owned());
@@ -207,6 +210,7 @@ impl SnapshotSink for SnapshotTally<'_> {
     }
 
     fn quota(&mut self, quota: QuotaConfiguration) {
+        self.loader.quota(&quota);
         let amounts = quota.quota.unwrap_or_default();
         let (cpus, ram_mb, disk_mb) = amounts.resources_flat();
         let bytes = quota.role.len();
@@ -220,6 +224,7 @@ impl SnapshotSink for SnapshotTally<'_> {
     }
 
     fn host(&mut self, host: HostAttributes) {
+        self.loader.host(&host);
         if let Some(check) = &mut self.check {
             check.add_host(&host);
         }
@@ -237,6 +242,7 @@ impl SnapshotSink for SnapshotTally<'_> {
     }
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
+        self.loader.job_update(&update);
         if let Some(check) = &mut self.check {
             check.add_update(&update);
         }

@@ -249,6 +249,8 @@ pub enum ProblemCode {
     DuplicatesNotSought,
     /// The name is that of a file that was never finished. Seen only where the name is known.
     NeverFinished,
+    /// A scheduler of the release in question fails while it loads the file.
+    Unloadable,
 }
 
 /// A problem or a warning.
@@ -297,6 +299,8 @@ pub struct BackupSummary {
     /// Fields of another type than declared.
     pub mistyped_fields: FieldCounts,
     pub usability: Usability,
+    /// They do not count for `usability`, because the release decides.
+    pub unloadable: Vec<super::Unloadable>,
     /// Problems that do not forbid a restore.
     pub warnings: Vec<SnapshotProblem>,
 }

@@ -132,7 +132,9 @@ impl PlanFile {
                 phrase(": ", details.last(), "")
             ));
         };
-        let checked = read_report(&*context.host, path).await?;
+        let checked = read_report(&*context.host, path)
+            .await?
+            .for_release(crate::site_release(&context.env.inventory).as_deref());
         if let Some(problem) = checked.problems.first() {
             return Err(format!(
                 "the backup of the plan cannot be restored: {}",

@@ -42,6 +42,9 @@ pub struct LogSnapshot {
     pub bytes: u64,
     /// Whether the commit of a staged backup wrote it, by its own mark (0.10 and later).
     pub restored: bool,
+    /// Why the release that wrote it cannot load it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unloadable: Option<String>,
 }
 
 /// The state of a scheduler after it replayed this log.
@@ -473,6 +476,10 @@ impl<'s> ContentReader<'s> {
             timestamp_ms: walked.timestamp_ms,
             tasks: snapshot.state.tasks_read,
             bytes: walked.size,
+            unloadable: aurora::snapshot::load_failure(
+                &snapshot.state.loader.0,
+                metadata.and_then(|metadata| metadata.build_version()),
+            ),
             restored: metadata.is_some_and(aurora::types::SchedulerMetadata::is_restored),
         };
         self.timestamp_ms = info.timestamp_ms;

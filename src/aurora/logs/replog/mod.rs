@@ -13,6 +13,7 @@ mod directory_info;
 mod entry;
 mod finding;
 mod first_position;
+pub mod from_backup;
 mod inspect;
 mod leveldb;
 mod loader;

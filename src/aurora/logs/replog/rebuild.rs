@@ -194,6 +194,13 @@ pub fn rebuild_and_verify(
     if !inspection.is_usable() {
         return Err(RebuildError::Unusable(describe_replica(&inspection)));
     }
+    if let Some(why) = inspection
+        .content
+        .newest_snapshot()
+        .and_then(|snapshot| snapshot.unloadable.clone())
+    {
+        return Err(RebuildError::Unusable(why));
+    }
     let Some(begin) = begin else {
         return Ok((in_place, inspection));
     };

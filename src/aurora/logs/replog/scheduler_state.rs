@@ -110,6 +110,7 @@ pub(super) struct ReplayedState {
     name_bytes: usize,
     /// Something was not counted.
     pub is_partial: bool,
+    pub loader: aurora::snapshot::LoaderCheck,
 }
 
 /// Why an operation cannot be applied.
@@ -346,14 +347,17 @@ impl SnapshotSink for ReplayedState {
     }
 
     fn cron_job(&mut self, job: StoredCronJob) {
+        self.loader.cron_job(&job);
         self.add_cron(&job.job_configuration.unwrap_or_default());
     }
 
     fn quota(&mut self, quota: QuotaConfiguration) {
+        self.loader.quota(&quota);
         self.set_quota(quota.role, quota.quota.unwrap_or_default());
     }
 
     fn host(&mut self, host: HostAttributes) {
+        self.loader.host(&host);
         if !self.hosts.contains(&host.host)
             && self.reserve(self.hosts.len(), NAMED_MAX, host.host.len())
         {
@@ -362,6 +366,7 @@ impl SnapshotSink for ReplayedState {
     }
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
+        self.loader.job_update(&update);
         let details = update.details.unwrap_or_default();
         let events = details
             .update_events

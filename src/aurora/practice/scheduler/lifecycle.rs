@@ -396,6 +396,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
                 );
                 log_info(LEADER_THREAD, "SnapshotterImpl", "Restoring snapshot.");
                 log_info(LEADER_THREAD, "Loader", "Resetting storage");
+                SchedulerStore::check_quotas(&snapshot)?;
             }
             ReplayEntry::Transaction(ops) => ops.iter().try_for_each(|op| state.apply(op))?,
         }

@@ -102,6 +102,20 @@ pub struct SchedulerStore {
 }
 
 impl SchedulerStore {
+    /// Fails like the real loader if a quota has other resources than CPUs, RAM and disk.
+    pub fn check_quotas(snapshot: &Struct) -> Result<(), String> {
+        for quota in structs(snapshot, 8).filter_map(|quota| quota.get_struct(2)) {
+            let mut kinds: Vec<_> = structs(quota, 4)
+                .filter_map(|resource| Some(resource.fields.first()?.0))
+                .collect();
+            kinds.sort_unstable();
+            if !kinds.is_empty() && kinds != [1, 2, 3] {
+                return Err("java.lang.IllegalArgumentException: Quota resources must be exactly: [CPUS, RAM_MB, DISK_MB]".to_owned());
+            }
+        }
+        Ok(())
+    }
+
     /// Reads the state from a snapshot. A missing field is empty, as in the real scheduler.
     pub fn from_snapshot(snapshot: &Struct) -> Self {
         let mut state = Self {
