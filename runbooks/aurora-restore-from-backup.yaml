@@ -2,18 +2,20 @@
 #
 #      judge ─▶ decide ─── stop here, or simulate ────────────────────────────────────────────────┐
 #                 ▼                                                                               │
-#          stop-schedulers ─▶ judge-stopped                                                       │
-#                 ┌─────────────────┴─────────────────┐                                           │
-#          can_recover_log                        otherwise                                       │
-#                 ▼                                   ▼                                           │
-#            bring-back ─── a backup instead ───▶ set-flags ─▶ initialize (if replaces_log)       │
-#                 ▼                                                     ▼                         │
-#             copy-log               keep-other ◀─ someone_restored ─ leader ─▶ stage ─▶ commit   │
-#                 ▼                       ▼                                                ▼      │
-#   an abort ─▶ put-back ◀────────────────┴────────────────────────────────────────────────┘      │
+#          stop-schedulers ─▶ judge-stopped ─▶ bring-back (if can_recover_log)                    │
+#                 ┌─────────────────────┬──────────┴───────────┐                                  │
+#        keeps_recovered_log    takes_direct_route         otherwise                              │
+#                 ▼                     ▼                      ▼                                  │
+#             stage-log ◀────────── build-log              set-flags ─▶ initialize                │
+#                 ▼                                                         ▼                     │
+#             copy-log               keep-other ◀─ someone_restored ─── leader ─▶ stage ─▶ commit │
+#                 ▼                       ▼                                                  ▼    │
+#   an abort ─▶ put-back ◀────────────────┴──────────────────────────────────────────────────┘    │
 #                 ├─ start_is_unsafe ─▶ keep-stopped ─────────────────────────────────────────────┤
+#                 ▼                                                                               │
+#            start-normal ─ start_has_failed ─▶ old-logs-back ────────────────────────────────────┤
 #                 ▼                                                                               ▼
-#            start-normal ─▶ reconciled, compare (if runs_to_the_end) ───────────────────▶ the last checks
+#            reconciled, compare (if runs_to_the_end) ───────────────────────────────────▶ the last checks
 #
 # The diagram has the ids of steps, and with `_` the names of `conditions`.
 # Each `include` stands for the steps of one file. What the steps share comes after the phases.
@@ -51,11 +53,14 @@ phases:
     title: Restore
     steps:
       - include: aurora-restore-from-backup/3-restore-the-backup.yaml
+      - include: aurora-restore-from-backup/3-restore-write-log.yaml
   - id: cleanup
     title: Clean up
     always: true
     steps:
       - include: aurora-restore-from-backup/4-clean-up-and-start.yaml
+      - include: aurora-restore-from-backup/4-clean-up-failed-start.yaml
+      - include: aurora-restore-from-backup/4-clean-up-after-start.yaml
   - id: end
     title: Check
     serves: true
@@ -155,16 +160,39 @@ conditions:
   log_is_lost: { say: the stopped log is lost, text: "{{ outputs.final.decision }}", is: [reinitialize] }
   kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
   writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
+  chose_log:
+    say: you chose the log
+    any: [{ text: "{{ inputs.course }}", is: [log] }, { all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first] }]
+  copied_by_hand: { say: you have copied the log by hand, text: "{{ inputs.survivor }}", is: [copied] }
+  keeps_recovered_log:
+    say: the log is recovered
+    any: [writes_recovered_log, { all: [copied_by_hand, { text: "{{ outputs.by_hand.decision }}", is: [healthy, not_the_log, one_replica] }] }]
   plans_with_log:
     say: your plan recovers the log
     any:
-      - writes_recovered_log
-      - { text: "{{ inputs.course }}", is: [log] }
-      - all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first]
-  checks_copies: { say: the recovered log was copied, text: "{{ inputs.survivor }}", is: [copy, copied] }
+      - keeps_recovered_log
+      - all: [chose_log, { not: { text: "{{ outputs.final.decision }}", known: true } }]
+      - all: [chose_log, can_recover_log, { not: { text: "{{ inputs.survivor }}", known: true } }]
+  takes_direct_route: { say: you chose the direct route, text: "{{ inputs.route }}", is: [direct] }
+  writes_whole_log: { say: "the log is recovered, or you chose the direct route", any: [takes_direct_route, keeps_recovered_log] }
+  plans_whole_log: { say: a whole log is written, any: [plans_with_log, takes_direct_route] }
+  installs_log:
+    say: a whole log was built for the hosts
+    any: [writes_recovered_log, { all: [takes_direct_route, { not: { text: "{{ inputs.backup.path }}", is: [""] } }] }]
+  only_direct_is_open: { say: only the direct route can work, text: "{{ outputs.routes.only_direct }}", known: true }
+  direct_is_recommended: { all: [{ mode: recovery }, { text: "{{ outputs.routes.recommended }}", known: true }] }
+  chosen_route_has_failed:
+    say: the chosen route has failed its checks
+    any:
+      - all: [{ not: takes_direct_route }, only_direct_is_open]
+      - all: [takes_direct_route, { text: "{{ outputs.routes.direct_fails }}", known: true }]
+  lacks_login: { say: you went on without a login, all: [takes_direct_route, { text: "{{ outputs.routes.no_login }}", known: true }] }
+  memory_is_short: { say: the memory may not be enough, text: "{{ outputs.memory.warning }}", known: true }
+  start_has_failed: { say: the direct restore does not start, all: [takes_direct_route, { text: "{{ outputs.started.registered }}", is: ["no"] }] }
+  none_has_registered: { say: no scheduler can have registered, all: [takes_direct_route, { text: "{{ outputs.failed.never }}", is: ["yes"] }] }
   ends_recovered:
     say: the cluster was recovered without a commit
-    all: [{ text: "{{ session.ending }}", is: [early] }, { any: [checks_copies, { text: "{{ inputs.other_restore }}", is: [keep it] }] }]
+    all: [{ text: "{{ session.ending }}", is: [early] }, { any: [keeps_recovered_log, { text: "{{ inputs.other_restore }}", is: [keep it] }] }]
   copies_are_good: { say: every copy is good, text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
   one_copy_is_bad: { say: only a quorum of the copies is good, text: "{{ outputs.copied.decision }}", is: [one_replica] }
   log_begins_at_start: { say: every old log was renamed, text: "{{ outputs.begin.at }}", is: [none] }
@@ -179,7 +207,8 @@ conditions:
   log_needs_copy:
     say: the log is not empty
     any: [{ text: "{{ outputs.last.start_loses }}", is: ["yes"] }, { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }]
-  has_committed: { say: a backup was committed, text: "{{ session.no_way_back }}", is: ["yes"] }
+  has_committed: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
+  starts_direct_log: { say: the backup was written directly, all: [takes_direct_route, has_committed] }
   can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
   has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
   has_leader: { say: a scheduler leads, text: "{{ outputs.leads.name }}", known: true }
@@ -190,10 +219,12 @@ defaults:
     url: "{{ host.api_url }}"
     cluster: "{{ cluster.name }}"
     committed: { among: schedulers, path_var: log_dir, quorum: "{{ cluster.quorum }}" }
+  aurora_login: { url: "{{ host.api_url }}", file: "{{ host.flags_file }}", service: scheduler }
   backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
   chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}", frameworks: frameworks }
   config_management: { among: schedulers }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
+  first_start: { log_var: log_file, url_var: api_url }
   flags: { service: scheduler, file: { file: "{{ host.flags_file }}" }, running: { url: "{{ host.api_url }}" } }
   frameworks: { master: "{{ cluster.master_url }}", logs: logs }
   impact: { master: "{{ cluster.master_url }}", frameworks: frameworks }
@@ -215,6 +246,7 @@ defaults:
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }
   master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
+  new_log: { among: schedulers, path: "{{ host.log_dir }}", user: "{{ cluster.scheduler_user }}", from: [direct, rebuilt] }
   newest_backup: { frameworks: frameworks }
   no_new_facts: { master: "{{ cluster.master_url }}" }
   other_restore:
@@ -232,7 +264,7 @@ defaults:
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
   serving_leader: { among: schedulers, url_var: api_url }
   sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}", frameworks: frameworks }
-  unknown_tasks: { frameworks: frameworks }
+  unknown_tasks: { master: "{{ cluster.master_url }}", flags_var: flags_file, service: scheduler, frameworks: frameworks }
   unlisted_schedulers:
     among: schedulers
     service: scheduler
@@ -261,17 +293,18 @@ outline:
   - title: Assess log damage
     items:
       - { title: Check every replica, from: replicas-stopped }
-      - { title: Write the recovered log, from: set-lost-aside, when: plans_with_log }
-      - { title: Check the copies, from: copies, when: plans_with_log }
       - { title: Give up the log, from: copies-fail, when: { text: "{{ inputs.survivor }}", is: [restore] } }
-      - { title: Isolate from Mesos, from: block-traffic }
-      - { title: Reinitialize the log, from: move-aside }
+      - { title: Isolate from Mesos, from: block-traffic, unless: plans_whole_log }
+      - { title: Reinitialize the log, from: move-aside, unless: plans_whole_log }
   - title: Restore
     items:
-      - { title: Elect a leader, from: start-initialized }
-      - { title: Prepare the backup, from: list-backups }
-      - { title: Stage it on the leader, from: copy-backup }
-      - { title: Commit it, from: commit }
+      - { title: Elect a leader, from: start-initialized, unless: plans_whole_log }
+      - { title: Prepare the backup, from: list-backups, unless: plans_with_log }
+      - { title: Stage it on the leader, from: copy-backup, unless: plans_whole_log }
+      - { title: Commit it, from: commit, unless: plans_whole_log }
+      - { title: Write the new log, from: direct-kills, when: plans_whole_log }
+      - { title: Check the copies, from: copies, when: plans_whole_log }
+      - { title: Allow the start, from: start-kills, when: takes_direct_route, unless: plans_with_log }
   - title: Clean up
     items:
       - { title: Undo temporary changes, from: stop-for-cleanup }
@@ -318,13 +351,15 @@ host_columns:
       judge: { from: verdict, list: replicas, show: [log] }
       judge-stopped: { from: final, list: replicas, show: [log] }
       set-lost-aside: renamed
-      copy-log: recovered
+      set-old-aside: renamed
+      copy-log: written
       move-aside: renamed
       initialize: new
       other-stays: restored
       new-leader: restored
       put-back: ""
       log-is-meant: { from: meant, list: replicas, show: [log] }
+      old-logs-back: ""
   - title: flags
     on: schedulers
     after: { way-is-open: normal, set-flags: isolated }

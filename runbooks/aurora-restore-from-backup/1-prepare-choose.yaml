@@ -61,6 +61,7 @@
       - { step: running-tasks, as: tasks }
       - { step: early-backups, as: backups }
       - { step: early-replay, as: plans }
+      - { step: compare-routes, as: routes }
   danger: reads
   confirm: key
   inputs:
@@ -124,6 +125,18 @@
           advised: { not: no_host_is_back }
           takes_in: true
       default: restore
+    - id: route
+      title: the route
+      help: How a backup is restored. A recovered log is always written directly.
+      type: choice
+      switch: true
+      choices:
+        - { choice: official, means: "{{ outputs.routes.official }}" }
+        - choice: direct
+          means: "{{ outputs.routes.direct }}"
+          when: { not: { text: "{{ outputs.routes.too_large }}", known: true } }
+          advised: direct_is_recommended
+      default: official
   ends:
     when: { text: "{{ inputs.course }}", is: [do not restore] }
     outcome: stopped by you after the diagnosis ({{ outputs.verdict.decision }}); nothing was changed
@@ -180,6 +193,33 @@
   ends:
     when: { text: "{{ inputs.course }}", is: [simulate] }
     outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
+
+- id: route-is-open
+  title: Check the chosen route again
+  why: It has failed its checks. To take the other route, go back (b), or set `route` in the answers file.
+  expect: No problem on any host. No scheduler has been stopped yet.
+  by_hand: firstlight doctor {{ cluster.name }}
+  on: schedulers
+  when: chosen_route_has_failed
+  stands_for: [way-is-open]
+  danger: reads
+  gates:
+    - possible:
+        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
+      say: the official route can work (or else go back, and take the direct one)
+      when: { not: takes_direct_route }
+      every: 10s
+      within: 30s
+    - aurora_login: {}
+      say: no problem with the login to Aurora is known (the direct route needs none)
+      when: { not: takes_direct_route }
+      every: 10s
+      within: 30s
+    - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
+      say: the direct route can work
+      when: takes_direct_route
+      every: 10s
+      within: 30s
 
 - id: other-backup
   title: Choose another backup
@@ -292,6 +332,7 @@
   expect: The old log stays where it is, or is renamed and kept.
   by_hand: Decide.
   when: trains_on_healthy_log
+  unless: takes_direct_route
   decision:
     headline: The log is healthy. Keep it, or practise with a new one?
     means: Either way, the first plan has the leader write a new backup now, and adds the changes up to the stop.
@@ -315,7 +356,7 @@
   when: { all: [trains_on_healthy_log, { text: "{{ inputs.course }}", is: [restore] }] }
   danger: reads
   confirm: key
-  with: keep-or-anew
+  with: [keep-or-anew, decide]
   may_skip: true
   timeout: 20s
   inputs:
@@ -347,6 +388,17 @@
   gates:
     - serving_leader: { more_backups_than: "{{ outputs.serving.backups }}" }
       say: a backup was written
+
+- id: write-risks
+  title: Look for risks of writing the log
+  why: A scheduler that starts among old and new logs can kill every task.
+  expect: The service manager can block starts. Otherwise the page of the stop warns you.
+  by_hand: Tell your colleagues to start no scheduler.
+  when: { any: [takes_direct_route, chose_log] }
+  danger: reads
+  warning: "{{ outputs.risks.warning }}"
+  do:
+    - { write_risks: { service: scheduler, route: "{{ inputs.route }}" }, register: risks }
 
 - id: unlisted
   title: Look for schedulers outside the inventory

@@ -208,6 +208,38 @@
       text: I checked the evidence again, and my answer still differs from it.
   confirm: key
 
+- id: try-routes
+  title: Try both routes
+  why: >-
+    The official route edits the flags, and calls Aurora's API. The direct route needs neither: it writes the backup into
+    the logs.
+  expect: What each route lacks on each host. Nothing is changed, and no problem stops this step.
+  by_hand: firstlight doctor {{ cluster.name }}
+  on: schedulers
+  danger: reads
+  timeout: 30s
+  do:
+    - possible:
+        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
+      may_fail: true
+      register: official_steps
+    - { aurora_login: {}, may_fail: true, register: login }
+    - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
+      may_fail: true
+      register: direct_steps
+
+- id: compare-routes
+  title: Compare the routes
+  why: If only the direct route can work, Firstlight recommends it, unless Puppet or a similar tool could start a scheduler.
+  expect: Both routes pass their checks.
+  by_hand: Take the official route, unless the flags cannot be edited or the API refuses you.
+  danger: reads
+  timeout: 30s
+  do:
+    - { config_management: {}, register: tools }
+    - restore_routes: { official: official_steps, direct: direct_steps, login: login, management: tools, backups: early, service: scheduler }
+      register: routes
+
 - id: way-is-open
   title: Check that the later steps can run
   why: >-
@@ -224,6 +256,7 @@
     - possible:
         steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
       say: each host has what the later steps need
+      when: { not: only_direct_is_open }
       every: 10s
       within: 30s
     - flags:
@@ -258,8 +291,9 @@
       say: the address of the Mesos master can be read
       every: 10s
       within: 30s
-    - aurora_login: { url: "{{ host.api_url }}", file: "{{ host.flags_file }}", service: scheduler }
+    - aurora_login: {}
       say: no problem with the login to Aurora is known
+      when: { not: only_direct_is_open }
       every: 10s
       within: 30s
 
@@ -288,3 +322,28 @@
   timeout: 120s
   do:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+
+- id: memory
+  title: Check this machine's memory
+  why: Firstlight compares the plans in memory, before the stop and after it.
+  expect: More is free than it needs.
+  by_hand: free -m; ulimit -v -d
+  danger: reads
+  warning: "{{ outputs.memory.warning }}"
+  do:
+    - { recovery_memory: { backups: early, replicas: replicas }, register: memory }
+
+- id: little-memory
+  title: Continue with little memory?
+  why: If the memory runs out during the outage, Firstlight ends, and the cluster stays down until you resume.
+  expect: You have freed some memory, or accept that risk.
+  by_hand: End other programs, raise the limit, or use another machine.
+  when: memory_is_short
+  decision:
+    headline: This machine may run out of memory
+    warns: true
+    means: >-
+      {{ outputs.memory.warning }}. It could end during the outage. Nothing has been changed yet: free some memory, or
+      leave (q), raise the limit, and run `firstlight resume`. For another machine, abort (A) and start there.
+  danger: reads
+  confirm: key

@@ -25,6 +25,7 @@
       - { step: plan, as: plan }
       - { step: other-backup, as: plan }
       - { step: choose-moment, as: plan }
+      - { step: write-risks, as: route }
       - { step: pause-management, as: tools }
   if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes

@@ -1,6 +1,6 @@
 # Assess log damage: judge the stopped replicas, and recover the log if they still have it.
 #
-# A recovered log needs no backup: the session then goes straight to the clean-up. Otherwise the next file replaces the log.
+# A recovered log needs no backup: the session then goes on with 3-restore-write-log.yaml.
 
 - id: replicas-stopped
   title: Check each replica again, stopped
@@ -101,7 +101,7 @@
         verdict: verdict
       register: rebuilt
   # The file is only on this machine. Anyone who takes the session over builds it again, before a log is renamed.
-  holds_until: set-lost-aside
+  holds_until: copies-fail
   again_from: bring-back
   gates:
     - files: { exists: { path: "{{ outputs.rebuilt.log.path }}" } }
@@ -125,7 +125,7 @@
   watch:
     no_new_facts: { since: repaired, back: "{{ session.back }}" }
     when: { any: [a_host_is_excluded, { text: "{{ outputs.repaired.master_lists }}", is: ["no"] }] }
-    until: set-lost-aside
+    until: copies-fail
 
 - id: bring-back
   title: Recover the log, or restore a backup?
@@ -143,8 +143,12 @@
     mkdir -p logs/{{ host.name }} && ssh {{ host.name }} "sudo tar -C {{ host.log_dir }} -cf - ." | tar -C logs/{{ host.name }} -xf -
     # Once, when you have all of them: build one log.
     firstlight log rebuild logs/* --to recovered
-    # For each host: put the new log in the place of the old one, which is kept.
-    tar -C recovered -cf - . | ssh {{ host.name }} "sudo mkdir {{ host.log_dir }}.copy && sudo tar -C {{ host.log_dir }}.copy -xf - && sudo chown -R {{ cluster.scheduler_user }} {{ host.log_dir }}.copy && sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo mv {{ host.log_dir }}.copy {{ host.log_dir }}"
+    # For each host: put the new log next to the old one.
+    tar -C recovered -cf - . | ssh {{ host.name }} "sudo mkdir {{ host.log_dir }}.copy && sudo tar -C {{ host.log_dir }}.copy -xf - && sudo chown -R {{ cluster.scheduler_user }} {{ host.log_dir }}.copy"
+    # For each host: rename the old log.
+    ssh {{ host.name }} "sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost"
+    # Only when EVERY old log is renamed, for each host:
+    ssh {{ host.name }} "sudo mv -T {{ host.log_dir }}.copy {{ host.log_dir }}"
   on: schedulers
   when: can_recover_log
   decision:
@@ -190,149 +194,44 @@
       stopped by you: the log can still be recovered from {{ outputs.rebuilt.from }}. Until then, do not
       initialize a log or start a scheduler
 
-- id: set-lost-aside
-  title: Rename the old logs
-  why: The recovered log takes their place on every host. The old logs are kept, and come back if you abort.
-  expect: An empty directory on every host. Each old log is kept under a new name.
-  by_hand: |-
-    sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
-  on: schedulers
-  when: writes_recovered_log
-  decision:
-    headline: Write the recovered log to the hosts
-    means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.spares }}"
-    costs: "{{ outputs.rebuilt.costs }}."
-    evidence: [{ step: replicas-stopped, as: log }]
-  danger: destroys
-  confirm: { type: "copy the log of {{ outputs.final.host }}" }
-  undo: inverse
-  guard:
-    - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-    - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
-    - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
-  do:
-    - files: { move_aside: { path: "{{ host.log_dir }}" } }
-  gates:
-    # Puppet or Chef may initialize a blank log there at once.
-    - replica: { blank: true }
-      say: no old data is left in the log's directory
-  on_return: >-
-    Its scheduler must not run with a log from before the recovery. Stop it if it runs, and rename that log;
-    do not initialize a new one. Without a log, the scheduler copies it from the others:
-
-    {{ service.scheduler.stop }} ;
-
-    sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
-
-- id: copy-log
-  title: Write the recovered log
-  why: Every replica then has the same log, so an election loses nothing.
-  expect: The same files on every host, each compared by its SHA-256.
-  by_hand: See the commands of “Recover the log, or restore a backup?”.
-  on: schedulers
-  when: writes_recovered_log
-  danger: changes
-  confirm: key
-  with: set-lost-aside
-  idempotent: true
-  timeout: 30min
-  undo: { unneeded: "restoring the old logs moves the new one away" }
-  guard:
-    - process: { absent_everywhere: { service: scheduler, group: schedulers } }
-  do:
-    - initialize_log: { with: none, log: rebuilt }
-  gates:
-    - replica: { status: VOTING, sound: true, unlocked: true }
-      say: the new log is complete, and its lock is free
-    - replica: { begins: "{{ outputs.rebuilt.begin }}" }
-      say: it begins beyond the end of every old replica
-      when: { not: { text: "{{ outputs.rebuilt.begin }}", is: [none] } }
-
-- id: copies
-  title: Check the copies
-  why: A blank replica votes like a good one, but has no data.
+- id: hand-copies
+  title: Read the copies that were made by hand
+  why: If they are not good, this session can still restore a backup.
   expect: The same positions and the same snapshot on every host.
   by_hand: "firstlight log inspect DIRECTORY…   # copies of all log directories"
   on: schedulers
-  when: checks_copies
+  when: copied_by_hand
   danger: reads
   timeout: 300s
   do:
-    - replica: {}
-      register: copies
+    - { replica: {}, register: hand_copies }
 
-- id: judge-copies
-  title: Diagnose the copies
-  why: The schedulers start with these logs next. Two blank replicas would overrule the good one without a message.
-  expect: >-
-    The log is healthy on every replica. The session then ends, and its cleanup starts the schedulers. Older
-    messages in the schedulers' logs do not count here.
+- id: judge-hand-copies
+  title: Diagnose the copies that were made by hand
+  why: Two blank replicas would overrule the good one without a message.
+  expect: A quorum has the recovered log.
   by_hand: Compare what you read in the directories.
-  when: checks_copies
+  when: copied_by_hand
   danger: reads
   do:
-    - verdict:
-        replicas: copies
-        running: before
-        brought_back: final
-        flapping: "no"
-        messages: "no"
-        damaged: "no"
-        stopped: true
-      register: copied
-
-- id: copies-hold
-  title: Keep the recovered log
-  why: Every replica has the recovered log. The old logs stay renamed.
-  expect: The session ends, and its cleanup starts the schedulers.
-  by_hand: There is nothing to do.
-  on: schedulers
-  when: { all: [checks_copies, copies_are_good] }
-  danger: reads
-  settles: [set-lost-aside]
-  gates:
-    - replica: { unlocked: true }
-      say: the log's lock is free
-  ends:
-    when: copies_are_good
-    outcome: >-
-      the log was recovered from {{ outputs.rebuilt.from }}; no backup was restored. Lost: {{ outputs.rebuilt.loses }}
-
-- id: copies-suffice
-  title: Start although one replica lacks the log?
-  why: >-
-    The log is recovered: a quorum of replicas has it. One replica does not have it yet.
-    {{ outputs.copied.reason }}
-  expect: >-
-    If you go on, this session ends, and its cleanup starts the schedulers. It is better to write the log to the
-    last host too. To do that, go back to “Recover the log, or restore a backup?”.
-  by_hand: Compare the directories with that of {{ outputs.final.host }}.
-  when: { all: [checks_copies, one_copy_is_bad] }
-  danger: reads
-  checklist:
-    - id: quorum-suffices
-      text: Start the schedulers although one replica does not have the recovered log.
-  confirm: key
-  settles: [set-lost-aside]
-  ends:
-    when: one_copy_is_bad
-    outcome: >-
-      the log was recovered on a quorum of hosts; no backup was restored. Lost: {{ outputs.rebuilt.loses }}
+    - verdict: { replicas: hand_copies, running: before, brought_back: final, flapping: "no", messages: "no", damaged: "no", stopped: true }
+      register: by_hand
 
 - id: copies-fail
   title: The copies are not good. Give up this log for a backup?
   why: >-
-    The logs on the hosts differ from what can still be recovered. Verdict: {{ outputs.copied.headline }}.
-    {{ outputs.copied.reason }}
+    The logs on the hosts differ from what can still be recovered. Verdict: {{ outputs.by_hand.headline }}.
+    {{ outputs.by_hand.reason }}
   decision:
-    headline: "The copies are not good: {{ outputs.copied.headline }}"
-    means: "{{ outputs.copied.reason }}. To recover the log after all, go back (b)."
+    headline: "The copies are not good: {{ outputs.by_hand.headline }}"
+    means: "{{ outputs.by_hand.reason }}. To recover the log after all, go back (b)."
   expect: >-
     To recover the log after all, go back to “Recover the log, or restore a backup?”. It has not been given up
     yet. If you go on, you restore a backup next, and all logs that are there now are renamed and kept.
   by_hand: Compare the directories with that of {{ outputs.final.host }}.
   on: schedulers
-  when: checks_copies
+  when: copied_by_hand
+  unless: keeps_recovered_log
   danger: reads
   checklist:
     - id: copies-given-up
@@ -352,6 +251,7 @@
     others and kept, and you choose a backup, with or without the log's later changes.
   by_hand: Decide, and write down why.
   when: { all: [can_recover_log, { not: repairs_log }] }
+  unless: keeps_recovered_log
   decision:
     headline: The log can still be recovered. Give it up?
     warns: true

@@ -32,6 +32,7 @@
     # iptables -D INPUT -p tcp --dport PORT -j by-hand; iptables -F by-hand; iptables -X by-hand
   on: schedulers
   when: blocks_traffic
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: stop-schedulers
@@ -62,6 +63,7 @@
     #   no gc_executor_path
     # A scheduler does not start if a flag is given twice.
   on: schedulers
+  unless: writes_whole_log
   if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
@@ -106,6 +108,7 @@
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.aside && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
   on: schedulers
   when: replaces_log
+  unless: writes_whole_log
   decision:
     headline: Reinitialize the replicated log
     means: The old logs are renamed and kept.
@@ -159,6 +162,7 @@
     sudo find {{ host.log_dir }} -maxdepth 1 -type f -delete
   on: schedulers
   when: replaces_log
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: move-aside
@@ -186,6 +190,7 @@
     {{ service.scheduler.hold }}
   on: schedulers
   when: replaces_log
+  unless: writes_whole_log
   if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
@@ -220,9 +225,10 @@
     # a million more.
     grep -h -e 'attempting to write' -e 'received write request' LOG…
   when: replaces_log
+  unless: keeps_recovered_log
   danger: reads
   do:
-    - log_begin: { replicas: stopped, aside: aside, quorum: quorum, logs: logs }
+    - log_begin: { replicas: stopped, aside: aside, quorum: quorum, logs: logs, route: "{{ inputs.route }}" }
       register: begin
 
 - id: old-end-unknown
@@ -262,6 +268,7 @@
     # sudo firstlight log init {{ host.log_dir }} --user {{ cluster.scheduler_user }}
   on: schedulers
   when: replaces_log
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: move-aside
@@ -298,6 +305,7 @@
     {{ service.scheduler.release }}
   on: schedulers
   when: replaces_log
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: move-aside

@@ -13,6 +13,7 @@
     master.
   by_hand: "{{ service.scheduler.start }}"
   on: schedulers
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: [move-aside, stop-schedulers]

@@ -16,6 +16,7 @@
     curl -sv http://{{ host.outside_at }}/vars
   on: schedulers
   when: blocks_traffic
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: move-aside
@@ -45,6 +46,7 @@
   by_hand: |-
     # On each scheduler. The leader shows 1.
     curl -s http://HOST:PORT/vars | grep scheduler_lifecycle_LEADER_AWAITING_REGISTRATION
+  unless: writes_whole_log
   danger: reads
   holds_until: commit
   gates:
@@ -70,6 +72,7 @@
     # This must say that no backup is loaded:
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   danger: reads
   gates:
     - aurora: { ready: {} }
@@ -89,6 +92,7 @@
   expect: All backups, newest first by the time inside them, each with its content.
   by_hand: ls -l {{ host.backup_dir }}
   on: schedulers
+  unless: keeps_recovered_log
   danger: reads
   # It ends by itself after two minutes without progress.
   timeout: 12h
@@ -103,6 +107,7 @@
   by_hand: |-
     # On each scheduler:
     grep -e commitRecovery -e 'Applying snapshot taken on' LOG_FILE
+  unless: writes_whole_log
   danger: reads
   timeout: 300s
   # From then on, the same gate of the choice notices a restore.
@@ -123,7 +128,7 @@
   by_hand: Nothing.
   when: someone_restored
   danger: reads
-  settles: [set-lost-aside, move-aside]
+  settles: [move-aside]
   abandon: >-
     The log keeps {{ outputs.other.name }}, which someone else has restored. Firstlight checks it, and asks before it
     starts the schedulers.
@@ -164,6 +169,7 @@
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
   when: { all: [{ not: log_is_lost }, { not: wants_earlier_state }] }
+  unless: keeps_recovered_log
   danger: reads
   may_skip: true
   timeout: 30min
@@ -184,6 +190,7 @@
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
   by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
   when: { all: [{ not: log_is_lost }, wants_earlier_state] }
+  unless: keeps_recovered_log
   danger: reads
   may_skip: true
   timeout: 30min
@@ -209,6 +216,7 @@
     # Name the result scheduler-backup-SOMETHING, and choose it in the next step.
     firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
   when: log_is_lost
+  unless: keeps_recovered_log
   danger: reads
   confirm: key
   with: [move-aside, stop-schedulers]
@@ -247,6 +255,7 @@
     refuses it.
   by_hand: Compare sizes and times. The eight bytes after 0A 00 01 are the time in milliseconds.
   on: { host: "{{ inputs.backup.host }}" }
+  unless: keeps_recovered_log
   decision:
     headline: The cluster goes back to the moment of a backup
     means: >-
@@ -286,6 +295,7 @@
       say: the file is complete and can be restored
     - other_restore: { earlier: other, known: "{{ outputs.other.id }}", may_be_unknown: true }
       say: no other restore has appeared
+      when: { not: takes_direct_route }
       within: 10s
 
 - id: owners
@@ -302,6 +312,7 @@
     # Optional, and recommended: it names the tasks that are killed, and their owners.
     firstlight backup impact {{ inputs.backup.path }} --cluster {{ cluster.name }}
   on: { host: "{{ inputs.backup.host }}" }
+  unless: keeps_recovered_log
   danger: reads
   timeout: 300s
   do:
@@ -335,6 +346,7 @@
     there already, it stays as it is.
   by_hand: scp {{ inputs.backup.host }}:{{ inputs.backup.path }} {{ outputs.leader.name }}:{{ host.backup_dir }}/
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: choose-backup
@@ -363,6 +375,7 @@
     # “Check that the leader is ready” shows how to write ~/isolated.
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_stage_recovery --bypass-leader-redirect isolated {{ inputs.backup.name }}
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: choose-backup
@@ -392,6 +405,7 @@
     # “Check that the leader is ready” shows how to write ~/isolated.
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   danger: reads
   do:
     - aurora: { staged: {} }
@@ -409,6 +423,7 @@
     # “Check that the leader is ready” shows how to write ~/isolated.
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_delete_recovery_tasks --bypass-leader-redirect isolated ID,ID
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: choose-backup
@@ -448,6 +463,7 @@
     curl -sL MASTER/state
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_print_recovery_tasks --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   danger: reads
   timeout: 300s
   do:
@@ -477,6 +493,7 @@
     # “Check that the leader is ready” shows how to write ~/isolated.
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_commit_recovery --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
+  unless: writes_whole_log
   decision:
     headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
     means: >-
@@ -499,7 +516,7 @@
   timeout: 300s
   undo: { none: "the log is overwritten. To go back, restore another backup, or the old log by hand" }
   # The copy stays until Aurora deletes it with its older backups: no other file may have the restored state.
-  settles: [set-lost-aside, move-aside, copy-backup, stage]
+  settles: [move-aside, copy-backup, stage]
   outcome: restored from {{ inputs.backup.name }}
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }
@@ -544,6 +561,7 @@
     {{ service.scheduler.stop }}
     {{ service.scheduler.start }}
   on: schedulers
+  unless: writes_whole_log
   danger: changes
   confirm: key
   with: commit
@@ -578,6 +596,7 @@
   by_hand: |-
     # On each scheduler. The leader shows 1.
     curl -s http://HOST:PORT/vars | grep scheduler_lifecycle_LEADER_AWAITING_REGISTRATION
+  unless: writes_whole_log
   danger: reads
   holds_until: verify-tasks
   gates:
@@ -596,6 +615,7 @@
   by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
   on: { host: "{{ outputs.committed.name }}" }
   outcome: "{{ outputs.restored.jobs }} jobs are back"
+  unless: writes_whole_log
   danger: reads
   gates:
     - aurora: { ready: { staged: staged } }

@@ -15,7 +15,7 @@
   if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes
   confirm: key
-  with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
+  with: [commit, allow-start, set-lost-aside, decide-again, bring-back, keep-other, abandon]
   idempotent: true
   holds_until: log-is-meant
   again_from: logs-at-rest
@@ -48,7 +48,7 @@
   when: has_changed
   danger: changes
   confirm: key
-  with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
+  with: [commit, allow-start, set-lost-aside, decide-again, bring-back, keep-other, abandon]
   idempotent: true
   undo: { unneeded: "this step is the undo" }
   guard:
@@ -126,7 +126,7 @@
   when: { all: [has_changed, { text: "{{ outputs.meant.decision }}", is: [one_replica] }] }
   danger: changes
   confirm: key
-  with: [commit, set-lost-aside, decide-again, bring-back, keep-other, abandon]
+  with: [commit, allow-start, set-lost-aside, decide-again, bring-back, keep-other, abandon]
   undo: { unneeded: "a scheduler that starts with the old log would delete part of it" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
@@ -262,11 +262,12 @@
     firstlight log inspect DIRECTORY   # a copy of the log: how many tasks it has
     curl -sL MASTER/state              # how many run; MASTER is one of {{ cluster.master_url }}
   when: has_changed
+  unless: starts_direct_log
   danger: reads
   may_skip: true
   timeout: 300s
   do:
-    - unknown_tasks: { replicas: last, master: "{{ cluster.master_url }}", flags_var: flags_file, service: scheduler }
+    - unknown_tasks: { replicas: last }
       register: unknown
 
 - id: start-normal
@@ -313,6 +314,7 @@
   do:
     # If this step runs again, a scheduler that gave up still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }
+    - { first_start: {}, when: starts_direct_log, register: before_start }
     - service: { start: scheduler }
   gates:
     - flags: { running: { log: "{{ host.log_file }}", has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
@@ -320,210 +322,6 @@
       within: 120s
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port accepts connections
-      when: runs_to_the_end
+      # A leader that cannot load the new log closes it. The next step finds out why.
+      when: { all: [runs_to_the_end, { not: starts_direct_log }] }
       within: 120s
-
-- id: registered
-  title: Wait until the cluster is up
-  why: Users and clients need one leader that is advertised and registered with the Mesos master.
-  expect: >-
-    The metrics, the logs and ZooKeeper name the same host, and the master knows it. If nobody leads, the
-    schedulers may have given up because they found no master. Run this step again. Firstlight then finds those
-    with a closed port, and offers to start them again.
-  by_hand: aurora_admin get_scheduler {{ cluster.name }}
-  when: runs_to_the_end
-  danger: reads
-  # Another scheduler may become leader during the wait for the first implicit reconciliation.
-  holds_until: second-backup
-  gates:
-    - leader: {}
-      register: last_leader
-      say: one scheduler leads
-      within: 240s
-      stable_for: 3s
-    - master: { registered: true, frameworks: frameworks }
-      say: it is registered with the master
-      within: 240s
-
-- id: sweep-time
-  title: Find out when Aurora kills unknown tasks
-  why: Aurora does that some time after it has registered. The top line counts down to it.
-  expect: The time of the registration, plus the delays in the leader's flags.
-  by_hand: |-
-    # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
-    # reconciliation_initial_delay and reconciliation_schedule_spread.
-  on: { host: "{{ outputs.last_leader.name }}" }
-  when: runs_to_the_end
-  danger: reads
-  may_skip: true
-  do:
-    - sweep: {}
-      register: sweep
-
-- id: recovered-leader
-  title: Wait for a leader that can write a backup
-  why: The newest backup is from before this recovery. The next one should not have to go back to it.
-  expect: One scheduler is active. If none is, the last page says what to do.
-  by_hand: aurora_admin get_scheduler {{ cluster.name }}
-  when: { all: [{ any: [ends_recovered, has_committed] }, quorum_has_state, { not: logs_conflict }] }
-  danger: reads
-  may_skip: true
-  timeout: 120s
-  do:
-    - { serving_leader: {}, register: recovered }
-
-- id: fresh-backup
-  title: Write a backup of the restored state
-  why: If the log is lost again during the wait, the newest backup must not be one from before the restore.
-  expect: The counter of successful backups goes up.
-  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  on: { host: "{{ outputs.recovered.name }}" }
-  when: { all: [has_committed, can_write_backup] }
-  danger: changes
-  confirm: key
-  with: start-normal
-  may_skip: true
-  idempotent: true
-  timeout: 300s
-  undo: { unneeded: "another backup does no harm" }
-  do:
-    - aurora: { backup: {} }
-  gates:
-    - vars: { at_least: { scheduler_backup_success: 1 } }
-      register: fresh
-      say: a backup was written
-
-- id: reconciled
-  title: Wait for the first implicit reconciliation
-  why: It kills the tasks that are not in the backup. Only afterwards is it clear what was lost.
-  expect: >-
-    The top line counts down to it, if its time is known. You may stop waiting if you give a reason. The report then
-    does not say what was lost.
-  by_hand: curl -s http://{{ host.http_at }}/vars | grep reconciliation_implicit_runs
-  meanwhile: "{{ outputs.doomed.drain_commands }}"
-  offer:
-    say: pause the resumed update of {{ outputs.doomed.updated_jobs }}
-    aurora: { pause_updates: { updates: "{{ outputs.doomed.updates }}" } }
-    when: { not: { text: "{{ outputs.doomed.updates }}", is: [""] } }
-  on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [runs_to_the_end, { not: never_reconciles }] }
-  danger: reads
-  may_skip: true
-  gates:
-    - vars: { has: { framework_registered: "1", scheduler_lifecycle_ACTIVE: "1" } }
-      say: it leads, and is registered
-      within: 240s
-    - vars: { at_least: { reconciliation_implicit_runs: 1 } }
-      register: swept
-      say: the first implicit reconciliation has run
-      every: 2s
-      within: 45min
-
-- id: compare
-  title: Check what was lost
-  why: >-
-    Firstlight compares what it predicted before the commit with what happened. Tell the owners of what was
-    killed.
-  expect: >-
-    Exactly the predicted tasks are gone, and all others run. A kill takes a moment, so Firstlight checks for a
-    while. If you did not wait for the first implicit reconciliation, this step is left out.
-  by_hand: Compare the master's running tasks with the list from before the commit.
-  when:
-    all:
-      - runs_to_the_end
-      - { any: [never_reconciles, { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }] }
-  danger: reads
-  may_skip: true
-  gates:
-    - outcome: { prediction: doomed, master: "{{ cluster.master_url }}", may_be_unknown: true }
-      register: happened
-      say: the predicted tasks are gone, as far as the master says
-      stable_for: 8s
-      within: 120s
-    - master: { registered: true, frameworks: frameworks }
-      register: after
-      say: the scheduler stays registered
-      stable_for: 8s
-      within: 120s
-
-- id: second-backup
-  title: Write a backup after the reconciliation
-  why: The newest backup lacks the tasks that Aurora has started since the restore. The next recovery would kill them.
-  expect: The counter of successful backups goes up. The answer to the call itself proves nothing.
-  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [runs_to_the_end, has_fresh_backup] }
-  danger: changes
-  confirm: key
-  with: start-normal
-  may_skip: true
-  idempotent: true
-  undo: { unneeded: "another backup does no harm" }
-  do:
-    - { serving_leader: {}, register: counted }
-    - aurora: { backup: {} }
-  gates:
-    - serving_leader: { more_backups_than: "{{ outputs.counted.backups }}" }
-      say: a backup was written
-
-- id: as-before
-  title: Compare the cluster with how it was
-  why: A training must lose nothing. The new backup shows what the leader has now.
-  expect: The same jobs, tasks, quotas and cron jobs as at the stop, unless someone has changed them since the start.
-  by_hand: firstlight backup diff OLD NEW   # the restored backup, and the new one
-  on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [trains_on_healthy_log, has_fresh_backup] }
-  danger: reads
-  may_skip: true
-  timeout: 300s
-  outcome: "{{ outputs.trained.text }}"
-  do:
-    - { backups: {}, register: latest }
-    - { same_state: { before: replayed, backups: latest }, register: trained }
-
-- id: recovered-backup
-  title: Write a backup of the recovered state
-  why: The next recovery then starts from here.
-  expect: The counter of successful backups goes up.
-  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  on: { host: "{{ outputs.recovered.name }}" }
-  when: { all: [ends_recovered, can_write_backup] }
-  danger: changes
-  confirm: key
-  with: start-normal
-  may_skip: true
-  idempotent: true
-  timeout: 300s
-  undo: { unneeded: "another backup does no harm" }
-  do:
-    - aurora: { backup: {} }
-  gates:
-    - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
-      say: a backup was written
-
-- id: purge
-  title: Remove the old logs
-  why: They use disk space, and you chose not to keep them.
-  expect: They are gone for good.
-  by_hand: sudo rm -r {{ outputs.aside.to }}
-  on_paper: sudo rm -r {{ host.log_dir }}.aside
-  on: schedulers
-  when: { all: [runs_to_the_end, { text: "{{ inputs.keep_old_log }}", is: ["no"] }, replaces_log] }
-  decision:
-    headline: Delete the old logs on every host
-    means: They are gone for good. To keep them, skip this step (s).
-  danger: destroys
-  confirm: { type: "remove the old logs of {{ cluster.name }}" }
-  may_skip: true
-  idempotent: true
-  undo: { unneeded: "you chose not to keep them, and the cluster is up" }
-  guard:
-    - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
-    - files: { exists: { path: "{{ host.log_dir }}" } }
-    - master: { registered: true, frameworks: frameworks }
-  do:
-    - files: { remove: { path: "{{ outputs.aside.to }}" } }
-    - files: { remove: { path: "{{ outputs.aside.to }}.manifest" } }
-  gates:
-    - files: { absent: { path: "{{ outputs.aside.to }}" } }
-      say: the old log is gone

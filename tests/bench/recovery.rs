@@ -1,4 +1,4 @@
-//! A whole recovery of a large practice cluster. Other builds of Firstlight can be named as peers.
+//! A whole recovery of a large practice cluster, by both routes. Other builds of Firstlight can be named as peers.
 
 use std::{
     env,
@@ -17,9 +17,11 @@ const TICKS_PER_SECOND: f64 = 100.0;
 
 pub fn run(peers: &[String]) -> Result<(), Box<dyn Error>> {
     let tasks = env::var("FIRSTLIGHT_BENCH_TASKS").map_or(Ok(10_000), |text| text.parse())?;
-    for program in [PROGRAM]
+    let mut outages = Vec::new();
+    let own = [(PROGRAM, "official"), (PROGRAM, "direct")];
+    for (program, route) in own
         .into_iter()
-        .chain(peers.iter().map(String::as_str))
+        .chain(peers.iter().map(|peer| (peer.as_str(), "official")))
     {
         let dir = tempfile::tempdir()?;
         let cluster = Cluster::create(&Options {
@@ -36,20 +38,35 @@ pub fn run(peers: &[String]) -> Result<(), Box<dyn Error>> {
                 "kill 6 ",
                 &format!("kill {} ", 6 + tasks.saturating_sub(50) / 1250 * 25),
             )
-            .replace("  other_restore: keep it\n", "");
+            .replace(
+                "  other_restore: keep it\n",
+                if route == "direct" {
+                    "  route: direct\n"
+                } else {
+                    ""
+                },
+            );
         fs::write(dir.path().join("answers.yaml"), answers)?;
         let mut command = Command::new(program);
         command.args("run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml".split(' ')).current_dir(&dir).env("XDG_STATE_HOME", dir.path());
         cluster.start()?;
         let figures = measure(&mut command);
         cluster.down()?;
-        println!("{tasks} tasks, {program}: {}", figures?);
+        let (outage, figures) = figures?;
+        println!("{tasks} tasks, {program}, {route} route: {figures}");
+        outages.push(outage);
+    }
+    if let [official, direct, ..] = outages[..] {
+        println!(
+            "the direct route has {:.2} times the outage",
+            direct / official
+        );
     }
     Ok(())
 }
 
 /// The outage lasts from the stop to the normal start.
-fn measure(command: &mut Command) -> Result<String, Box<dyn Error>> {
+fn measure(command: &mut Command) -> Result<(f64, String), Box<dyn Error>> {
     let mut child = command.stdout(Stdio::piped()).spawn()?;
     let (pid, mut marks, mut peak_kb) = (child.id(), Vec::new(), 0);
     let read = |file| fs::read_to_string(format!("/proc/{pid}/{file}"));
@@ -76,11 +93,14 @@ fn measure(command: &mut Command) -> Result<String, Box<dyn Error>> {
             .map_or(Ok(peak_kb), str::parse::<u64>)?;
     }
     match (child.wait()?.success(), &marks[..]) {
-        (true, [(stop, before), (start, after)]) => Ok(format!(
-            "outage {:.0?}, CPU time in it {:.1} s, peak memory {} MB",
-            *start - *stop,
-            after - before,
-            peak_kb / 1024
+        (true, [(stop, before), (start, after)]) => Ok((
+            (*start - *stop).as_secs_f64(),
+            format!(
+                "outage {:.0?}, CPU time in it {:.1} s, peak memory {} MB",
+                *start - *stop,
+                after - before,
+                peak_kb / 1024
+            ),
         )),
         _ => Err("the recovery did not succeed".into()),
     }

@@ -26,5 +26,6 @@ typed! {
     actions::kinds => Command Service Firewall Files Edit Http Zookeeper Wait Process Port OneOf Tally Possible Undo ConfigManagement;
     aurora_kinds => Flags Isolation LogLines Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
         Elections Leadership Quorum LogGroup LogBegin RebuiltLog LogFits OtherRestore InitializeLog Impact Outcome Sweep UnknownTasks NewestBackup ReplayedBackup
-        RecoveryPlans ChosenPlan NoNewFacts ServingLeader SameState Frameworks UnlistedSchedulers;
+        RecoveryPlans ChosenPlan NoNewFacts ServingLeader SameState Frameworks UnlistedSchedulers
+        RestoreRoutes WriteRisks BackupLog NewLog FirstStart RecoveryMemory;
 }

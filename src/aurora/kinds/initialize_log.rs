@@ -130,7 +130,7 @@ const NO_PROGRAM: &str = "none";
 /// Maximum number of names to read from a directory that must be empty; some names make a better message.
 const NAMES_MAX: usize = 1_000;
 /// Mode of the files and of a new directory.
-const FILE_MODE: u32 = 0o644;
+pub(super) const FILE_MODE: u32 = 0o644;
 const DIR_MODE: u32 = 0o755;
 
 impl ActionImpl for InitializeLog {
@@ -223,10 +223,10 @@ async fn check_feasible(context: &Context<'_>, action: &InitializeLog) -> Result
         Some(stat) => stat,
         None => stat_parent(context, path).await?,
     };
-    require_owner(path, &stat, action)
+    require_owner(path, &stat, &action.user)
 }
 
-async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
+pub(super) async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
     let parent = parent_dir(path);
     let stat = context.stat(parent).await?;
     stat.ok_or_else(|| HostError::NotFound(parent.to_owned()).into())
@@ -435,7 +435,10 @@ async fn write_new_log(
 }
 
 /// Lists a directory; empty if it does not exist.
-async fn list_entries(context: &Context<'_>, path: &str) -> Result<Vec<TreeEntry>, ActionError> {
+pub(super) async fn list_entries(
+    context: &Context<'_>,
+    path: &str,
+) -> Result<Vec<TreeEntry>, ActionError> {
     if context.stat(path).await?.is_none() {
         return Ok(Vec::new());
     }
@@ -468,7 +471,7 @@ async fn write_files(
     }
     let directory = match context.stat(path).await? {
         Some(stat) => {
-            require_owner(path, &stat, action)?;
+            require_owner(path, &stat, &action.user)?;
             stat.attributes
         }
         None => make_directory(context, action, path).await?,
@@ -503,8 +506,8 @@ async fn write_files(
 
 /// Checks the owner: the files get the owner of the directory, and a scheduler cannot open the files of another
 /// user.
-fn require_owner(path: &str, stat: &Stat, action: &InitializeLog) -> Result<(), ActionError> {
-    let (owner, user) = (&stat.owner, action.user.as_str());
+pub(super) fn require_owner(path: &str, stat: &Stat, user: &Text) -> Result<(), ActionError> {
+    let (owner, user) = (&stat.owner, user.as_str());
     if owner == user {
         return Ok(());
     }
@@ -520,7 +523,7 @@ async fn make_directory(
     path: &str,
 ) -> Result<Attributes, ActionError> {
     let parent = stat_parent(context, path).await?;
-    require_owner(parent_dir(path), &parent, action)?;
+    require_owner(parent_dir(path), &parent, &action.user)?;
     let attributes = with_mode(parent.attributes, DIR_MODE);
     context.host.make_dir(path, &attributes).await?;
     Ok(attributes)

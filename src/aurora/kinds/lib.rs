@@ -8,6 +8,7 @@ mod backups;
 pub mod client;
 mod cluster_watch;
 mod committed;
+pub mod direct;
 mod earlier_outputs;
 mod elections;
 mod fetched_logs;
@@ -30,6 +31,7 @@ mod log_source;
 mod login;
 mod losses;
 mod master;
+mod memory;
 mod newest_backup;
 mod other_restore;
 mod outcome;
@@ -104,6 +106,12 @@ actions::kinds! {
     "log_group" = LogGroup in log_group: "Count the replicas of the log registered in ZooKeeper.",
     "log_begin" = LogBegin in log_begin: "Find the first position of a new log, so that no old replica can replace it.",
     "rebuilt_log" = RebuiltLog in rebuilt_log: "Build one log from everything that the stopped replicas still have.",
+    "restore_routes" = RestoreRoutes in direct: "Compare the official route of a restore with the direct one.",
+    "write_risks" = WriteRisks in direct: "Name the risks of writing a whole log at this site.",
+    "backup_log" = BackupLog in direct: "Build a whole log from a backup.",
+    "new_log" = NewLog in direct: "Put a log that was built next to the old one, and then in its place.",
+    "first_start" = FirstStart in direct: "Find out whether a scheduler registers with a new log.",
+    "recovery_memory" = RecoveryMemory in memory: "Compare the memory that a recovery needs with what this machine has.",
     "log_fits" = LogFits in log_fits: "Check whether a scheduler can be started with this replica.",
     "other_restore" = OtherRestore in other_restore: "Find a restore that someone else has committed.",
     "initialize_log" = InitializeLog in initialize_log: "Create a new log for one replica.",
@@ -123,7 +131,10 @@ runbook::ship! {
     "aurora-restore-from-backup/2-assess-new-log.yaml",
     "aurora-restore-from-backup/3-restore-start-isolated.yaml",
     "aurora-restore-from-backup/3-restore-the-backup.yaml",
+    "aurora-restore-from-backup/3-restore-write-log.yaml",
     "aurora-restore-from-backup/4-clean-up-and-start.yaml",
+    "aurora-restore-from-backup/4-clean-up-failed-start.yaml",
+    "aurora-restore-from-backup/4-clean-up-after-start.yaml",
     "aurora-restore-from-backup/4-clean-up-check.yaml",
     "common/configuration-management.yaml",
 }

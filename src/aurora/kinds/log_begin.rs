@@ -33,6 +33,8 @@ fields! {
         pub quorum: Option<String> = default,
         /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
         pub logs: Option<String> = default,
+        /// With `direct`, the old logs are renamed later, and the position always lies beyond them.
+        pub route: Option<Text> = default,
     }
 }
 
@@ -68,10 +70,14 @@ const URL_VAR: &str = "api_url";
 
 impl Probe for LogBegin {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let is_direct = self
+            .route
+            .as_ref()
+            .is_some_and(|route| route.0 == crate::direct::ROUTE);
         let hosts = sorted_hosts(context, &self.replicas);
         let mut old: Vec<String> = hosts
             .iter()
-            .filter(|host| match &self.aside {
+            .filter(|host| match self.aside.as_ref().filter(|_| !is_direct) {
                 Some(aside) => context.hosts_in(aside).all(|moved| moved != *host),
                 None => context.is_excluded(host),
             })
@@ -88,7 +94,7 @@ impl Probe for LogBegin {
                 "{unnamed} more that the quorum size implies, but that are not in the inventory"
             ));
         }
-        if old.is_empty() {
+        if old.is_empty() && !is_direct {
             let message = "at the start: every old log was renamed";
             let outputs = Outputs {
                 at: None,
@@ -117,6 +123,16 @@ impl Probe for LogBegin {
             format!("{error}: make sure that the old replicas cannot start, and rename their logs")
         })?;
         let (at, old_replicas) = (begin.position(), clean::line(old.join("; ")));
+        if old.is_empty() {
+            let message = format!("at position {at}, beyond the old logs");
+            let outputs = Outputs {
+                at: Some(Digits(at)),
+                old: "nowhere".into(),
+                sure: true,
+                page: vec![message.clone()],
+            };
+            return Ok(Report::passes(message).with_outputs(outputs.into()));
+        }
         let sure = ends.highest.is_some();
         let ends = match ends.highest {
             Some(end) => format!("the highest known position is {end}"),

@@ -27,11 +27,11 @@ use text::digest::sha256_hex;
 
 fields! {
     /// Builds one log from everything that can still be read in the replicas, damaged ones included. It stays in the
-    /// session's directory until `initialize_log` writes it to the hosts. It changes nothing on a host.
+    /// session's directory until `new_log` writes it to the hosts. It changes nothing on a host.
     ///
     /// Outputs:
     /// - `fit`: `yes` if a scheduler can start with it, otherwise `no`; `why` has the reason
-    /// - `log`: the file
+    /// - `log`: the file. `state` is a digest of what it holds
     /// - `begin`: its first position, or `none` if it keeps the positions of the old log
     /// - `end`: the last position of the old log
     /// - `from`: the hosts that contributed entries
@@ -140,6 +140,7 @@ impl Probe for RebuiltLog {
             start,
             starts,
             log: saved,
+            state: Some(crate::direct::state_digest(&inspection)),
             loses,
             newer: !unread.is_empty(),
             page: details.clone(),

@@ -168,7 +168,10 @@ pub(super) async fn renamed_path(
 }
 
 /// Reads the log in a directory with the program on the host.
-async fn read_log_summary(context: &Context<'_>, path: &str) -> Result<ReplicaSummary, String> {
+pub(super) async fn read_log_summary(
+    context: &Context<'_>,
+    path: &str,
+) -> Result<ReplicaSummary, String> {
     let replica = Replica {
         blank: true,
         ..Replica::at(path)
@@ -181,7 +184,7 @@ async fn read_log_summary(context: &Context<'_>, path: &str) -> Result<ReplicaSu
 }
 
 /// Describes the state in a log, if this session cannot have written it.
-fn describe_foreign_state(log: &ReplicaSummary) -> Option<String> {
+pub(super) fn describe_foreign_state(log: &ReplicaSummary) -> Option<String> {
     let held = &log.content.held;
     // A scheduler that started with an empty log also registers.
     let stored = held.tasks + held.cron_count + held.quota_count + held.update_count;

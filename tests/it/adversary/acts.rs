@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{
     cluster::{Cluster, Flags, Machine, Process, RealStart, TASKS_IN_BACKUP},
     log::{Log, ModelContent, is_conflicting},
-    looks::{BACKUP, REFUSED_LOGIN, host_index, log_of, run_check},
+    looks::{BACKUP, REFUSED_LOGIN, host_index, run_check},
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Service};
@@ -72,26 +72,11 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
         Typed::Flags(flags) => edit(cluster, at, flags),
         Typed::Isolation(isolation) => try_isolation(cluster, at, isolation),
         Typed::Files(files) => move_files(cluster, at, order, files),
+        Typed::NewLog(kind) => super::direct::act(cluster, at, kind, &order.earlier_outputs),
         Typed::InitializeLog(initialize) => {
             let end = initialize.position().unwrap().unwrap_or(0) as u32;
             let version = cluster.version();
-            let recovered = initialize.log.as_ref().map(|log| recovered(order, log));
             let machine = &mut cluster.machines[at];
-            if let Some(recovered) = recovered {
-                return match machine.log {
-                    Some(there) if (there.holds, there.end) != (recovered.holds, recovered.end) => {
-                        Outcome::refused("there is another log already".to_owned())
-                    }
-                    there => {
-                        machine.log = there.or(Some(Log {
-                            version,
-                            ..recovered
-                        }));
-                        cluster.recovered = Some(recovered.holds);
-                        done("written")
-                    }
-                };
-            }
             if machine.log.is_some() {
                 return Outcome::failed("there is a log already".to_owned());
             }
@@ -143,24 +128,6 @@ fn try_isolation(cluster: &mut Cluster, at: usize, isolation: &Isolation) -> Out
     cluster.stop(at);
     cluster.start(at);
     Outcome::Done(Report::passes("started").with_outputs(json!({ "isolated": isolated })))
-}
-
-/// The log that an earlier step rebuilt, moved to its first position.
-fn recovered(order: &ActionRequest, register: &str) -> Log {
-    let built = order
-        .earlier_outputs
-        .get(&register.into())
-        .and_then(|hosts| hosts.values().next())
-        .unwrap();
-    let log = log_of(&built["log"]).unwrap();
-    match built["begin"].as_str().unwrap().parse::<u32>() {
-        Ok(begin) => Log {
-            begin,
-            end: begin + log.end,
-            ..log
-        },
-        Err(_) => log,
-    }
 }
 
 /// Extracts the session from a name of the form `SESSION-ATTEMPT`.

@@ -80,6 +80,10 @@ pub struct Machine {
     pub blocked: Option<String>,
     /// The backup is in the scheduler's backup directory.
     pub has_backup: bool,
+    /// The copy of a new log, next to the directory.
+    pub staged: Option<Log>,
+    /// The version of the log that the session has put in place.
+    pub installed: Option<u32>,
     /// The outcomes of attempts that the host has saved.
     pub outcomes: BTreeMap<AttemptId, Outcome>,
 }
@@ -124,6 +128,10 @@ pub struct Cluster {
     /// The schedulers refuse the password of the engineer.
     pub refuses_login: bool,
     pub has_puppet: bool,
+    /// A leader fails while it loads the backup from its log.
+    pub rejects_backup: bool,
+    /// When a scheduler has last registered.
+    pub last_registered: Option<u64>,
     /// The inventory lacks the last host.
     pub lacks_host: bool,
     pub leader: Option<usize>,
@@ -189,6 +197,8 @@ impl Cluster {
             stays_blocked: false,
             blocked: None,
             has_backup: at == 0,
+            staged: None,
+            installed: None,
             outcomes: BTreeMap::new(),
         };
         Self {
@@ -200,6 +210,8 @@ impl Cluster {
             hides_zookeeper: false,
             refuses_login: false,
             has_puppet: false,
+            rejects_backup: false,
+            last_registered: None,
             lacks_host: false,
             leader: None,
             led_since: 0,
@@ -302,6 +314,13 @@ impl Cluster {
             .unwrap_or(0)
             + 1;
         let Some(winner) = winner else { return };
+        if self.rejects_backup
+            && winner.holds == ModelContent::Backup
+            && let Some(process) = &mut self.machines[leader].process
+        {
+            process.port_closed = true;
+            return;
+        }
         self.undone |=
             self.recovered == Some(ModelContent::Original) && winner.holds == ModelContent::Newer;
         let holds = if winner.holds == ModelContent::Blank {
@@ -345,6 +364,7 @@ impl Cluster {
             .is_some_and(|process| process.flags == Flags::Own);
         if self.registered.is_none() && real && self.master {
             self.registered = Some(self.now);
+            self.last_registered = self.registered;
             self.swept = false;
             self.orphaned |= !machine.log.is_some_and(|log| log.is_good());
         }

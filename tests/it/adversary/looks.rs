@@ -157,27 +157,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::Quorum(_) => {
             holds(json!({ "voting": 0, "unknown": 0, "replicas": 3, "quorum": 2, "rows": [] }))
         }
-        Typed::LogBegin(begin) => {
-            let aside = begin
-                .aside
-                .as_ref()
-                .map(|aside| known.get(&aside.as_str().into()));
-            let is_out = |host: &str| {
-                known
-                    .get(&EXCLUDED_HOSTS_REGISTER.into())
-                    .is_some_and(|out| out.contains_key(&host.into()))
-            };
-            let all = HOSTS.iter().all(|host| match aside {
-                Some(aside) => aside.is_some_and(|hosts| hosts.contains_key(&(*host).into())),
-                None => !is_out(host),
-            });
-            let (at, old) = if all {
-                ("none".to_owned(), "nowhere")
-            } else {
-                (BEYOND.to_string(), "somewhere")
-            };
-            holds(json!({ "at": at, "old": old, "sure": "yes" }))
-        }
+Typed::LogBegin(begin) => log_begin(begin, known),
         Typed::Impact(impact) => {
             let kills = cluster.tasks.saturating_sub(TASKS_IN_BACKUP);
             let enough = |most: &str| most.parse().ok().is_none_or(|most: u32| kills <= most);
@@ -199,7 +179,8 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
             "lost_jobs": [{ "job": "www/prod/web", "tasks": super::cluster::TASKS - cluster.tasks }] })),
         Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
-        Typed::Files(Files::Exists { .. }) if at.is_none() => {
+        Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::FirstStart(_) | Typed::RecoveryMemory(_) => super::direct::check(cluster, kind, at, known),
+Typed::Files(Files::Exists { .. }) if at.is_none() => {
             Report::passes("the rebuilt log is here")
         }
         _ => match at {
@@ -698,4 +679,26 @@ pub fn silence(host: &str) -> Report {
 pub fn included(known: &EarlierOutputs) -> impl Iterator<Item = usize> {
     let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
     (0..3).filter(move |at| excluded.is_none_or(|hosts| !hosts.contains_key(&HOSTS[*at].into())))
+}
+
+fn log_begin(begin: &aurora_kinds::LogBegin, known: &EarlierOutputs) -> Report {
+    let aside = begin
+        .aside
+        .as_ref()
+        .map(|aside| known.get(&aside.as_str().into()));
+    let is_out = |host: &str| {
+        known
+            .get(&EXCLUDED_HOSTS_REGISTER.into())
+            .is_some_and(|out| out.contains_key(&host.into()))
+    };
+    let all = HOSTS.iter().all(|host| match aside {
+        Some(aside) => aside.is_some_and(|hosts| hosts.contains_key(&(*host).into())),
+        None => !is_out(host),
+    });
+    let (at, old) = if all {
+        ("none".to_owned(), "nowhere")
+    } else {
+        (BEYOND.to_string(), "somewhere")
+    };
+    holds(json!({ "at": at, "old": old, "sure": "yes" }))
 }

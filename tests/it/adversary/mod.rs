@@ -15,6 +15,7 @@ mod acts;
 mod best_answer;
 mod by_hand;
 mod cluster;
+mod direct;
 mod identity;
 mod invariants;
 mod isolation;

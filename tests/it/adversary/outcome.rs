@@ -63,7 +63,13 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
         .filter(|counted| counted.loss.facts().has_owners)
     {
         ensure(
-            counted.loss.facts().count == Some(u64::from(TASKS - world.tasks)),
+            counted
+                .loss
+                .facts()
+                .count
+                .map_or(walk.interfered > 0, |count| {
+                    count == u64::from(TASKS - world.tasks)
+                }),
             "the killed tasks",
         )?;
     }

@@ -46,7 +46,7 @@ fn the_checklist_has_only_the_items_of_the_chosen_path() {
         );
         let list = walk.checklist();
         assert!(
-            list.contains("Commit it") && !list.contains("recovered log"),
+            list.contains("Commit it") && !list.contains("Write the new log"),
             "{list}"
         );
     });
@@ -59,7 +59,7 @@ fn checking_a_copy_does_not_count_as_writing_the_log() {
         walk.reach(&text, "copies-fail");
         let list = walk.checklist();
         assert!(
-            list.contains("Check the copies: done") && !list.contains("recovered log"),
+            list.contains("Give up the log") && !list.contains("Write the new log"),
             "{list}"
         );
     });

@@ -152,6 +152,9 @@ impl<'a> Simulation<'a> {
     pub fn run(&mut self) -> Result<(), String> {
         self.sim.begin();
         self.take_over_pending();
+        if self.rng.u8(..3) == 0 {
+            self.take_direct_route();
+        }
         let mut trouble = self.rng.usize(..12);
         let mut tricks = self.rng.usize(..24);
         let often = self.rng.usize(10..200);
@@ -343,6 +346,7 @@ impl<'a> Simulation<'a> {
             ]
         };
         let before = done(&self.sim.world);
+        let was_mixed = self.has_mixed_logs();
         let outcome = self.sim.world.attempt(order);
         if !order.kind.is_read_only() {
             self.unattended_changes += 1;
@@ -352,6 +356,12 @@ impl<'a> Simulation<'a> {
                     order.attempt, order.step, order.host, order.kind
                 )
             });
+        }
+        if !was_mixed && self.has_mixed_logs() && !self.operator.lied {
+            self.wrong.get_or_insert(format!(
+                "{} leaves old and new logs in place together",
+                order.attempt
+            ));
         }
         let after = done(&self.sim.world);
         let held = [

@@ -3,8 +3,9 @@
 pub mod admin;
 pub mod backup_cli;
 pub mod client;
+pub mod direct;
 pub mod flags;
-pub mod frameworks;
+mod frameworks;
 pub mod hostile;
 pub mod impact_cli;
 pub mod kinds;

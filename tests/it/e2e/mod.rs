@@ -6,6 +6,7 @@ mod by_hand;
 pub mod cluster_checks;
 pub mod dead_host;
 mod deadlock;
+mod direct;
 pub mod discover;
 mod doctor_tasks;
 mod inventory;

@@ -67,6 +67,13 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
         ("confirm", confirm),
     ];
     facts.extend(step.when.iter().map(|when| ("if", condition_text(when))));
+    facts.extend(
+        step.unless
+            .iter()
+            .map(|unless| ("unless", condition_text(unless))),
+    );
+    facts.extend(step.stands_for.iter().map(|id| ("is for", id.to_string())));
+    facts.extend(step.takes_back.iter().map(|id| ("voids", id.to_string())));
     facts.extend(step.wider_phrases.iter().map(|wider| {
         (
             "or file",

@@ -277,7 +277,7 @@ fn the_outline_of_a_shipped_runbook_has_every_change_and_decision_on_one_page() 
     for shipped in RUNBOOKS.iter() {
         let runbook = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
         let page = outline(&runbook, None, &KnownValues::default());
-        assert!(page.lines().count() <= 70, "{page}");
+        assert!(page.lines().count() <= 80, "{page}");
         let words = page.split_whitespace().collect::<Vec<_>>().join(" ");
         for step in runbook
             .all_steps()

@@ -19,6 +19,7 @@ fields! {
     ///
     /// Outputs:
     /// - `found`: `yes` if one is active. `active` then names the tools and hosts, and `warning` adds how to pause them
+    /// - `partial`: only if a host could not be searched fully
     /// - `rows`: a table with `tool`, `hosts` and `pause`
     /// - `hint`: one line if none was found, otherwise empty
     /// - `reminder`: how to switch them on again, if there is one to switch on
@@ -36,7 +37,8 @@ outputs! {
         pause: String,
     }
 
-    struct Outputs {
+    pub struct ManagementOutputs {
+        partial: Option<bool>,
         found: bool,
         active: Option<String>,
         warning: Option<String>,
@@ -49,7 +51,7 @@ outputs! {
 
 impl Spec for ConfigManagement {
     fn outputs(&self) -> OutputType {
-        OutputType::of::<Outputs>()
+        OutputType::of::<ManagementOutputs>()
     }
 
     fn describe(&self) -> String {
@@ -147,8 +149,9 @@ impl ConfigManagement {
             hosts: hosts.join(", "),
             pause: trigger.pause(),
         });
-        let outputs = Outputs {
+        let outputs = ManagementOutputs {
             found: pause.is_some(),
+            partial: (!unread.is_empty()).then_some(true),
             active: pause.as_ref().map(|_| names),
             rows: rows.collect(),
             hint: text_if(pause.is_none(), format!("Pause configuration management such as Puppet; none was seen active{unread}.")),

@@ -158,6 +158,7 @@ outputs! {
         fit: bool,
         why: Option<String>,
         log: Option<EvidenceFile>,
+        state: Option<String>,
         /// `None` keeps the positions of the old log.
         begin: Option<Digits> as OrNone,
         from: String,
@@ -169,6 +170,12 @@ outputs! {
         /// `None` from a release that did not check this.
         whole: Option<bool>,
         end: Option<u64>,
+    }
+
+    /// What `new_log` needs of `rebuilt_log` and of `backup_log`.
+    pub struct BuiltLog {
+        log: Option<EvidenceFile>,
+        state: Option<String>,
     }
 
     pub struct UsedReplica {

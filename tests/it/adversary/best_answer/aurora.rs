@@ -20,7 +20,7 @@ use crate::{
 };
 use actions::{kinds::Files, wording::yes_no};
 use aurora_kinds::{
-    Aurora, RecoveryPlans,
+    Aurora, NewLog, RecoveryPlans,
     outputs::{ChosenOutputs, KillCount},
     plans::{Chosen, Comparison, LogPlace, Offer, Way, best_backup, offer_of_log},
 };
@@ -94,6 +94,7 @@ impl Model for Site {
         "stop-schedulers",
         "replicas-stopped",
         "set-lost-aside",
+        "set-old-aside",
         "move-aside",
         "leader",
         "choose-backup",
@@ -211,9 +212,16 @@ impl World for Site {
                 self.staged = changes_in(backup.as_str());
             }
             Typed::Aurora(Aurora::Commit { .. }) => self.state = Some(self.staged),
+            Typed::InitializeLog(_) | Typed::NewLog(NewLog::Remove(_)) => self.state = None,
+            Typed::NewLog(NewLog::Install(_))
+                if let Some(path) =
+                    outputs_of(&order.earlier_outputs, Some("direct"))["path"].as_str() =>
+            {
+                self.state = Some(changes_in(path))
+            }
             // Aurora starts on a log with holes, and fails later.
-            Typed::InitializeLog(kind) => {
-                let rebuilt = outputs_of(&order.earlier_outputs, kind.log.as_deref());
+            Typed::NewLog(NewLog::Install(_)) => {
+                let rebuilt = outputs_of(&order.earlier_outputs, Some("rebuilt"));
                 self.state = Changes::deserialize(&rebuilt["changes"])
                     .ok()
                     .filter(|changes| !has_holes(*changes));
@@ -260,7 +268,12 @@ impl Site {
                 let own = self.backups.iter().filter(|(at, _)| HOSTS[*at] == host);
                 seen(json!({ "backups": own.map(|(_, changes)| entry(host, *changes)).collect::<Vec<_>>() }))
             }
-            Typed::Backup(file) => self.why_unreadable(host, file.path.as_str()).unwrap_or_else(|| seen(json!({ "tasks": TASKS_IN_BACKUP, "active": TASKS_IN_BACKUP, "age": "1h", "stale": "no", "timestamp_ms": 1 }))),
+            Typed::Backup(file) => self.why_unreadable(host, file.path.as_str()).unwrap_or_else(|| seen(json!({ "tasks": TASKS_IN_BACKUP, "active": TASKS_IN_BACKUP, "age": "1h", "stale": "no", "timestamp_ms": 1, "path": file.path }))),
+            Typed::BackupLog(build) => {
+                let mut outputs = run_check(&mut self.cluster, kind, host, known).outputs;
+                outputs["path"] = outputs_of(known, Some(&build.backup))["path"].clone();
+                seen(outputs)
+            }
             Typed::RebuiltLog(_) | Typed::RecoveryPlans(_) if let Some(at) = included(known).find(|at| !self.is_on(*at)) => silence(HOSTS[at]),
             Typed::RebuiltLog(_) => {
                 let (mut outputs, changes) = (run_check(&mut self.cluster, kind, host, known).outputs, self.logs_on(included(known)));

@@ -57,6 +57,8 @@ struct Run<'a, M> {
     due: Vec<(u64, Effect)>,
     faults: Vec<(&'static str, Fault)>,
     reads_until: u64,
+    /// It also chooses the route.
+    seed: u64,
     /// The sessions that have given another answer since the last fault. They have no such list themselves.
     others: Option<Vec<Self>>,
     /// Nothing was recommended in a list of files, so the engineer had to know.
@@ -167,6 +169,12 @@ impl<M: Model> Run<'_, M> {
         }
         if let Some(Question::Step(question)) = state.question() {
             let mut inputs = question.inputs.iter().map(|open| open.input);
+            if let Some(switch) = inputs.clone().find(|input| input.switch).cloned() {
+                let values = switch.kind.choice_values();
+                return self
+                    .answer(&switch, values[self.seed as usize % values.len()])
+                    .map(|()| true);
+            }
             if let Some(input) = inputs
                 .find(|input| matches!(input.kind, InputKind::Choice(_) | InputKind::Pick { .. }))
             {
@@ -214,6 +222,7 @@ impl<M: Model> Run<'_, M> {
             };
             let mut run = Self {
                 start: self.start,
+                seed: self.seed,
                 sim: self.sim.fork(self.sim.world.clone()),
                 due: self.due.clone(),
                 faults: Vec::new(),
@@ -258,6 +267,7 @@ fn run_seed<M: Model>(start: &Sim<Healthy>, seed: u64) -> Result<Option<usize>, 
     });
     let mut run = Run {
         start,
+        seed,
         story: vec![format!("{world:?}")],
         sim: start.fork(world),
         due: Vec::new(),

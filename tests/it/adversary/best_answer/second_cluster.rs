@@ -17,6 +17,7 @@ fn run_seed(starts: &[Sim<Healthy>; 2], seed: u64) -> bool {
     let ran_before = world.0[listed..].iter().any(|one| one.runs);
     let start = &starts[listed - 1];
     let mut run = Run {
+        seed: 0,
         start,
         story: vec![format!(
             "FIRSTLIGHT_FIRST={seed}: {listed} listed, {world:?}"

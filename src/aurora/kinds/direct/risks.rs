@@ -1,0 +1,83 @@
+//! `write_risks`: what the engineer has to know before the stop, if Firstlight will write a whole log.
+
+use actions::prelude::*;
+use aurora::version::AuroraVersion;
+
+/// The only release that was run with a backup written as a log.
+const TRIED_RELEASE: u16 = 23;
+
+fields! {
+    /// Says from the inventory whether starts can be blocked, and whether the release was ever run with the direct route.
+    /// It always passes. Output `warning`: only if there is a risk.
+    pub struct WriteRisks {
+        /// The scheduler's service.
+        pub service: Text,
+        /// `direct` for the direct route. Any other value stands for a recovered log.
+        pub route: Text,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        warning: Option<String>,
+    }
+}
+
+pub(super) fn is_untried(release: Option<&str>) -> bool {
+    release
+        .and_then(AuroraVersion::parse)
+        .is_none_or(|release| release.range() != (TRIED_RELEASE..=TRIED_RELEASE))
+}
+
+impl Spec for WriteRisks {
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "say whether starts of {} can be blocked, and whether this release was tried",
+            self.service
+        )
+    }
+}
+
+impl Probe for WriteRisks {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let inventory = &context.env.inventory;
+        let unblocked = (!inventory.blocks_every_start(self.service.as_str())).then(|| {
+            "Starts CANNOT BE BLOCKED here: tell others to start no scheduler.".to_owned()
+        });
+        let untried = (self.route.0 == super::ROUTE
+            && is_untried(crate::site_release(inventory).as_deref()))
+        .then(|| {
+            format!(
+                "The direct route was never run with this release, only with 0.{TRIED_RELEASE}."
+            )
+        });
+        let warning =
+            Some(unblocked.iter().chain(&untried).joined(" ")).filter(|text| !text.is_empty());
+        Ok(Report::passes(format!(
+            "the log is written directly{}",
+            phrase(". ", &warning, "")
+        ))
+        .with_outputs(Outputs { warning }.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_one_release_was_tried() {
+        assert_eq!(
+            [
+                Some("0.23.0-SNAPSHOT"),
+                Some("0.22.0"),
+                Some("unknown"),
+                None
+            ]
+            .map(super::is_untried),
+            [false, true, true, true]
+        );
+    }
+}

@@ -1,0 +1,175 @@
+//! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
+
+use crate::{plans::listed_backups, site_release};
+use actions::{kinds::config_management::ManagementOutputs, prelude::*};
+use logs::replog::from_backup::BACKUP_BYTES_MAX;
+use session::shared_outputs::Tolerated;
+
+fields! {
+    /// Compares the routes by the results of checks with `may_fail`. It always passes.
+    ///
+    /// Outputs, each only if it applies:
+    /// - `only_direct`: why the official route fails, if the direct one passes its checks
+    /// - `recommended`: the same, unless configuration management is active and no start block holds
+    /// - `direct_fails`: why the direct route fails. `too_large` is there if the newest backup is the reason
+    /// - `no_login`: why Firstlight cannot make an administrator's calls
+    ///
+    /// `official` and `direct` always describe the two routes.
+    pub struct RestoreRoutes {
+        /// The register of `possible` for the official route.
+        pub official: String,
+        /// The register of `possible` for the direct route.
+        pub direct: String,
+        /// The register of `aurora_login`.
+        pub login: String,
+        /// The register of `config_management`.
+        pub management: String,
+        /// The register of `backups`.
+        pub backups: String,
+        /// The scheduler's service.
+        pub service: Text,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        only_direct: Option<String>,
+        recommended: Option<String>,
+        direct_fails: Option<String>,
+        too_large: Option<bool>,
+        no_login: Option<String>,
+        official: String,
+        direct: String,
+    }
+}
+
+#[derive(Default)]
+pub struct RouteFacts {
+    pub official_fails: Option<String>,
+    pub direct_fails: Option<String>,
+    pub no_login: Option<String>,
+    pub backup_bytes: u64,
+    /// Also true if that is unknown.
+    pub is_managed: bool,
+    pub block_holds: bool,
+    pub release: Option<String>,
+}
+
+impl Spec for RestoreRoutes {
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<Outputs>()
+    }
+
+    fn describe(&self) -> String {
+        "compare the official route with the direct one".to_owned()
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        vec![
+            &self.official,
+            &self.direct,
+            &self.login,
+            &self.management,
+            &self.backups,
+        ]
+    }
+
+    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        visit(&["service"], Reference::Service(&self.service));
+    }
+}
+
+impl Probe for RestoreRoutes {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let problem = |register| {
+            context
+                .results::<Tolerated>(register)
+                .filter(|(host, _)| !context.is_excluded(host))
+                .find_map(|(host, found)| Some(format!("on {host}, {}", found.problem?)))
+        };
+        let newest = listed_backups(context, &self.backups)
+            .into_iter()
+            .min_by_key(|entry| entry.rank);
+        let facts = RouteFacts {
+            official_fails: problem(&self.official),
+            direct_fails: problem(&self.direct),
+            no_login: problem(&self.login),
+            backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
+            is_managed: context
+                .first_result::<ManagementOutputs>(&self.management)
+                .is_none_or(|tools| tools.found || tools.partial == Some(true)),
+            block_holds: context
+                .env
+                .inventory
+                .blocks_every_start(self.service.as_str()),
+            release: site_release(&context.env.inventory),
+        };
+        Ok(facts.report())
+    }
+}
+
+impl RouteFacts {
+    pub fn report(self) -> Report {
+        let too_large = (self.backup_bytes > BACKUP_BYTES_MAX).then_some(true);
+        let direct_fails = self
+            .direct_fails
+            .or(too_large.map(|_| "the backup has more than 256 MiB".to_owned()));
+        let official_fails = self.official_fails.or(self.no_login.clone());
+        let only_direct = official_fails.clone().filter(|_| direct_fails.is_none());
+        let is_exposed = self.is_managed && !self.block_holds;
+        let direct = match (&direct_fails, &only_direct) {
+            (Some(_), _) => "it FAILS its checks",
+            _ if is_exposed => "UNSAFE while configuration management can start a scheduler",
+            (_, Some(_)) => "the official one fails its checks",
+            _ => "one start, no changed flags",
+        };
+        let seen = [("official", &official_fails), ("direct", &direct_fails)]
+            .into_iter()
+            .filter_map(|(route, why)| Some(format!("the {route} route fails {}", why.as_ref()?)))
+            .joined_or("; ", "both routes pass their checks");
+        let outputs = Outputs {
+            official: if only_direct.is_some() {
+                "it FAILS its checks"
+            } else {
+                "stages and commits"
+            }
+            .to_owned(),
+            direct: direct.to_owned()
+                + &text_if(
+                    super::risks::is_untried(self.release.as_deref()),
+                    "; never run with this release",
+                ),
+            recommended: only_direct.clone().filter(|_| !is_exposed),
+
+            no_login: self.no_login,
+            only_direct,
+            direct_fails,
+            too_large,
+        };
+        Report::passes(seen).with_outputs(outputs.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_direct_route_is_recommended_only_as_a_safe_way_out() {
+        let fails = |fails: bool| fails.then(|| "no".to_owned());
+        let recommended = (0..32_u8).filter(|bits| {
+            let [official, direct, is_managed, block_holds, is_large] =
+                [1, 2, 4, 8, 16].map(|bit| bits & bit != 0);
+            let facts = RouteFacts {
+                official_fails: fails(official),
+                direct_fails: fails(direct),
+                is_managed,
+                block_holds,
+                backup_bytes: u64::from(is_large) << 28,
+                ..RouteFacts::default()
+            };
+            Outputs::read(&facts.report().outputs).recommended.is_some()
+        });
+        assert_eq!(recommended.collect::<Vec<_>>(), [1, 1 + 8, 1 + 4 + 8]);
+    }
+}

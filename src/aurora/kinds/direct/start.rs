@@ -1,0 +1,231 @@
+//! `first_start`: tells a start with a new log that works from one that fails.
+//!
+//! A leader that cannot load its log ends before it registers, and its process may stay. Its log file says why.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::{
+    log_lines::scan_tail, log_source::host_zone, registration::Registrations, roster::required_var,
+};
+use actions::prelude::*;
+use logs::logscan::LeaderTerm;
+
+const TAIL_BYTES: u64 = 1 << 20;
+/// After this time without any leader, the start has failed.
+const PATIENCE: Duration = Duration::from_mins(3);
+
+fields! {
+    /// Without `since`, on each host right before its start: notes the last leader in its log file.
+    ///
+    /// With `since`: passes once a scheduler has registered, or the start has failed. It has failed if a majority has led
+    /// and ended without registering, or if nobody leads three minutes after it.
+    ///
+    /// Outputs: `registered`, and in `error` the reason. `never` is `yes` if every log file shows that nobody has
+    /// registered.
+    pub struct FirstStart {
+        /// The host variable with a scheduler's log file.
+        pub log_var: String,
+        /// The host variable with its base URL.
+        pub url_var: String,
+        /// The register of the notes from before the start.
+        pub since: Option<String> = default,
+        /// True if the schedulers are stopped again. It then passes at once.
+        pub stopped: bool = default,
+    }
+}
+
+outputs! {
+    struct Note {
+        at_ms: i64,
+        is_read: bool,
+        /// By the clock of its host, which need not agree with this machine's.
+        elected_ms: Option<i64>,
+    }
+
+    struct Outputs {
+        registered: bool,
+        never: bool,
+        error: String,
+    }
+}
+
+impl Spec for FirstStart {
+    fn outputs(&self) -> OutputType {
+        if self.since.is_some() {
+            OutputType::of::<Outputs>()
+        } else {
+            OutputType::of::<Note>()
+        }
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        Vec::from_iter(self.since.as_deref())
+    }
+
+    fn describe(&self) -> String {
+        if self.since.is_some() {
+            "read /vars and the log files: has a scheduler registered since the start?"
+        } else {
+            "note the last leader in the log file"
+        }
+        .to_owned()
+    }
+}
+
+impl FirstStart {
+    async fn terms(&self, context: &Context<'_>, name: &HostName) -> Option<Vec<LeaderTerm>> {
+        let (host, file) = (
+            context.host_named(name).ok()?,
+            required_var(context.env, name, &self.log_var).ok()?,
+        );
+        let zone = host_zone(&context.env.inventory, name).ok()?;
+        let scan = scan_tail(&*host, &file, zone, TAIL_BYTES, context.time_left() / 2)
+            .await
+            .ok()?;
+        (scan.matched > 0).then_some(scan.elections)
+    }
+}
+
+impl Probe for FirstStart {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let at_ms = jiff::Timestamp::now().as_millisecond();
+        let Some(since) = &self.since else {
+            let terms = self.terms(context, context.host_name).await;
+            let note = Note {
+                at_ms,
+                is_read: terms.is_some(),
+                elected_ms: terms.and_then(|terms| terms.last()?.started_ms),
+            };
+            return Ok(Report::passes("noted the last leader").with_outputs(note.into()));
+        };
+        let notes: Vec<_> = context
+            .results::<Note>(since)
+            .filter(|(host, _)| !context.is_excluded(host))
+            .collect();
+        let answers = Registrations::ask(
+            context,
+            notes.iter().map(|(host, _)| (*host).clone()).collect(),
+            &self.url_var,
+        )
+        .await;
+        if let Some(host) = answers.registered_host() {
+            return Ok(registered(host));
+        }
+        let terms = join_all(notes.iter().map(async |(host, note)| {
+            let mut terms = self.terms(context, host).await;
+            terms
+                .iter_mut()
+                .for_each(|terms| terms.retain(|term| term.started_ms > note.elected_ms));
+            (*host, terms.filter(|_| note.is_read))
+        }))
+        .await;
+        let is_late = notes
+            .iter()
+            .all(|(_, note)| at_ms - note.at_ms > PATIENCE.as_millis() as i64);
+        Ok(judge(
+            &terms,
+            self.stopped,
+            is_late && answers.first_unknown().is_none(),
+        ))
+    }
+}
+
+fn registered(host: &HostName) -> Report {
+    let seen = format!("{host} has registered");
+    Report::passes(&seen).with_outputs(
+        Outputs {
+            registered: true,
+            never: false,
+            error: seen,
+        }
+        .into(),
+    )
+}
+
+/// Takes the leaders since the start; `None` for a log file that cannot be read.
+fn judge(
+    hosts: &[(&HostName, Option<Vec<LeaderTerm>>)],
+    is_stopped: bool,
+    is_late: bool,
+) -> Report {
+    let terms = || {
+        hosts
+            .iter()
+            .flat_map(|(host, terms)| terms.iter().flatten().map(move |term| (*host, term)))
+    };
+    if let Some((host, _)) = terms().find(|(_, term)| term.registered) {
+        return registered(host);
+    }
+    let are_read = !hosts.is_empty() && hosts.iter().all(|(_, terms)| terms.is_some());
+    let ended = terms().filter(|(_, term)| term.end.is_some()).count();
+    let first = terms()
+        .filter_map(|(host, term)| Some((term.started_ms, host, &term.ended_at.as_ref()?.text)))
+        .min();
+    let error = first.map_or_else(
+        || "no log file shows a leader that has ended".to_owned(),
+        |(_, host, line)| clean::line(format!("{host}: {}", innermost(line))),
+    );
+    let has_failed =
+        is_stopped || ended > hosts.len() / 2 || is_late && are_read && ended == terms().count();
+    passes_if(has_failed, format!("no scheduler has registered; {error}")).with_outputs(
+        Outputs {
+            registered: false,
+            never: are_read,
+            error,
+        }
+        .into(),
+    )
+}
+
+/// Java names every exception around the one with the reason.
+fn innermost(line: &str) -> &str {
+    line.rsplit("Exception: ").next().unwrap_or(line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use logs::logscan::LeaderEnd;
+
+    #[test]
+    fn a_start_fails_only_on_evidence() {
+        let host = HostName::from("s");
+        let term = |registered, end| {
+            Some(vec![LeaderTerm {
+                registered,
+                end,
+                ..LeaderTerm::default()
+            }])
+        };
+        let (failed, loads, idle) = (
+            || term(false, Some(LeaderEnd::Exception)),
+            || term(false, None),
+            || Some(Vec::new()),
+        );
+        // The result is `registered` and `never`, or `None` while the wait goes on.
+        for (terms, is_late, expected) in [
+            ([failed(), idle(), idle()], false, None),
+            ([failed(), loads(), idle()], true, None),
+            ([idle(), idle(), None], true, None),
+            ([idle(), idle(), idle()], true, Some((false, true))),
+            ([failed(), failed(), idle()], false, Some((false, true))),
+            ([failed(), failed(), None], false, Some((false, false))),
+            (
+                [failed(), failed(), term(true, Some(LeaderEnd::Died))],
+                false,
+                Some((true, false)),
+            ),
+        ] {
+            let hosts = terms.map(|terms| (&host, terms));
+            let report = judge(&hosts, false, is_late);
+            let outputs = Outputs::read(&report.outputs);
+            assert_eq!(
+                (report.finding == Finding::Holds).then_some((outputs.registered, outputs.never)),
+                expected,
+                "{hosts:?}"
+            );
+        }
+    }
+}

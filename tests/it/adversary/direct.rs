@@ -1,0 +1,368 @@
+//! The model's answers for writing a whole log, and single incidents on the direct route.
+
+use serde_json::json;
+
+use super::{
+    cluster::{Cluster, TASKS, TASKS_IN_BACKUP},
+    log::{
+        Log,
+        ModelContent::{self, Backup, Blank, Damaged, Original},
+    },
+    looks::{HOSTS, included, log_of, silence},
+    mischief::{boot, replace},
+    plans::outputs_of,
+    stories::{SURVIVOR, answers, power_off, story},
+    walk::Simulation,
+};
+use crate::typed::{Typed, typed};
+use aurora_kinds::{NewLog, direct::RouteFacts};
+use driver::exit::Exit;
+use practice::Scenario;
+use runbook::kind::Kind;
+use session::{Command, EarlierOutputs, GivenAnswer, Outcome, Report};
+
+/// The log that an earlier step has built, moved to its first position.
+fn built(kind: &NewLog, known: &EarlierOutputs) -> Option<Log> {
+    kind.place().from.iter().find_map(|register| {
+        let built = outputs_of(known, Some(register));
+        let log = log_of(&built["log"])?;
+        Some(
+            built["begin"]
+                .as_str()?
+                .parse()
+                .map_or(log, |begin: u32| Log {
+                    begin,
+                    end: begin + log.end,
+                    ..log
+                }),
+        )
+    })
+}
+
+fn is_same(there: Option<Log>, new: Log) -> bool {
+    there.is_some_and(|log| (log.holds, log.begin, log.end) == (new.holds, new.begin, new.end))
+}
+
+fn has_state(log: Log) -> bool {
+    log.is_good() || log.holds == Damaged
+}
+
+fn silent_host(cluster: &Cluster, known: &EarlierOutputs) -> Option<Report> {
+    included(known)
+        .find(|at| {
+            !(cluster.is_unlisted(*at) || cluster.machines[*at].on && cluster.machines[*at].answers)
+        })
+        .map(|at| silence(HOSTS[at]))
+}
+
+pub fn act(cluster: &mut Cluster, at: usize, kind: &NewLog, known: &EarlierOutputs) -> Outcome {
+    let done = Outcome::Done(Report::passes("done"));
+    if let NewLog::Discard(_) = kind {
+        cluster.machines[at].staged = None;
+        return done;
+    }
+    let Some(new) = built(kind, known) else {
+        return Outcome::refused("no log was built");
+    };
+    if let NewLog::Stage(_) = kind {
+        cluster.machines[at].staged = Some(new);
+        return done;
+    }
+    if let Some(silent) = silent_host(cluster, known) {
+        return Outcome::refused(silent.seen).with_cause(silent.cause);
+    }
+    let has_other = included(known)
+        .filter(|at| !cluster.is_unlisted(*at))
+        .map(|at| cluster.machines[at].log)
+        .any(|log| log.is_some_and(has_state) && !is_same(log, new));
+    let version = cluster.version();
+    let machine = &mut cluster.machines[at];
+    match kind {
+        NewLog::Install(_) if has_other => return Outcome::refused("another log is in place"),
+        NewLog::Install(_) => {
+            if !is_same(machine.log, new) {
+                (machine.log, machine.installed) = (Some(Log { version, ..new }), Some(version));
+            }
+            (machine.staged, cluster.recovered) = (None, Some(new.holds));
+        }
+        _ if has_other => return Outcome::Done(Report::fails("it stays as it is")),
+        _ => (machine.log, cluster.recovered) = (None, None),
+    }
+    done
+}
+
+pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierOutputs) -> Report {
+    let found = |outputs| Report::passes("seen").with_outputs(outputs);
+    match typed(kind) {
+        Typed::RestoreRoutes(_) => RouteFacts {
+            no_login: outputs_of(known, Some("login"))["problem"]
+                .as_str()
+                .map(str::to_owned),
+            is_managed: cluster.has_puppet,
+            release: Some("0.23.0".to_owned()),
+            ..RouteFacts::default()
+        }
+        .report(),
+        Typed::BackupLog(kind) => found(
+            json!({ "log": { "holds": "backup", "end": 1, "path": "/sessions/backup-log.bin" }, "begin": kind.begin }),
+        ),
+        Typed::NewLog(kind) => {
+            let (Some(new), Some(at)) = (built(kind, known), at) else {
+                return Report::unknown("no log was built");
+            };
+            let passes = match kind {
+                NewLog::Staged(_) => is_same(cluster.machines[at].staged, new),
+                NewLog::Installed(_) => is_same(cluster.machines[at].log, new),
+                _ if let Some(silent) = silent_host(cluster, known) => return silent,
+                _ => included(known).all(|at| is_same(cluster.machines[at].log, new)),
+            };
+            actions::prelude::passes_if(passes, "whether it is the new log")
+        }
+        Typed::FirstStart(kind) if kind.since.is_none() => found(json!({ "at_ms": cluster.now })),
+        Typed::FirstStart(kind) => {
+            let since = outputs_of(known, kind.since.as_deref())["at_ms"].as_u64();
+            let has_registered = cluster.serves() || cluster.last_registered > since;
+            let failed = cluster
+                .machines
+                .iter()
+                .filter(|one| one.process.is_some_and(|process| process.port_closed))
+                .count();
+            if !(has_registered
+                || kind.stopped
+                || failed > 1
+                || cluster.now > since.unwrap_or(0) + 180_000)
+            {
+                return Report::fails("nobody has registered yet");
+            }
+            let yes_no = actions::wording::yes_no;
+            found(
+                json!({ "registered": yes_no(has_registered), "never": yes_no(!has_registered && silent_host(cluster, known).is_none()), "error": "s1: a bad quota" }),
+            )
+        }
+        _ => found(json!({})),
+    }
+}
+
+impl Simulation<'_> {
+    pub fn take_direct_route(&mut self) {
+        assert!(self.send_command(&Command::Answer {
+            input: "route".into(),
+            given: GivenAnswer::Text("direct".into())
+        }));
+    }
+
+    /// True if a host that takes part has the log that the session has written, and another one a log that it has not.
+    pub fn has_mixed_logs(&self) -> bool {
+        let world = &self.sim.world;
+        let hosts = || {
+            (0..3)
+                .filter(|at| {
+                    !world.is_unlisted(*at)
+                        && self.sim.state.exclusion(&HOSTS[*at].into()).is_none()
+                })
+                .map(|at| &world.machines[at])
+        };
+        let new = hosts().find_map(|one| one.log.filter(|log| Some(log.version) == one.installed));
+        new.is_some_and(|new| {
+            hosts()
+                .filter_map(|one| one.log)
+                .any(|log| has_state(log) && (log.holds, log.begin) != (new.holds, new.begin))
+        })
+    }
+}
+
+const LOST: [Option<ModelContent>; 3] = [Some(Damaged); 3];
+
+fn direct(scenario: Scenario) -> String {
+    answers(scenario).replace("inputs:\n", "inputs:\n  route: direct\n")
+}
+
+#[test]
+fn the_direct_route_starts_once_and_needs_no_flags_and_no_login() {
+    story(LOST, |walk| {
+        walk.sim.world.refuses_login = true;
+        let closing = walk.end_with(&direct(Scenario::CorruptLog), Exit::Done);
+        walk.assert_serves(0, TASKS_IN_BACKUP);
+        assert_eq!(
+            walk.sim
+                .state
+                .service_changes
+                .iter()
+                .filter(|change| change.is_start)
+                .count(),
+            3
+        );
+        assert!(
+            !walk.has_started("set-flags")
+                && closing.contains("restored directly")
+                && closing.contains("write a new backup"),
+            "{closing}"
+        );
+    });
+}
+
+#[test]
+fn a_file_without_the_input_never_takes_the_direct_route() {
+    story(LOST, |walk| {
+        walk.sim.world.refuses_login = true;
+        walk.end_with(&answers(Scenario::CorruptLog), Exit::Blocked);
+        assert!(!walk.sim.state.has_changed_anything());
+    });
+}
+
+/// The process dies after each action. The next one goes on, or aborts and dies after each action of the undo, too.
+/// `follow_file` checks after every action that old and new logs are not in place together.
+#[test]
+fn the_installation_and_its_undo_can_be_interrupted_after_each_action() {
+    let survivor = [Some(Original), Some(Damaged), Some(Damaged)];
+    for (logs, text, exit, tasks) in [
+        (
+            LOST,
+            direct(Scenario::CorruptLog),
+            Exit::Done,
+            TASKS_IN_BACKUP,
+        ),
+        (
+            survivor,
+            answers(Scenario::LostQuorum),
+            Exit::EndedEarly,
+            TASKS,
+        ),
+    ] {
+        // Each of three hosts gets a copy, and two renames.
+        for (actions, aborts) in (1..=9).flat_map(|actions| [(actions, false), (actions, true)]) {
+            story(logs, |walk| {
+                let after = |walk: &mut Simulation, actions| {
+                    let until = walk.sim.world.acted.len() + actions;
+                    walk.follow_file(&text, &|walk| walk.sim.world.acted.len() >= until)
+                };
+                walk.reach(&text, "stage-log");
+                let old = walk.sim.world.logs();
+                assert_eq!(after(walk, actions), None);
+                walk.kill_and_resume();
+                if !aborts {
+                    walk.end_with(&text, exit);
+                    return walk.assert_serves(0, tasks);
+                }
+                walk.send_command(&Command::Pause);
+                assert!((0..1_000).any(|_| walk.send_command(&Command::Abandon {
+                    reason: "not today".into()
+                }) || !walk.run_next()));
+                walk.reach(&text, "put-back");
+                for _ in 0..12 {
+                    if walk.sim.current().as_deref() != Some("put-back") {
+                        break;
+                    }
+                    let open = walk.sim.state.open_change_count();
+                    after(walk, 1);
+                    walk.kill_and_resume();
+                    walk.follow_file(&text, &|walk| walk.sim.state.open_change_count() < open);
+                }
+                walk.end_with(&text, Exit::NotServing);
+                assert!(walk.sim.state.is_over(), "{actions}: {}", walk.ending());
+                assert_eq!(walk.sim.world.logs(), old, "{actions}");
+                assert!(
+                    walk.sim
+                        .world
+                        .machines
+                        .iter()
+                        .all(|one| one.staged.is_none())
+                );
+            });
+        }
+    }
+}
+
+#[test]
+fn a_log_that_someone_initializes_in_between_is_replaced() {
+    for step in ["copy-log", "allow-start"] {
+        story(LOST, |walk| {
+            let text = direct(Scenario::CorruptLog);
+            walk.reach(&text, step);
+            (1..3).for_each(|at| replace(&mut walk.sim.world, at, Some((Blank, 0))));
+            walk.end_with(&text, Exit::Done);
+            walk.assert_serves(0, TASKS_IN_BACKUP);
+        });
+    }
+}
+
+#[test]
+fn an_excluded_host_that_returns_is_stopped_and_cannot_undo_the_restore() {
+    story([None, None, Some(Original)], |walk| {
+        let text = direct(Scenario::DeadHost);
+        power_off(&mut walk.sim.world, 2);
+        walk.reach(&text, "copy-log");
+        boot(&mut walk.sim.world, 2);
+        walk.wait_for_the_watch();
+        assert_eq!(walk.sim.world.machines[2].process, None);
+        walk.end_with(&text, Exit::Done);
+        let world = &mut walk.sim.world;
+        world.start(2);
+        world.stop(world.leader.unwrap());
+        world.advance_to(world.now + 10_000);
+        assert_eq!(world.machines[2].log.unwrap().holds, Backup);
+    });
+}
+
+#[test]
+fn the_watch_stops_a_scheduler_during_the_recovery_of_a_log() {
+    story(SURVIVOR, |walk| {
+        let text = answers(Scenario::LostQuorum);
+        walk.reach(&text, "copy-log");
+        walk.sim.world.start(2);
+        walk.wait_for_the_watch();
+        walk.end_with(&text, Exit::EndedEarly);
+        walk.assert_serves(0, TASKS);
+    });
+}
+
+#[test]
+fn the_old_logs_come_back_only_if_nobody_can_have_registered() {
+    for has_registered in [false, true] {
+        story(LOST, |walk| {
+            let (text, old) = (direct(Scenario::CorruptLog), walk.sim.world.logs());
+            walk.sim.world.rejects_backup = true;
+            walk.reach(&text, "stop-unregistered");
+            walk.sim.world.last_registered = has_registered.then_some(walk.sim.world.now);
+            let closing = walk.end_with(&text, Exit::NotServing);
+            let (state, world) = (&walk.sim.state, &walk.sim.world);
+            assert!(
+                closing.contains("a bad quota")
+                    && world.machines.iter().all(|one| one.process.is_none()),
+                "{closing}"
+            );
+            assert_eq!(
+                [
+                    world.logs() != old,
+                    state.passed_point_of_no_return().is_some(),
+                    closing.contains("predicted")
+                ],
+                [has_registered; 3],
+                "{closing}"
+            );
+            assert_eq!(state.next_runbook(), Some("aurora-restore-from-backup"));
+        });
+    }
+}
+
+#[test]
+fn a_file_is_checked_for_its_own_route_before_the_session() {
+    story(LOST, |walk| {
+        let problems = |text: &str| {
+            driver::headless::validate_answers(
+                &walk.sim.state,
+                &driver::headless::load_answers("a", text.as_bytes()).unwrap(),
+            )
+            .certain
+            .join("; ")
+        };
+        let (official, direct) = (answers(Scenario::CorruptLog), direct(Scenario::CorruptLog));
+        assert!(problems(&official.replace("  commit:", "#")).contains("`commit`"));
+        assert!(problems(&direct.replace("  commit:", "#")).contains("`set-old-aside`"));
+        assert_eq!(problems(&direct.replace("  move-aside:", "#")), "");
+        assert!(
+            problems(&direct.replace("inputs:", "inputs:\n  delete_tasks: role=www"))
+                .contains("no effect")
+        );
+    });
+}
