@@ -126,7 +126,7 @@
           takes_in: true
       default: restore
     - id: route
-      title: the route
+      title: a backup's route
       help: How a backup is restored. A recovered log is always written directly.
       type: choice
       switch: true
@@ -208,18 +208,18 @@
         steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
       say: the official route can work (or else go back, and take the direct one)
       when: { not: takes_direct_route }
-      every: 10s
-      within: 30s
+      every: 5s
+      within: 5s
     - aurora_login: {}
       say: no problem with the login to Aurora is known (the direct route needs none)
       when: { not: takes_direct_route }
-      every: 10s
-      within: 30s
+      every: 5s
+      within: 5s
     - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
       say: the direct route can work
       when: takes_direct_route
-      every: 10s
-      within: 30s
+      every: 5s
+      within: 5s
 
 - id: other-backup
   title: Choose another backup

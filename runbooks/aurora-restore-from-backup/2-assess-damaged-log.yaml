@@ -17,6 +17,8 @@
   do:
     - replica: {}
       register: stopped
+  # The new log is built from these, so a change means building it again.
+  watch: { logs_unchanged: { since: stopped }, when: installs_log, until: move-aside }
 
 - id: judge-stopped
   title: Diagnose the stopped log

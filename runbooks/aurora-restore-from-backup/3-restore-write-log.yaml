@@ -65,7 +65,7 @@
 
 - id: set-lost-aside
   title: Rename the old logs
-  why: The recovered log takes their place on every host. The old logs are kept, and come back if you abort.
+  why: The recovered log takes their place on every host. The old logs are kept.
   expect: An empty directory on every host. Each old log is kept under a new name.
   by_hand: |-
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.lost && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
@@ -74,7 +74,7 @@
   stands_for: [copies-fail, move-aside]
   decision:
     headline: Write the recovered log to the hosts
-    means: "The old logs are renamed and kept. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.spares }}"
+    means: "The old logs are renamed and kept; once the copies are checked, an abort no longer puts them back. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.spares }}"
     costs: "{{ outputs.rebuilt.costs }}."
     evidence: [{ step: replicas-stopped, as: log }]
   danger: destroys
@@ -83,6 +83,7 @@
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+    - logs_unchanged: { since: stopped, among: schedulers }
     - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
@@ -133,6 +134,7 @@
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+    - logs_unchanged: { since: stopped, among: schedulers }
     - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
@@ -169,6 +171,9 @@
   holds_until: allow-start
   again_from: copies
   settles: [stage-log]
+  abandon: >-
+    If a scheduler has run with the new log, that log stays, and Firstlight offers the start. Otherwise {{ cluster.name }}
+    {{ outputs.verdict.if_left }}.
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }

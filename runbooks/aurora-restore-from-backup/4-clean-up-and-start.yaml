@@ -262,7 +262,7 @@
     firstlight log inspect DIRECTORY   # a copy of the log: how many tasks it has
     curl -sL MASTER/state              # how many run; MASTER is one of {{ cluster.master_url }}
   when: has_changed
-  unless: starts_direct_log
+  unless: { all: [runs_to_the_end, starts_direct_log] }
   danger: reads
   may_skip: true
   timeout: 300s

@@ -12,7 +12,7 @@ use runbook::{
     inventory::Inventory,
     kind::{Kind, LaterCheck, Possible, Spec},
     load_runbook,
-    model::{Danger, GroupName, HostName, Runbook, Step, Target},
+    model::{Danger, Gate, GroupName, HostName, Runbook, Step, Target},
     plan::HostLookup,
     shipped::RUNBOOKS,
     template::{self, Lookup, LookupError},
@@ -95,10 +95,19 @@ pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
     let names = lookup(target);
     let mut checks = Vec::new();
     for runbook in &target.doctor.shipped {
-        let preflight = checks_of(runbook, &names, &|step| {
-            let mut gates = step.gates.iter();
-            gates.any(|gate| gate.kind.get::<Possible>().is_some())
-        });
+        let is_possible = |gate: &Gate| gate.kind.get::<Possible>().is_some();
+        let preflight = runbook
+            .all_steps()
+            .filter(|step| step.stands_for.is_empty() && step.gates.iter().any(is_possible))
+            .flat_map(|step| {
+                // A session may find a way around a problem, but it is still worth repairing.
+                let mut step = step.clone();
+                step.gates
+                    .iter_mut()
+                    .filter(|gate| is_possible(gate))
+                    .for_each(|gate| gate.when = None);
+                LaterCheck::for_step(&step, Mode::Recovery, &names)
+            });
         for LaterCheck { mut kind, .. } in preflight {
             // A login has its own row.
             if kind.name() == "aurora_login" {

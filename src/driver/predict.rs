@@ -132,10 +132,12 @@ pub async fn for_step(
             }
             let mut is_sure = is_certain;
             // The actions that may run can also be left out.
-            if is_certain && !kind.is_read_only() && earlier.certain.len() < earlier.all.len() {
+            if !kind.is_read_only() && earlier.certain.len() < earlier.all.len() {
                 let without = predict(&host, &kind, &earlier.certain).await;
-                is_sure = without.possible == prediction.possible;
-                if prediction.possible == Finding::Holds && !is_sure {
+                is_sure &= without.possible == prediction.possible;
+                if prediction.possible == Finding::Holds
+                    && (is_certain || without.possible == Finding::Holds)
+                {
                     prediction = without;
                 }
             }

@@ -697,9 +697,11 @@ impl State {
     pub fn passed_point_of_no_return(&self) -> Option<&Step> {
         let acted = self.steps.iter().filter(|step| step.has_acted());
         let mut models = acted.filter_map(|step| self.runbook_step(&step.id));
-        models.rfind(|model| {
-            model.danger == Danger::PointOfNoReturn && !self.is_taken_back(&model.id)
-        })
+        models
+            .rfind(|model| {
+                model.danger == Danger::PointOfNoReturn && !self.is_taken_back(&model.id)
+            })
+            .or_else(|| self.point_passed_by_others())
     }
 
     /// A step that cannot be undone, with the host, while its action is running or in doubt.

@@ -109,6 +109,7 @@ actions::kinds! {
     "restore_routes" = RestoreRoutes in direct: "Compare the official route of a restore with the direct one.",
     "write_risks" = WriteRisks in direct: "Name the risks of writing a whole log at this site.",
     "backup_log" = BackupLog in direct: "Build a whole log from a backup.",
+    "logs_unchanged" = LogsUnchanged in direct: "Notice that a stopped log has changed.",
     "new_log" = NewLog in direct: "Put a log that was built next to the old one, and then in its place.",
     "first_start" = FirstStart in direct: "Find out whether a scheduler registers with a new log.",
     "recovery_memory" = RecoveryMemory in memory: "Compare the memory that a recovery needs with what this machine has.",

@@ -60,6 +60,10 @@ impl Spec for ServingLeader {
 }
 
 impl Probe for ServingLeader {
+    fn predict(&self) -> Option<ActionPrediction> {
+        Some(feasible("would wait until a scheduler is active"))
+    }
+
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let before = self
             .more_backups_than

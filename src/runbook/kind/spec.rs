@@ -213,6 +213,8 @@ pub struct KindFacts<'a> {
     pub can_interrupt: bool,
     /// True if it only saves data next to the original. Such a copy is no change that anyone has to undo.
     pub only_saves_data: bool,
+    /// For an undo: true if it leaves the change in place because a service may have acted on it.
+    pub stays_once_used: bool,
 }
 
 /// The effect of an action on a service or a file, or the state that a check expects. From these, the session knows which

@@ -30,6 +30,20 @@ impl State {
         })
     }
 
+    /// For the page of a session that goes on.
+    pub fn watch_stop_notice(&self) -> Option<String> {
+        let stops: Vec<_> = self
+            .lasting_watch_stops()
+            .filter(|stop| stop.has_worked && !self.is_over())
+            .collect();
+        let hosts: Vec<_> = stops.iter().map(|stop| stop.host.as_str()).collect();
+        Some(format!(
+            "A watch of this session has stopped the {} on {}",
+            stops.first()?.service,
+            hosts.join(", ")
+        ))
+    }
+
     pub fn watch_stop(&self, host: &HostName, service: &str) -> Option<&WatchStop> {
         self.lasting_watch_stops()
             .find(|stop| &stop.host == host && stop.service == service)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::{Need, RenderContext, State, UndoStatus};
-use runbook::model::{Condition, Step, StepId};
+use runbook::model::{Condition, Danger, Step, StepId};
 
 impl State {
     /// True once the `unless` of a step is known to be true.
@@ -44,6 +44,22 @@ impl State {
             .all_steps()
             .find(|other| other.stands_for.contains(id) && self.will_run(other) == Some(true))
             .map_or(id, |other| &other.id)
+    }
+
+    /// The step without an undo whose work someone else has done, by using a change that it would have settled.
+    pub(crate) fn point_passed_by_others(&self) -> Option<&Step> {
+        let used = self
+            .changes_left_as_found()
+            .find(|entry| entry.kind.facts().stays_once_used)?;
+        let mut finals = self
+            .runbook()
+            .all_steps()
+            .filter(|model| model.settles.contains(&used.step));
+        // Its condition may ask for this very answer, so the steps that it settles say whether it is on the route.
+        finals.find(|model| {
+            model.danger == Danger::PointOfNoReturn
+                && model.settles.iter().all(|id| self.was_started(id))
+        })
     }
 
     pub(crate) fn is_taken_back(&self, id: &StepId) -> bool {

@@ -312,7 +312,7 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         },
         Intent::Pause if state.is_paused => ui.send(Command::Continue),
         Intent::Pause => ui.send(Command::Pause),
-        Intent::Abandon if state.end_reason().is_some() => ui.show_message("the session is already ending: it undoes its changes, and asks before it starts anything"),
+        Intent::Abandon if state.end_reason().is_some() => ui.show_message("the session is already ending: it undoes what is not final, and asks before it starts anything"),
         Intent::Abandon => ui.open_dialog(dialog::Abandon::default()),
         Intent::ToggleMouse => {
             ui.requests.push(UiRequest::CaptureMouse(ui.is_mouse_released));

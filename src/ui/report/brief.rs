@@ -236,18 +236,18 @@ fn describe_decisions(state: &State) -> String {
                 || model.may_be_agreed() && (step.is_unattended || state.is_decided_anew(model)))
     });
     let decisions = confirmed.filter_map(|(_, model)| {
-        let answers =
-            state
-                .questions_of(model)
-                .filter_map(|input| match context.answer(input)? {
-                    RecordedAnswer::Picked { value, entry } => EntryName::read(&entry)
-                        .name
-                        .or(value.rsplit('/').next().map(str::to_owned)),
-                    RecordedAnswer::Text(text) => {
-                        Some(choice_label(state, input, text)).filter(|text| !text.is_empty())
-                    }
-                    RecordedAnswer::Secret => None,
-                });
+        let answers = state
+            .questions_of(model)
+            .filter(|input| !input.switch || state.answers.contains_key(&input.id))
+            .filter_map(|input| match context.answer(input)? {
+                RecordedAnswer::Picked { value, entry } => EntryName::read(&entry)
+                    .name
+                    .or(value.rsplit('/').next().map(str::to_owned)),
+                RecordedAnswer::Text(text) => {
+                    Some(choice_label(state, input, text)).filter(|text| !text.is_empty())
+                }
+                RecordedAnswer::Secret => None,
+            });
         let answers: Vec<_> = answers.collect();
         // A confirmation without an answer is in the line "done".
         (!answers.is_empty()).then(|| format!("{}: {}", model.title, answers.join(", ")))
@@ -406,7 +406,7 @@ fn describe_losses(
     let clocks = countdowns_after_end(state, state.session.opened_at);
     let ahead = clocks.iter().find(|clock| clock.at_ms > now.utc_ms);
     let Some(clock) = ahead.or(clocks.first()) else {
-        return "unknown: nobody has checked since the commit".to_owned();
+        return "unknown: nobody has checked since the restore".to_owned();
     };
     let amount = losses
         .predicted()
@@ -482,7 +482,7 @@ fn describe_next_decision(state: &State, model: &Step) -> String {
     let is_shown = diagnosis(state).is_some_and(|(step, _)| step.id == model.id);
     let (Some(decision), false) = (&model.decision, is_shown) else {
         let mut offers = Vec::new();
-        for input in state.questions_of(model) {
+        for input in state.questions_of(model).filter(|input| !input.switch) {
             let recommended = context
                 .recommended_choice(input)
                 .map(|choice| &choice.value);
@@ -540,7 +540,7 @@ fn describe_risks(
             let headline = headline.trim_end_matches('.');
             risks.push(match state.pending_point_of_no_return() {
                 Some((model, _)) => format!("if \u{201c}{}\u{201d} has happened, {headline}; undo nothing before this is known", model.title),
-                None => format!("with the commit: {headline}"),
+                None => format!("with the restore: {headline}"),
             });
         }
     }

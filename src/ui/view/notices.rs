@@ -98,7 +98,10 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     } else if state.is_paused {
         doc.warning("paused: ", "nothing new is started; p continues");
     }
-    if let Some(text) = state.unblocked_start_warning() {
+    if let Some(text) = state
+        .watch_stop_notice()
+        .or_else(|| state.unblocked_start_warning())
+    {
         doc.warning("! ", &text);
     }
     let drift = state.relevant_drift().count() as u64;

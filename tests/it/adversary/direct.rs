@@ -18,6 +18,7 @@ use crate::typed::{Typed, typed};
 use aurora_kinds::{NewLog, direct::RouteFacts};
 use driver::exit::Exit;
 use practice::Scenario;
+use ratatui::crossterm::event::KeyCode;
 use runbook::kind::Kind;
 use session::{Command, EarlierOutputs, GivenAnswer, Outcome, Report};
 
@@ -41,6 +42,12 @@ fn built(kind: &NewLog, known: &EarlierOutputs) -> Option<Log> {
 
 fn is_same(there: Option<Log>, new: Log) -> bool {
     there.is_some_and(|log| (log.holds, log.begin, log.end) == (new.holds, new.begin, new.end))
+}
+
+/// A leader may have added to the log of a backup.
+fn comes_from(there: Option<Log>, new: Log) -> bool {
+    is_same(there, new)
+        || there.is_some_and(|log| (log.holds, new.holds, log.begin) == (Backup, Backup, new.begin))
 }
 
 fn has_state(log: Log) -> bool {
@@ -71,16 +78,21 @@ pub fn act(cluster: &mut Cluster, at: usize, kind: &NewLog, known: &EarlierOutpu
     if let Some(silent) = silent_host(cluster, known) {
         return Outcome::refused(silent.seen).with_cause(silent.cause);
     }
+    let is_own = if matches!(kind, NewLog::Install(_)) {
+        comes_from
+    } else {
+        is_same
+    };
     let has_other = included(known)
         .filter(|at| !cluster.is_unlisted(*at))
         .map(|at| cluster.machines[at].log)
-        .any(|log| log.is_some_and(has_state) && !is_same(log, new));
+        .any(|log| log.is_some_and(has_state) && !is_own(log, new));
     let version = cluster.version();
     let machine = &mut cluster.machines[at];
     match kind {
         NewLog::Install(_) if has_other => return Outcome::refused("another log is in place"),
         NewLog::Install(_) => {
-            if !is_same(machine.log, new) {
+            if !comes_from(machine.log, new) {
                 (machine.log, machine.installed) = (Some(Log { version, ..new }), Some(version));
             }
             (machine.staged, cluster.recovered) = (None, Some(new.holds));
@@ -112,11 +124,32 @@ pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierO
             };
             let passes = match kind {
                 NewLog::Staged(_) => is_same(cluster.machines[at].staged, new),
-                NewLog::Installed(_) => is_same(cluster.machines[at].log, new),
+                NewLog::Installed(_) => comes_from(cluster.machines[at].log, new),
                 _ if let Some(silent) = silent_host(cluster, known) => return silent,
-                _ => included(known).all(|at| is_same(cluster.machines[at].log, new)),
+                _ => included(known).all(|at| comes_from(cluster.machines[at].log, new)),
             };
             actions::prelude::passes_if(passes, "whether it is the new log")
+        }
+        Typed::LogsUnchanged(kind) => {
+            let has_changed = |index: usize| {
+                let (machine, read) = (
+                    &cluster.machines[index],
+                    known
+                        .get(&kind.since.as_str().into())
+                        .and_then(|all| all.get(&HOSTS[index].into())),
+                );
+                machine.aside.is_empty()
+                    && machine
+                        .log
+                        .zip(read)
+                        .is_some_and(|(log, read)| read["version"] != log.version)
+            };
+            actions::prelude::passes_if(
+                !included(known)
+                    .filter(|index| kind.among.is_some() || at == Some(*index))
+                    .any(has_changed),
+                "whether a log has changed",
+            )
         }
         Typed::FirstStart(kind) if kind.since.is_none() => found(json!({ "at_ms": cluster.now })),
         Typed::FirstStart(kind) => {
@@ -210,6 +243,24 @@ fn a_file_without_the_input_never_takes_the_direct_route() {
     });
 }
 
+/// Kills the process, and lets the next one find out what has happened.
+fn interrupt(walk: &mut Simulation) {
+    walk.kill_and_resume();
+    for _ in 0..1_000 {
+        if walk
+            .sim
+            .state
+            .attempts
+            .values()
+            .all(|open| open.doubt.is_none())
+        {
+            return;
+        }
+        walk.run_next();
+    }
+    panic!("a result stays unknown: {}", walk.ending());
+}
+
 /// The process dies after each action. The next one goes on, or aborts and dies after each action of the undo, too.
 /// `follow_file` checks after every action that old and new logs are not in place together.
 #[test]
@@ -239,7 +290,7 @@ fn the_installation_and_its_undo_can_be_interrupted_after_each_action() {
                 walk.reach(&text, "stage-log");
                 let old = walk.sim.world.logs();
                 assert_eq!(after(walk, actions), None);
-                walk.kill_and_resume();
+                interrupt(walk);
                 if !aborts {
                     walk.end_with(&text, exit);
                     return walk.assert_serves(0, tasks);
@@ -255,7 +306,7 @@ fn the_installation_and_its_undo_can_be_interrupted_after_each_action() {
                     }
                     let open = walk.sim.state.open_change_count();
                     after(walk, 1);
-                    walk.kill_and_resume();
+                    interrupt(walk);
                     walk.follow_file(&text, &|walk| walk.sim.state.open_change_count() < open);
                 }
                 walk.end_with(&text, Exit::NotServing);
@@ -365,4 +416,103 @@ fn a_file_is_checked_for_its_own_route_before_the_session() {
                 .contains("no effect")
         );
     });
+}
+
+#[test]
+fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
+    for is_recommended in [false, true] {
+        story(LOST, |walk| {
+            let (text, mut wizard) = (answers(Scenario::CorruptLog), ui::ScriptedWizard::resumed());
+            walk.sim.world.refuses_login = is_recommended;
+            walk.reach(&text, "decide");
+            if !is_recommended {
+                let page = walk.wait_for(&mut wizard, " switch to direct");
+                let number = page
+                    .split(" switch to")
+                    .next()
+                    .unwrap()
+                    .chars()
+                    .last()
+                    .unwrap();
+                wizard.press(walk, &[KeyCode::Char(number), KeyCode::Enter]);
+            }
+            let page = walk.wait_for(&mut wizard, "route is direct");
+            assert_eq!(
+                page.contains("is direct (recommended)"),
+                is_recommended,
+                "{page}"
+            );
+            wizard.press(walk, &[KeyCode::Enter]);
+            walk.wait_for(&mut wizard, "stop west");
+            walk.reach(&text, "allow-start");
+            walk.wait_for(&mut wizard, "start west");
+            wizard.press(
+                walk,
+                &"start west"
+                    .chars()
+                    .map(KeyCode::Char)
+                    .chain([KeyCode::Enter])
+                    .collect::<Vec<_>>(),
+            );
+            walk.wait_for(&mut wizard, "Delete the old logs");
+            walk.assert_serves(0, TASKS_IN_BACKUP);
+        });
+    }
+}
+
+#[test]
+fn a_log_that_changes_before_the_phrase_is_checked_again_before_any_rename() {
+    story(LOST, |walk| {
+        let text = direct(Scenario::CorruptLog);
+        walk.reach(&text, "set-old-aside");
+        replace(&mut walk.sim.world, 0, Some((Damaged, 21)));
+        walk.end_with(&text, Exit::Failed);
+        let is_back = |walk: &Simulation| walk.sim.current().as_deref() == Some("replicas-stopped");
+        assert!(
+            (0..1_000).any(|_| walk.run_next() && is_back(walk)),
+            "{}",
+            walk.ending()
+        );
+        assert_eq!(walk.sim.world.moved, []);
+        walk.end_with(&text, Exit::Done);
+        walk.assert_serves(0, TASKS_IN_BACKUP);
+    });
+}
+
+#[test]
+fn a_start_by_someone_else_makes_the_restore_count() {
+    for exit in [Exit::Done, Exit::Abandoned] {
+        story(LOST, |walk| {
+            let text = direct(Scenario::CorruptLog);
+            walk.reach(&text, "allow-start");
+            let world = &mut walk.sim.world;
+            (0..3).for_each(|at| world.start(at));
+            world.advance_to(world.now + 1_000);
+            assert!(world.serves());
+            walk.wait_for_the_watch();
+            walk.wait_for(
+                &mut ui::ScriptedWizard::resumed(),
+                "has stopped the scheduler on",
+            );
+            if exit == Exit::Abandoned {
+                walk.abandon();
+            }
+            walk.end_with(&text, exit);
+
+            let brief = ui::report::brief(&walk.sim.state, walk.sim.now, false);
+            assert!(
+                walk.sim
+                    .world
+                    .machines
+                    .iter()
+                    .all(|one| one.log.is_some_and(|log| log.holds == Backup))
+            );
+            assert!(
+                walk.sim.world.serves()
+                    && walk.sim.state.passed_point_of_no_return().is_some()
+                    && !brief.contains("not be killed"),
+                "{brief}"
+            );
+        });
+    }
 }

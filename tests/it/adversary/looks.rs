@@ -179,7 +179,7 @@ Typed::LogBegin(begin) => log_begin(begin, known),
             "lost_jobs": [{ "job": "www/prod/web", "tasks": super::cluster::TASKS - cluster.tasks }] })),
         Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
-        Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::FirstStart(_) | Typed::RecoveryMemory(_) => super::direct::check(cluster, kind, at, known),
+        Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::LogsUnchanged(_) | Typed::FirstStart(_) | Typed::RecoveryMemory(_) => super::direct::check(cluster, kind, at, known),
 Typed::Files(Files::Exists { .. }) if at.is_none() => {
             Report::passes("the rebuilt log is here")
         }

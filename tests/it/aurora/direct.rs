@@ -305,3 +305,25 @@ async fn a_blank_log_is_replaced_but_another_state_stops_every_host() {
     other();
     assert!(!site.works("remove", ALL).await && site.has_new_log());
 }
+
+#[tokio::test]
+async fn a_changed_log_is_noticed_until_its_rename_begins() {
+    let mut site = Site::new(false).await;
+    let path = write_log(&site.rig.path("s2"), initialized_files());
+    let Outcome::Done(read) = site.run(json!({ "replica": { "path": path } })).await else {
+        panic!("not read")
+    };
+    site.known
+        .insert("stopped".into(), [("s2".into(), read.outputs)].into());
+    for (file, passes) in [
+        ("s2/LOG", true),
+        ("s2/000007.log", false),
+        ("s2.aside-id-a7.manifest", true),
+    ] {
+        fs::write(site.rig.path(file), "").unwrap();
+        let outcome = site
+            .run(json!({ "logs_unchanged": { "since": "stopped", "among": "schedulers" } }))
+            .await;
+        assert_eq!(matches!(outcome, Outcome::Done(_)), passes, "{file}");
+    }
+}

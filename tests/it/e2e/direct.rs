@@ -30,6 +30,24 @@ fn backups(rig: &Rig) -> impl Iterator<Item = std::path::PathBuf> {
 fn final_state(scenario: Scenario, route: &str) -> String {
     let rig = Rig::up(scenario, 3);
     let before = Before::of(&rig);
+    if scenario == Scenario::BrokenSnapshot {
+        let dry = rig
+            .run(&[
+                "run",
+                RUNBOOK,
+                "--cluster",
+                &rig.inventory(),
+                "--answers",
+                &with_route(&rig, scenario, route),
+                "--dry-run",
+            ])
+            .expect(0);
+        assert!(
+            dry.out.contains("would wait until a scheduler") && !dry.out.contains("(0 files"),
+            "{}",
+            dry.out
+        );
+    }
     let commits = log_lines(&rig, "] commitRecovery(");
     rig.start_recovery(&with_route(&rig, scenario, route))
         .wait(RECOVERY_TIMEOUT)
@@ -117,25 +135,28 @@ fn the_direct_route_needs_no_writable_flags_and_no_login() {
     });
     rig.cluster().start().unwrap();
     let before = Before::of(&rig);
-    let ran = Command::new("unshare")
-        .args([
-            "--mount",
-            "sh",
-            "-c",
-            &(mounts.concat() + "exec \"$0\" \"$@\""),
-            crate::binary(),
-        ])
-        .args([
-            "run",
-            RUNBOOK,
-            "--cluster",
-            &rig.inventory(),
-            "--answers",
-            &with_route(&rig, Scenario::CorruptLog, "direct"),
-        ])
-        .env("XDG_STATE_HOME", rig.state())
-        .output()
-        .unwrap();
+    let run = |words: &[&str]| {
+        Command::new("unshare")
+            .args([
+                "--mount",
+                "sh",
+                "-c",
+                &(mounts.concat() + "exec \"$0\" \"$@\""),
+                crate::binary(),
+            ])
+            .args(words)
+            .env("XDG_STATE_HOME", rig.state())
+            .output()
+            .unwrap()
+    };
+    let ran = run(&[
+        "run",
+        RUNBOOK,
+        "--cluster",
+        &rig.inventory(),
+        "--answers",
+        &with_route(&rig, Scenario::CorruptLog, "direct"),
+    ]);
     assert!(
         ran.status.success(),
         "{}",

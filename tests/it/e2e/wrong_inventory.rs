@@ -67,6 +67,8 @@ fn a_wrong_inventory_stops_no_scheduler() {
         let wrong = lines.collect::<Vec<_>>().join("\n") + "\n";
         assert_ne!(wrong, right.clone() + "\n", "{value}");
         let inventory = rig.file("wrong.yaml", &wrong);
+        let checked = rig.run(&["doctor", &inventory, "--json"]).out;
+        assert!(checked.contains(says), "{value}: {checked}");
         let earlier = rig.sessions().len();
         let mut running = rig.start(&[
             "run",

@@ -517,7 +517,7 @@ fn the_brief_shows_status_decision_and_risk_in_each_phase() {
             "commit",
             [
                 "to decide  Commit (asks for a phrase)",
-                "at risk    with the commit: 6 tasks of 4 jobs will be KILLED",
+                "at risk    with the restore: 6 tasks of 4 jobs will be KILLED",
             ],
         ),
         (

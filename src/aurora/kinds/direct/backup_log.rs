@@ -9,7 +9,8 @@ use logs::replog::{FirstPosition, from_backup::log_from_backup, verdict::describ
 
 fields! {
     /// Builds a log from a backup of up to 256 MiB, reads it back, and compares it with the backup. It stays in the
-    /// session's directory until `new_log` writes it to the hosts. Outputs `log` and `state`, as for `rebuilt_log`.
+    /// session's directory until `new_log` writes it to the hosts. Outputs `log` and `state`, as for `rebuilt_log`,
+    /// and `origin`, a digest of its snapshot.
     pub struct BackupLog {
         /// The register of the `backup` that has checked the file.
         pub backup: String,
@@ -64,6 +65,7 @@ impl Probe for BackupLog {
         };
         let outputs = BuiltLog {
             log: Some(log),
+            origin: Some(super::in_place::origin_digest(&read)),
             state: Some(super::state_digest(&read)),
         };
         Ok(Report::passes(describe_replica(&read)).with_outputs(outputs.into()))

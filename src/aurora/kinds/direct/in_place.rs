@@ -19,9 +19,11 @@ pub(super) enum InPlace {
     New,
     /// The new log, in the files of a scheduler that has changed nothing.
     Opened,
+    /// The snapshot of the new log, and what a leader has written since.
+    Used,
     /// A log without jobs or tasks.
     Stateless,
-    /// An old log, someone's restore, or the new log with changes.
+    /// An old log, someone's restore, or a log whose origin no longer shows.
     Other(String),
 }
 
@@ -39,6 +41,11 @@ pub fn state_digest(log: &ReplicaSummary) -> String {
     )
 }
 
+/// It stays the same until a leader writes its own snapshot.
+pub(super) fn origin_digest(log: &ReplicaSummary) -> String {
+    sha256_hex(serde_json::json!(log.content.snapshots).to_string())
+}
+
 pub(super) struct LogFile {
     pub name: &'static str,
     pub sha256: String,
@@ -54,6 +61,7 @@ pub(super) struct Site<'a> {
     /// The write-ahead log first, and `CURRENT` last.
     pub files: Vec<LogFile>,
     state: Option<String>,
+    origin: Option<String>,
     among: &'a str,
 }
 
@@ -61,9 +69,9 @@ impl<'a> Site<'a> {
     pub fn new(context: &Context<'_>, place: &'a LogPlace) -> Result<Self, String> {
         let built = place.from.iter().find_map(|register| {
             let built: BuiltLog = context.first_result(register)?;
-            Some((register, built.log?, built.state))
+            Some((register, built.log?, built.state, built.origin))
         });
-        let (register, wal, state) = built.ok_or("no log was built")?;
+        let (register, wal, state, origin) = built.ok_or("no log was built")?;
         let files =
             files_with_wal(Vec::new())
                 .into_iter()
@@ -86,6 +94,7 @@ impl<'a> Site<'a> {
             files: files.collect(),
             wal,
             state,
+            origin,
         })
     }
 
@@ -135,6 +144,8 @@ impl<'a> Site<'a> {
                 })?;
                 if log.is_usable() && self.state == Some(state_digest(&log)) {
                     InPlace::Opened
+                } else if log.is_usable() && self.origin == Some(origin_digest(&log)) {
+                    InPlace::Used
                 } else {
                     describe_foreign_state(&log).map_or(InPlace::Stateless, InPlace::Other)
                 }
@@ -160,19 +171,5 @@ impl<'a> Site<'a> {
             ))
         }))
         .await
-    }
-
-    /// Returns what this host has, or else describes the first host that has another state.
-    pub async fn survey(
-        &self,
-        context: &Context<'_>,
-    ) -> Result<Result<InPlace, String>, ActionError> {
-        let mut all = self.everywhere(context).await?.into_iter();
-        Ok(
-            all.try_fold(InPlace::Stateless, |_, (host, found)| match found {
-                InPlace::Other(what) => Err(format!("on {host}, {what}")),
-                found => Ok(found),
-            }),
-        )
     }
 }

@@ -101,12 +101,20 @@ pub(super) async fn stage(
 pub(super) async fn install(context: &Context<'_>, site: &Site<'_>) -> ActionResult {
     let _turn = ONE_AT_A_TIME.lock().await;
     let (host, path) = (&context.host, site.path);
-    let found = site.survey(context).await?.or_else(|other| refused(format!("another log is in place, and would vote next to the new one: {other}. If that is an old log, rename it and try again. If a scheduler has run with the new one, abort: that keeps it, and offers the start")))?;
+    let mut found = InPlace::Stateless;
+    for (name, there) in site.everywhere(context).await? {
+        if let InPlace::Other(what) = there {
+            return refused(format!(
+                "another log is in place on {name}, and would vote next to the new one: {what}. If that is an old log, rename it and try again. If a scheduler has run with the new one, abort: that keeps it, and offers the start"
+            ));
+        }
+        found = there;
+    }
     let copy = copy_path(context, path).await?;
     let is_mount_point = hosts::parent_dir(&copy) == path;
     let (mut present, mut note) = (Vec::new(), String::new());
     match found {
-        InPlace::New | InPlace::Opened => {
+        InPlace::New | InPlace::Opened | InPlace::Used => {
             host.remove(&copy).await?;
             return Ok(Report::passes("the new log is in place already"));
         }
@@ -150,14 +158,18 @@ pub(super) async fn install(context: &Context<'_>, site: &Site<'_>) -> ActionRes
 pub(super) async fn remove(context: &Context<'_>, site: &Site<'_>) -> ActionResult {
     let path = site.path;
     let mut replaced = None;
-    match site.survey(context).await? {
-        Err(other) => {
-            return Ok(Report::fails(format!(
-                "{path} stays as it is: a scheduler may have registered, or someone has put another log in place ({other})"
-            )));
-        }
+    let all = site.everywhere(context).await?;
+    if let Some((name, _)) = all
+        .iter()
+        .find(|(_, there)| matches!(there, InPlace::Used | InPlace::Other(_)))
+    {
+        return Ok(Report::fails(format!(
+            "{path} stays as it is: on {name}, a scheduler has changed the new log, or someone has put another one in place"
+        )));
+    }
+    match all.last() {
         // The write-ahead log goes first, and with it the whole state and the vote.
-        Ok(InPlace::New | InPlace::Part(_)) => {
+        Some((_, InPlace::New | InPlace::Part(_))) => {
             for file in &site.files {
                 context
                     .host
@@ -165,7 +177,7 @@ pub(super) async fn remove(context: &Context<'_>, site: &Site<'_>) -> ActionResu
                     .await?;
             }
         }
-        Ok(_) => replaced = Some(set_aside(context, path).await?),
+        _ => replaced = Some(set_aside(context, path).await?),
     }
     Ok(Report::passes(format!(
         "the new log is no longer in {path}{}",

@@ -7,6 +7,7 @@ mod new_log;
 mod risks;
 mod routes;
 mod start;
+mod unchanged;
 
 pub use backup_log::BackupLog;
 pub(crate) use in_place::state_digest;
@@ -14,6 +15,7 @@ pub use new_log::{LogPlace, NewLog};
 pub use risks::WriteRisks;
 pub use routes::{RestoreRoutes, RouteFacts};
 pub use start::FirstStart;
+pub use unchanged::LogsUnchanged;
 
 /// The value of a field `route` for the direct route.
 pub(crate) const ROUTE: &str = "direct";

@@ -39,7 +39,7 @@ fields! {
         Remove(LogPlace),
         /// Check: each file of the copy has its SHA-256.
         Staged(LogPlace),
-        /// Check: it is in place, and no scheduler has changed its state.
+        /// Check: it is in place. The log of a backup may also have what a leader has written since.
         Installed(LogPlace),
         /// Check: the same on every host of the group.
         InstalledEverywhere(LogPlace),
@@ -100,6 +100,7 @@ impl Spec for NewLog {
 
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
+            stays_once_used: matches!(self, Self::Remove(_)),
             only_saves_data: matches!(self, Self::Stage(_)),
             ..KindFacts::default()
         }
@@ -189,7 +190,7 @@ impl ActionImpl for NewLog {
 
 fn installed(hosts: Vec<(HostName, InPlace)>) -> Report {
     let problem = hosts.into_iter().find_map(|(host, found)| match found {
-        InPlace::New | InPlace::Opened => None,
+        InPlace::New | InPlace::Opened | InPlace::Used => None,
         InPlace::Other(what) => Some(format!(
             "{host} has another log, or a scheduler has changed the new one: {what}"
         )),

@@ -176,6 +176,8 @@ outputs! {
     pub struct BuiltLog {
         log: Option<EvidenceFile>,
         state: Option<String>,
+        /// Only for a backup: an old replica can have the snapshot of a recovered log.
+        origin: Option<String>,
     }
 
     pub struct UsedReplica {

@@ -312,7 +312,7 @@ impl RecoveryPlans {
                 built.replay = Some(PlanFile {
                     bytes: Vec::new(),
                     ..file
-                })
+                });
             }
             Err(why) => built.obstacle = Some(why),
         }

@@ -217,7 +217,7 @@ impl World for Site {
                 if let Some(path) =
                     outputs_of(&order.earlier_outputs, Some("direct"))["path"].as_str() =>
             {
-                self.state = Some(changes_in(path))
+                self.state = Some(changes_in(path));
             }
             // Aurora starts on a log with holes, and fails later.
             Typed::NewLog(NewLog::Install(_)) => {
