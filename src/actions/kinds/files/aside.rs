@@ -479,6 +479,9 @@ pub async fn predict_move_aside(context: &Context<'_>, path: &str, to: &str) -> 
     }
     let summary = if is_emptied {
         format!("would move the contents of {path} ({amount}) to {to}, because it is a mount point")
+    } else if total_file_size(&entries) == 0 {
+        // An earlier step may fill it.
+        format!("would rename {path} to {to}")
     } else {
         format!("would rename {path} ({amount}) to {to}")
     };
