@@ -280,6 +280,7 @@ impl State {
                 continue;
             };
             if step.is_closed()
+                || self.will_run(model) == Some(false)
                 || RenderContext::local(self).render(text).ok().as_deref() != Some(host.as_str())
             {
                 continue;
