@@ -196,7 +196,7 @@
 
 - id: route-is-open
   title: Check the chosen route again
-  why: It has failed its checks. To take the other route, go back (b), or set `route` in the answers file.
+  why: It has failed its checks. To take the other route, go back, or set `route` in the answers file.
   expect: No problem on any host. No scheduler has been stopped yet.
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers

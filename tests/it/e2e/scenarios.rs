@@ -407,7 +407,7 @@ fn adopted_tasks_survive_a_restore_without_any_log() {
     );
     let report = rig.report();
     for said in [
-        "**Deploy these jobs again:** search/prod/frontend.",
+        "**Deploy these again:** search/prod/frontend.",
         "no/such/job is NOT adopted",
     ] {
         assert!(report.contains(said), "{said}: {report}");

@@ -8,7 +8,7 @@ fn a_misspelt_name_or_value_is_one_warning_on_its_line() {
     for (right, wrong, word) in [
         ("is: [survivor]", "is: [survivr]", "survivr"),
         ("is: [many, most]", "is: [many, msot]", "msot"),
-        ("is: [copied]", "is: [copid]", "copid"),
+        ("is: [reinitialize]", "is: [reinitialise]", "reinitialise"),
         ("is: [early]", "is: erly", "erly"),
         ("is: [EMPTY]", "is: [empty]", "EMPTY"),
         ("plans.adopt.costs", "plans.adopt.cost", "costs"),

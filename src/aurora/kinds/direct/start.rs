@@ -164,7 +164,7 @@ fn judge(
         .filter_map(|(host, term)| Some((term.started_ms, host, &term.ended_at.as_ref()?.text)))
         .min();
     let error = first.map_or_else(
-        || "no log file shows a leader that has ended".to_owned(),
+        || "The cause is unknown: read the end of each scheduler's log file.".to_owned(),
         |(_, host, line)| clean::line(format!("{host}: {}", innermost(line))),
     );
     let has_failed =
