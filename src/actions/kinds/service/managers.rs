@@ -59,7 +59,7 @@ fn state_from_exit_code(code: i32) -> ServiceState {
 /// remove. Some scripts also use these codes for other errors, so the text must confirm it.
 fn parse_sysv(text: &str, code: i32) -> ServiceState {
     let died = matches!(code, 1 | 2)
-        && ["dead", "not running"]
+        && ["dead", "not running", "is stopped"]
             .iter()
             .any(|words| text.contains(words));
     if died {
@@ -208,6 +208,7 @@ mod tests {
             (None, 1, "", unknown(1)),
             (Some(Sysv), 0, "aurora (pid 812) is running...", Running),
             (Some(Sysv), 3, "aurora is stopped", Stopped),
+            (Some(Sysv), 1, "aurora is stopped", Stopped),
             (Some(Sysv), 1, "aurora dead but pid file exists", Stopped),
             (Some(Sysv), 2, "aurora dead but subsys locked", Stopped),
             (Some(Sysv), 2, "Usage: aurora start|stop", unknown(2)),
