@@ -22,9 +22,10 @@ pub const BACKUP_DIRS: [&str; 2] = [
     "/var/lib/aurora/scheduler/backups",
     "/var/lib/aurora/backups",
 ];
-/// The packages' log files.
-pub const LOG_FILES: [&str; 3] = [
+/// The packages' log files. Aurora logs to standard error.
+pub const LOG_FILES: [&str; 4] = [
     "/var/log/upstart/aurora-scheduler.log",
+    "/var/log/aurora/aurora-error.log",
     "/var/log/aurora/aurora.log",
     "/var/log/aurora/scheduler.log",
 ];
@@ -156,6 +157,10 @@ impl MachineFacts {
             .get(key)
             .map(String::as_str)
             .filter(|value| !value.is_empty())
+    }
+
+    pub fn may_run_systemd(&self) -> bool {
+        self.get("first").is_none_or(|first| first == "systemd")
     }
 
     /// Returns a fact about a process.

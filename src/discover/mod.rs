@@ -40,6 +40,9 @@ pub struct DiscoverArgs {
     /// A scheduler's `host`, or `host:port` if several share a machine. Repeat the option for each scheduler.
     #[arg(long)]
     pub scheduler: Vec<String>,
+    /// The file with the schedulers' flags on their hosts, if Firstlight does not find it.
+    #[arg(long, value_name = "PATH", conflicts_with = "ansible")]
+    pub flags_file: Option<String>,
     #[command(flatten)]
     pub systems: crate::systems::DiscoverOptions,
     /// Take the hosts from the JSON of `ansible-inventory --list`, or from standard input with `-`. No host is contacted.

@@ -787,6 +787,8 @@ fn discover_asks_once_for_values_that_it_cannot_find() {
         "found.yaml",
     ];
     let mut terminal = place.open(&args, &[("XDG_CONFIG_HOME", &config)]);
+    terminal.wait("flags_file on localhost");
+    terminal.press("\r");
     terminal.wait("quorum: replicas that have to agree");
     terminal.press("3\r");
     terminal.wait("zookeeper: ZooKeeper's servers");

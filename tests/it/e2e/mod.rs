@@ -12,6 +12,7 @@ mod doctor_tasks;
 mod inventory;
 mod kills;
 mod large_sites;
+mod layouts;
 mod on_paper;
 mod one_session;
 mod plain;

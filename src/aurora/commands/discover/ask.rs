@@ -1,69 +1,203 @@
-//! Asks the user once for values that could not be seen.
+//! Asks for the values that could not be seen: first for the flags file, which has most of the others.
 
-use std::io::Write as _;
+use std::{collections::BTreeMap, io::Write as _};
 
 use serde_json::Value;
 
 use crate::{
-    aurora_commands::survey::{ClusterSurvey, SourceRank},
-    discover::draft::MissingValue,
+    aurora_commands::survey::{ClusterSurvey, MANAGER, SourceRank, normalize_release},
+    discover::{draft::Variable, yaml::is_unprintable},
 };
 use driver::page::TextPage;
+use runbook::inventory::ServiceManager;
 
 /// The answer that starts another search.
 const SEARCH_AGAIN: &str = "r";
+const FLAGS_FILE: &str = "flags_file";
+const HTTP_PORT: &str = "http_port";
+const SOURCE: &str = "entered by you";
 
-/// Asks for each value that is missing. An empty answer leaves it open. Returns false if the user wants another search.
-pub(super) fn ask_missing_values(survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
-    let missing = survey.missing_values();
-    if missing.is_empty() {
-        return Ok(true);
+/// What the engineer has typed, by question. It outlasts a new search.
+pub(super) struct Answers(BTreeMap<&'static str, String>);
+
+struct Question {
+    variable: Variable,
+    /// Empty for a value of the cluster.
+    hosts: Vec<String>,
+}
+
+impl Answers {
+    pub fn new(flags_file: Option<String>) -> Self {
+        Self(
+            flags_file
+                .into_iter()
+                .map(|path| (FLAGS_FILE, path))
+                .collect(),
+        )
     }
-    let mut page = TextPage::default();
-    for problem in survey.problems() {
-        page.hanging("  ! ", &problem);
+
+    pub fn flags_file(&self) -> Option<String> {
+        self.0.get(FLAGS_FILE).cloned()
     }
-    page.blank();
-    page.line("These values could not be seen.");
-    page.line("[Enter] skips a value, and marks it UNSEEN in the file.");
-    page.line(&format!("{SEARCH_AGAIN} and [Enter] searches again."));
-    let mut out = std::io::stderr();
-    writeln!(out, "\n{}", page.text())?;
-    for group in missing.chunk_by(|value, other| value.name == other.name) {
-        let [
-            MissingValue {
-                name,
-                meaning: what,
-                ..
-            },
-            ..,
-        ] = group
-        else {
-            continue;
-        };
-        let hosts: Vec<&str> = group
+
+    /// Fills in each missing value. An empty answer leaves it open. Returns false if another search is needed.
+    pub fn complete(&mut self, survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
+        let questions = questions(survey);
+        // A flags file is only still missing if it was rejected.
+        let open: Vec<_> = questions
             .iter()
-            .filter_map(|value| value.host.as_deref())
+            .filter(
+                |Question {
+                     variable: (name, _),
+                     ..
+                 }| *name == FLAGS_FILE || !self.0.contains_key(name),
+            )
             .collect();
-        let on = if hosts.is_empty() { "" } else { " on " };
-        write!(out, "{name}{on}{}: {what}\n> ", hosts.join(", "))?;
-        let mut line = String::new();
-        if std::io::stdin().read_line(&mut line)? == 0 {
-            break;
+        if !open.is_empty() {
+            self.introduce(
+                survey,
+                open.iter()
+                    .any(|question| question.variable.0 == FLAGS_FILE),
+            );
         }
-        let answer = line.trim();
-        if answer == SEARCH_AGAIN {
-            return Ok(false);
+        for question in open {
+            let name = question.variable.0;
+            match question.ask()?.as_deref() {
+                None => break,
+                Some("") => {}
+                Some(SEARCH_AGAIN) => return Ok(false),
+                Some(answer) => {
+                    if self.0.insert(name, answer.to_owned()).as_deref() != Some(answer)
+                        && name == FLAGS_FILE
+                    {
+                        return Ok(false);
+                    }
+                }
+            }
         }
-        let answer = answer.parse::<u64>().map_or(answer.into(), Value::from);
-        let of_hosts = survey
+        for question in &questions {
+            if let Some(answer) = self.0.get(question.variable.0) {
+                question.fill_in(answer, survey);
+            }
+        }
+        Ok(true)
+    }
+
+    fn introduce(&self, survey: &ClusterSurvey, lacks_flags: bool) {
+        let mut page = TextPage::default();
+        for problem in survey.problems() {
+            page.hanging("  ! ", &problem);
+        }
+        page.blank();
+        page.line("These values could not be seen.");
+        page.line("[Enter] skips a value, and marks it UNSEEN in the file.");
+        page.line(&format!("{SEARCH_AGAIN} and [Enter] searches again."));
+        if let Some(path) = self.flags_file().filter(|_| lacks_flags) {
+            page.hanging(
+                "",
+                &format!("Name another flags file, or keep {path} with [Enter]."),
+            );
+        }
+        tell!("\n{}", page.text());
+    }
+}
+
+fn questions(survey: &ClusterSurvey) -> Vec<Question> {
+    let mut questions: Vec<Question> = Vec::new();
+    for missing in survey.missing_values() {
+        if missing.name == "unit" && survey.service().is_none() {
+            questions.push(Question {
+                variable: (MANAGER, "systemd, upstart, sysv, runit or supervisor"),
+                hosts: Vec::new(),
+            });
+        }
+        let variable = match missing.name {
+            "http_at" | "outside_at" | "api_url" => {
+                (HTTP_PORT, "the scheduler's port, usually 8081")
+            }
+            name => (name, missing.meaning),
+        };
+        match questions
+            .last_mut()
+            .filter(|last| last.variable == variable)
+        {
+            Some(last) => last
+                .hosts
+                .extend(missing.host.filter(|host| !last.hosts.contains(host))),
+            None => questions.push(Question {
+                variable,
+                hosts: missing.host.into_iter().collect(),
+            }),
+        }
+    }
+    questions.sort_by_key(|question| question.variable.0 != FLAGS_FILE);
+    questions
+}
+
+impl Question {
+    /// Asks until the answer can be used. None at the end of the input.
+    fn ask(&self) -> std::io::Result<Option<String>> {
+        let (name, meaning) = self.variable;
+        let on = if self.hosts.is_empty() { "" } else { " on " };
+        loop {
+            write!(
+                std::io::stderr(),
+                "{name}{on}{}: {meaning}\n> ",
+                self.hosts.join(", ")
+            )?;
+            let mut line = String::new();
+            if std::io::stdin().read_line(&mut line)? == 0 {
+                return Ok(None);
+            }
+            match self.unmet_need(line.trim()) {
+                Some(need) => tell!("This must be {need}."),
+                None => return Ok(Some(line.trim().to_owned())),
+            }
+        }
+    }
+
+    fn unmet_need(&self, answer: &str) -> Option<&'static str> {
+        let (is_met, need) = match self.variable.0 {
+            _ if ["", SEARCH_AGAIN].contains(&answer) => return None,
+            _ if answer.contains(is_unprintable) || answer.contains("{{") => (false, "plain text"),
+            "quorum" | HTTP_PORT => (
+                answer.parse::<std::num::NonZeroU16>().is_ok(),
+                "a number from 1 to 65535",
+            ),
+            "version" => (normalize_release(answer).is_some(), "a release of Aurora"),
+            MANAGER => (
+                serde_json::from_value::<ServiceManager>(answer.into()).is_ok(),
+                "one of these names",
+            ),
+            FLAGS_FILE | "log_dir" | "backup_dir" | "serverset_path" | "log_group_path" => {
+                (answer.starts_with('/'), "a path that begins with /")
+            }
+            _ => return None,
+        };
+        (!is_met).then_some(need)
+    }
+
+    fn fill_in(&self, answer: &str, survey: &mut ClusterSurvey) {
+        let name = self.variable.0;
+        let value = answer.parse::<u64>().map_or(answer.into(), Value::from);
+        if self.hosts.is_empty() {
+            return survey.facts.add(name, value, SOURCE, SourceRank::User);
+        }
+        for scheduler in survey
             .schedulers
             .iter_mut()
-            .filter(|scheduler| hosts.contains(&scheduler.name.as_str()))
-            .map(|scheduler| &mut scheduler.facts);
-        for facts in of_hosts.chain(hosts.is_empty().then_some(&mut survey.facts)) {
-            facts.add(name, answer.clone(), "entered by you", SourceRank::User);
+            .filter(|scheduler| self.hosts.contains(&scheduler.name))
+        {
+            let mut add =
+                |name, value: Value| scheduler.facts.add(name, value, SOURCE, SourceRank::User);
+            if name == HTTP_PORT {
+                let address = format!("{}:{answer}", scheduler.http_host);
+                add("api_url", format!("http://{address}/api").into());
+                add("outside_at", address.clone().into());
+                add("http_at", address.into());
+            } else {
+                add(name, value.clone());
+            }
         }
     }
-    Ok(true)
 }

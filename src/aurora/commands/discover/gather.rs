@@ -222,6 +222,7 @@ async fn survey_scheduler(
     facts.extend(place.facts);
     SurveyedScheduler {
         name,
+        http_host: host,
         reach: place.reach,
         source: place.source,
         facts: found.facts,

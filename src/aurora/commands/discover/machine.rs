@@ -5,6 +5,8 @@ use std::{collections::BTreeSet, sync::Arc};
 use jiff::Timestamp;
 
 use super::{
+    flags_file::FlagsFileSearch,
+    installation::{Installation, find_service},
     places::PossibleHost,
     practice,
     trust::{UnverifiedScheduler, check_writers, find_schedulers, this_machine},
@@ -12,11 +14,11 @@ use super::{
 use crate::{
     aurora_commands::survey::{
         DiscoveredFacts, DiscoveredService, FIREWALL, HttpAddress, ServiceControl, SourceRank,
-        belongs_to_cluster, facts_from_flags, files_of_unit, http_address, main_class,
-        normalize_release, service_from_files, service_from_process, supervisor_program_name,
+        belongs_to_cluster, facts_from_flags, http_address, main_class, normalize_release,
+        service_from_files, service_from_process, supervisor_program_name,
     },
     discover::{
-        connect::{COMMAND_TIMEOUT, command_stdout},
+        connect::command_stdout,
         is_safe_host_name,
         machine_facts::{
             BACKUP_DIRS, FLAGS_FILES, LOG_DIRS, LOG_FILES, MESOS_LOG_PROGRAMS, MachineFacts,
@@ -24,19 +26,10 @@ use crate::{
         },
     },
 };
-use actions::program_cache::ProgramCache;
-use aurora::{
-    flags::Flags,
-    flags_file::{FlagsFile, FlagsFileForm},
-};
-use aurora_kinds::evaluate_flags_file;
+use aurora::{flags::Flags, flags_file::FlagsFile};
 use hosts::{Host, ProcessInfo};
 use runbook::inventory::{ServiceManager, UNSEEN};
 
-/// Largest flags file.
-const FLAGS_BYTES_MAX: u64 = 256 * 1024;
-/// The flag that a restore edits. Its value shows which of several files is in use.
-const MASTER_FLAG: &str = "mesos_master_address";
 /// Parent processes of a scheduler that are searched for its service manager.
 const PARENTS_MAX: usize = 6;
 
@@ -66,7 +59,7 @@ impl FoundScheduler {
         self.practice.as_ref().map(practice::PracticeHome::name)
     }
 
-    fn managed(&self) -> Option<(ServiceManager, &str)> {
+    pub fn managed(&self) -> Option<(ServiceManager, &str)> {
         self.service.as_ref()?.managed()
     }
 }
@@ -114,6 +107,8 @@ pub(super) struct SchedulerFilter {
     pub ensemble: Option<String>,
     /// The schedulers' user in an earlier inventory.
     pub user: Option<String>,
+    /// The value of `--flags-file`.
+    pub flags_file: Option<String>,
     /// The places on this machine.
     pub places: Vec<PossibleHost>,
 }
@@ -290,12 +285,34 @@ impl MachineReader<'_> {
         {
             scheduler.service = Some(home.service());
         }
-        let in_file = read_flags_file(
-            self.host,
-            machine_facts.existing_paths(&root, &FLAGS_FILES),
-            &mut scheduler,
-        )
-        .await;
+        if running.is_none() && scheduler.service.is_none() {
+            scheduler.service = find_service(self.host, &machine_facts, notes).await;
+        }
+        let installation = Installation::read(self.host, scheduler.managed()).await;
+        let mut usual = machine_facts.existing_paths(&root, &FLAGS_FILES);
+        if let ([place], None) = (self.filter.places.as_slice(), running) {
+            usual.splice(..0, place.facts.text("flags_file"));
+        }
+        let search = FlagsFileSearch {
+            host: self.host,
+            user: self.user,
+            named: self.filter.flags_file.as_deref(),
+            installation: &installation,
+            usual,
+        };
+        // An inventory that names the file of a running scheduler needs no explanation.
+        let is_known = running.is_some()
+            && search.named.is_none()
+            && self
+                .filter
+                .places
+                .iter()
+                .any(|place| place.facts.text("flags_file").is_some());
+        let in_file = search
+            .run(&mut scheduler)
+            .await
+            .map_err(|rejected| notes.extend(rejected.into_iter().filter(|_| !is_known)))
+            .ok();
         if let Some(flags) = scheduler.flags.as_ref().or(in_file.as_ref()) {
             scheduler.address = http_address(flags);
             if running.is_some() || self.filter.accepts(flags) {
@@ -304,7 +321,10 @@ impl MachineReader<'_> {
                 scheduler.other_clusters.extend(cluster_name(flags));
             }
         }
-        add_machine_facts(&root, &machine_facts, &mut scheduler);
+        add_machine_facts(&root, &machine_facts, &installation, &mut scheduler);
+        if scheduler.facts.get("scheduler_user").is_empty() {
+            add_user(self.host, &installation, &mut scheduler.facts).await;
+        }
         Ok(scheduler)
     }
 
@@ -364,83 +384,30 @@ impl MachineReader<'_> {
     }
 }
 
-/// Finds the flags file, adds its values, and returns its flags. Files that the service manager names come before the
-/// `packaged` ones. The right one has the master address with which the scheduler runs.
-async fn read_flags_file(
-    host: &dyn Host,
-    packaged: Vec<String>,
-    scheduler: &mut FoundScheduler,
-) -> Option<Flags> {
-    let managed = managed_files(host, scheduler.managed()).await;
-    let is_of_systemd = matches!(scheduler.managed(), Some((ServiceManager::Systemd, _)));
-    let mut files = Vec::new();
-    for (index, path) in managed.iter().chain(&packaged).enumerate() {
-        if let Ok(bytes) = host.read_file(path, FLAGS_BYTES_MAX).await
-            && let Ok(file) = FlagsFile::parse(&bytes)
+/// Adds the user of a stopped scheduler: the service's, or else the owner of its log or of its backups.
+async fn add_user(host: &dyn Host, installation: &Installation, facts: &mut DiscoveredFacts) {
+    // A script that root starts may become another user.
+    if let Some(user) = installation.user.as_deref().filter(|user| *user != "root") {
+        return facts.assume("scheduler_user", user, "the user of its service");
+    }
+    for variable in ["log_dir", "backup_dir"] {
+        // Someone may have made the second one with sudo, to copy a backup there.
+        if let Some(dir) = facts.text(variable)
+            && let Ok(Some(stat)) = host.stat(&format!("{dir}/.")).await
+            && (variable == "log_dir" || stat.owner != "root")
         {
-            let mut read = flags_if_master_is_set(host, path, &file).await;
-            // A file that no shell can read, and that a unit names, is read by systemd only.
-            if read.is_none()
-                && is_of_systemd
-                && index < managed.len()
-                && file.form() == FlagsFileForm::Variables
-                && let Ok(file) = FlagsFile::parse_as(&bytes, Some(FlagsFileForm::Environment))
-            {
-                read = flags_if_master_is_set(host, path, &file).await;
-            }
-            files.extend(read.map(|(form, flags)| (path, form, flags)));
+            return facts.assume("scheduler_user", stat.owner, &format!("owner of {dir}"));
         }
-    }
-    let running_master = scheduler
-        .flags
-        .as_ref()
-        .and_then(|flags| flags.get(MASTER_FLAG));
-    let in_use = files
-        .iter()
-        .position(|(.., flags)| flags.get(MASTER_FLAG) == running_master);
-    let (path, form, flags) = files.into_iter().nth(in_use.unwrap_or(0))?;
-    let from = format!("it sets -{MASTER_FLAG}, in the form {}", form.name());
-    scheduler.facts.observe("flags_file", path.as_str(), &from);
-    if form == FlagsFileForm::Environment {
-        let from = "a unit of systemd names the file, and no shell can read it";
-        scheduler.facts.observe("flags_form", form.name(), from);
-    }
-    scheduler
-        .facts
-        .extend(facts_from_flags(&flags, path, SourceRank::File));
-    Some(flags)
-}
-
-/// Returns the form and the flags of a file, if it has the master's address.
-async fn flags_if_master_is_set(
-    host: &dyn Host,
-    path: &str,
-    file: &FlagsFile,
-) -> Option<(FlagsFileForm, Flags)> {
-    let handed = evaluate_flags_file(host, &ProgramCache::default(), path, file, COMMAND_TIMEOUT)
-        .await
-        .ok()?;
-    handed.flags.get(MASTER_FLAG)?;
-    Some((file.form(), handed.flags))
-}
-
-/// Returns the files with which the service manager starts the scheduler.
-async fn managed_files(host: &dyn Host, service: Option<(ServiceManager, &str)>) -> Vec<String> {
-    match service {
-        Some((ServiceManager::Systemd, unit)) => {
-            let properties = ["FragmentPath", "DropInPaths", "EnvironmentFiles"];
-            files_of_unit(&unit_properties(host, unit, properties).await)
-        }
-        Some((ServiceManager::Upstart, unit)) => vec![format!("/etc/init/{unit}.conf")],
-        Some((ServiceManager::Runit, unit)) if unit.starts_with('/') => vec![format!("{unit}/run")],
-        Some((ServiceManager::Runit, unit)) => vec![format!("/etc/service/{unit}/run")],
-        Some((ServiceManager::Sysv, unit)) => vec![format!("/etc/init.d/{unit}")],
-        Some((ServiceManager::Supervisor, _)) | None => Vec::new(),
     }
 }
 
 /// Adds values that are not in the flags: user, directories, log file, version, time zone.
-fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut FoundScheduler) {
+fn add_machine_facts(
+    root: &str,
+    machine_facts: &MachineFacts,
+    installation: &Installation,
+    scheduler: &mut FoundScheduler,
+) {
     let by_default = "it exists; the packages' default";
     let facts = &mut scheduler.facts;
     let [owner, output] =
@@ -451,9 +418,6 @@ fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut F
     for (variable, places) in [("log_dir", &LOG_DIRS[..]), ("backup_dir", &BACKUP_DIRS)] {
         if let Some(dir) = machine_facts.existing_paths(root, places).first() {
             facts.assume(variable, dir.as_str(), by_default);
-            if let Some(owner) = machine_facts.owner_of(dir).filter(|owner| *owner != "yes") {
-                facts.assume("scheduler_user", owner, &format!("owner of {dir}"));
-            }
         }
     }
     if let Some(out) = output
@@ -476,6 +440,19 @@ fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut F
         );
     } else if let Some(file) = machine_facts.existing_paths(root, &LOG_FILES).first() {
         facts.assume("log_file", file.as_str(), by_default);
+    } else if let Some(file) = &installation.log_file {
+        facts.assume("log_file", file.as_str(), "the log of its service");
+    }
+    if let Some((release, file)) = installation
+        .files
+        .iter()
+        .find_map(|file| Some((file.release()?, file)))
+    {
+        facts.assume(
+            "version",
+            release,
+            &format!("the class path in {}", file.path),
+        );
     }
     match (
         machine_facts

@@ -3,11 +3,14 @@
 mod ask;
 mod candidate;
 mod cluster;
+mod flags_file;
 mod gather;
+mod installation;
 mod machine;
 mod places;
 mod practice;
 mod search;
+mod start_files;
 mod trust;
 
 use super::survey::{ClusterSurvey, draft_inventory};
@@ -30,7 +33,12 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
             before.searched.join("; ")
         )));
     }
+    let mut answers = ask::Answers::new(args.flags_file.clone());
     let survey = loop {
+        let args = &DiscoverArgs {
+            flags_file: answers.flags_file(),
+            ..args.clone()
+        };
         let mut survey = gather::gather(args, &before, known.clone(), election.clone())?;
         if survey.schedulers.is_empty() {
             return Err(no_scheduler_error(&args.cluster, &survey));
@@ -46,7 +54,7 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
         if let Some(why) = survey.wrong_name_note() {
             tell!("\nfirstlight: {why}");
         }
-        if ask::ask_missing_values(&mut survey)? {
+        if answers.complete(&mut survey)? {
             break survey;
         }
     };

@@ -196,6 +196,7 @@ impl SchedulerSearch {
                 user: user
                     .as_ref()
                     .and_then(|user| Some(user.as_str()?.to_owned())),
+                flags_file: self.args.flags_file.clone(),
                 places: machine.places.clone(),
             };
             tasks.push(tokio::spawn(

@@ -24,6 +24,8 @@ use runbook::inventory::{
 const UNIT: &str = "unit";
 /// The comment after a missing name of the service.
 const UNIT_MEANING: &str = "the scheduler's name in its service manager";
+/// The inventory's key for the manager of a service.
+pub const MANAGER: &str = "manager";
 /// The fact about a host's firewall manager. It is no variable: the inventory has a separate part for it.
 pub const FIREWALL: &str = "firewall";
 
@@ -32,6 +34,8 @@ pub const FIREWALL: &str = "firewall";
 pub struct SurveyedScheduler {
     /// Its host's name in the inventory.
     pub name: String,
+    /// Its name or address in a URL.
+    pub http_host: String,
     pub reach: Reach,
     /// How its host was found, in words.
     pub source: String,
@@ -187,7 +191,7 @@ impl ClusterSurvey {
     }
 
     /// Returns the schedulers' service: the first one that is known, with its host.
-    pub(super) fn service(&self) -> Option<(&str, &DiscoveredService)> {
+    pub fn service(&self) -> Option<(&str, &DiscoveredService)> {
         self.schedulers
             .iter()
             .find_map(|scheduler| Some((scheduler.name.as_str(), scheduler.service.as_ref()?)))
@@ -279,6 +283,11 @@ fn write_variable(
 fn write_other_variables(lines: &mut YamlWriter, indent: usize, facts: &DiscoveredFacts) {
     for name in facts.by_name.keys() {
         if name != FIREWALL
+            && (name != MANAGER
+                || facts
+                    .get(name)
+                    .iter()
+                    .any(|fact| fact.source == EARLIER_SOURCE))
             && CLUSTER_VARIABLES
                 .iter()
                 .chain(&HOST_VARIABLES)
@@ -319,12 +328,15 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
         return;
     }
     let Some((host, service)) = survey.service() else {
-        lines.value(
-            4,
-            "manager",
-            ServiceManager::Systemd.name(),
-            "or upstart, sysv, runit, supervisor",
-        );
+        match survey.facts.get(MANAGER).first() {
+            Some(answered) => lines.value(4, MANAGER, &answered.value, &answered.source),
+            None => lines.value(
+                4,
+                MANAGER,
+                ServiceManager::Systemd.name(),
+                "or upstart, sysv, runit, supervisor",
+            ),
+        }
         write_unknown_unit(lines, survey);
         let class = "org.apache.aurora.scheduler.app.SchedulerMain";
         return lines.value(4, "matches", class, "in every scheduler's command line");
@@ -372,7 +384,8 @@ fn write_groups(lines: &mut YamlWriter, survey: &ClusterSurvey) {
     lines.line(&format!("  {GROUP}:"));
     let (common, own): (Vec<_>, Vec<_>) = HOST_VARIABLES
         .into_iter()
-        .partition(|(name, _)| survey.is_common(name));
+        // Every host needs a variable of its own.
+        .partition(|(name, _)| *name != "http_at" && survey.is_common(name));
     if !common.is_empty() {
         lines.line("    vars:");
     }
@@ -450,6 +463,7 @@ mod tests {
         let from = "stands for election\nquorum: 9".to_owned();
         SurveyedScheduler {
             name: name.to_owned(),
+            http_host: name.to_owned(),
             reach,
             source: from,
             facts,

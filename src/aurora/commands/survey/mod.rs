@@ -13,13 +13,13 @@ mod owner;
 mod service;
 mod variables;
 
-pub use draft::{ClusterSurvey, FIREWALL, SurveyedScheduler, draft_inventory};
+pub use draft::{ClusterSurvey, FIREWALL, MANAGER, SurveyedScheduler, draft_inventory};
 pub use fact::{DiscoveredFacts, EARLIER_SOURCE, SourceRank};
 pub use flags::{HttpAddress, facts_from_flags, http_address};
 pub use owner::{ProcessOwner, owns_package_directory, process_owner, unit_runs_as};
 pub use service::{
-    DiscoveredService, LOG_DIR_PATTERN, ServiceControl, files_of_unit, service_from_files,
-    service_from_process, supervisor_program_name, unit_of_process,
+    DiscoveredService, LOG_DIR_PATTERN, SERVICE_FILE_PATTERNS, ServiceControl, files_of_unit,
+    service_from_files, service_from_process, supervisor_program_name, unit_of_process,
 };
 
 use crate::discover::is_made_of;

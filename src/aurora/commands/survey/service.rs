@@ -10,7 +10,7 @@ use runbook::{
 /// Names under which the packages install the scheduler.
 const SERVICE_NAMES: [&str; 2] = ["aurora-scheduler", "aurora"];
 /// The file of a service in each manager, with `*` for its name. The first one that exists counts.
-const SERVICE_FILE_PATTERNS: [(ServiceManager, &str); 6] = [
+pub const SERVICE_FILE_PATTERNS: [(ServiceManager, &str); 6] = [
     (ServiceManager::Systemd, "/etc/systemd/system/*.service"),
     (ServiceManager::Systemd, "/usr/lib/systemd/system/*.service"),
     (ServiceManager::Systemd, "/lib/systemd/system/*.service"),
@@ -57,7 +57,7 @@ pub struct DiscoveredService {
 }
 
 impl DiscoveredService {
-    fn new(manager: ServiceManager, unit: &str, program: Vec<String>, from: &str) -> Self {
+    pub fn new(manager: ServiceManager, unit: &str, program: Vec<String>, from: &str) -> Self {
         let unit = unit.to_owned();
         Self {
             control: ServiceControl::Managed {
@@ -167,7 +167,7 @@ pub fn service_from_process(
 
 /// Finds the service manager of a stopped scheduler from the files on the machine.
 pub fn service_from_files(facts: &MachineFacts) -> Option<DiscoveredService> {
-    let has_systemd = facts.get("first").is_none_or(|first| first == "systemd");
+    let has_systemd = facts.may_run_systemd();
     for name in SERVICE_NAMES {
         for (manager, file) in SERVICE_FILE_PATTERNS {
             let file = file.replace('*', name);

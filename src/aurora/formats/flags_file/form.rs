@@ -64,7 +64,7 @@ impl FlagsFileForm {
 
     /// Recognises the form of a text.
     pub(super) fn detect(text: &str) -> Result<Self, FlagsFileError> {
-        if text.starts_with("#!") {
+        if text.starts_with("#!") && !only_sets_variables(text) {
             return Ok(Self::Script);
         }
         if systemd_unit::is_unit_file(text) {
@@ -115,4 +115,37 @@ impl FlagsFileForm {
             Self::Variables | Self::Array | Self::Job | Self::Script
         )
     }
+}
+
+/// Returns whether no line of a shell file can start a program. The settings of the rpm package begin with `#!`, too.
+fn only_sets_variables(text: &str) -> bool {
+    let variables = assignments(text);
+    let mut rest = text.to_owned();
+    for region in variables.iter().rev() {
+        let before_end = region.value.end..region.statement.end;
+        let after = text.get(before_end).unwrap_or_default();
+        rest.replace_range(region.statement.clone(), &format!("{after}\n"));
+    }
+    let code = rest.lines().filter_map(|line| line.split('#').next());
+    !variables.is_empty()
+        && code
+            .flat_map(|line| line.split([';', '&', '|']))
+            .all(|command| {
+                let mut words = command.split_whitespace();
+                words
+                    .find(|word| !matches!(*word, "if" | "then" | "elif" | "else" | "fi"))
+                    .is_none_or(|word| {
+                        matches!(
+                            word,
+                            "[" | "[["
+                                | "test"
+                                | "export"
+                                | "declare"
+                                | "set"
+                                | "unset"
+                                | "ulimit"
+                                | "umask"
+                        )
+                    })
+            })
 }

@@ -456,3 +456,23 @@ proptest! {
         prop_assert_eq!(edited.diff.is_empty(), edited.text == text);
     }
 }
+
+#[test]
+fn a_first_line_for_the_shell_makes_no_start_script() {
+    for (rest, form) in [
+        ("", FlagsFileForm::Array),
+        (
+            "if [ -d /jvm ]; then\n  JAVA_HOME=/jvm # new\nfi\nexport JAVA_HOME\n",
+            FlagsFileForm::Array,
+        ),
+        ("$PROGRAM \"${AURORA_FLAGS[@]}\"\n", FlagsFileForm::Script),
+        (
+            "TZ=UTC $PROGRAM \"${AURORA_FLAGS[@]}\"\n",
+            FlagsFileForm::Script,
+        ),
+        ("[ -x /run-it ] && . /run-it\n", FlagsFileForm::Script),
+    ] {
+        let text = format!("#!/bin/bash\n{}{rest}", data("rpm"));
+        assert_eq!(FlagsFileForm::detect(&text), Ok(form), "{rest}");
+    }
+}

@@ -1,0 +1,179 @@
+//! Follows a service to the files that take part in its start, by the paths in their text.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::{aurora_commands::survey::normalize_release, discover::connect::command_stdout};
+use hosts::Host;
+
+/// Largest script or flags file.
+const BYTES_MAX: u64 = 256 * 1024;
+/// From a service to a wrapper, to the start script, and to its settings.
+const DEPTH_MAX: usize = 3;
+/// Most paths that are tried for one service.
+const PATHS_MAX: usize = 60;
+/// Places that scripts name, and that have nothing of Aurora.
+const SKIPPED: [&str; 9] = [
+    "/dev/",
+    "/proc/",
+    "/sys/",
+    "/bin/",
+    "/sbin/",
+    "/var/log/",
+    "/lib/lsb/",
+    "/etc/init.d/functions",
+    "/etc/rc.d/init.d/functions",
+];
+
+#[derive(Clone)]
+pub(super) struct StartFile {
+    pub path: String,
+    pub bytes: Vec<u8>,
+    /// True if another file led to it.
+    pub is_followed: bool,
+}
+
+impl StartFile {
+    pub async fn read(host: &dyn Host, path: &str) -> Result<Self, String> {
+        // Reading a pipe would take its data from someone else.
+        command_stdout(host, &["test", "-f", path])
+            .await
+            .map_err(|_| "there is no such file")?;
+        let bytes = host.read_file(path, BYTES_MAX).await?;
+        Ok(Self {
+            path: path.to_owned(),
+            bytes,
+            is_followed: false,
+        })
+    }
+
+    /// Its text without the lines that are comments.
+    pub fn code(&self) -> String {
+        let text = String::from_utf8_lossy(&self.bytes);
+        text.split_inclusive('\n')
+            .filter(|line| !line.trim_start().starts_with(['#', ';']))
+            .collect()
+    }
+
+    pub fn names_master(&self) -> bool {
+        self.has_any(["mesos_master_address", "MESOS_MASTER"])
+    }
+
+    pub fn starts_scheduler(&self) -> bool {
+        self.has_any(["bin/aurora-scheduler", "SchedulerMain"])
+    }
+
+    fn has_any(&self, words: [&str; 2]) -> bool {
+        let code = self.code();
+        words.iter().any(|word| code.contains(word))
+    }
+
+    /// The release in the name of Aurora's jar, which its launcher has in the class path.
+    pub fn release(&self) -> Option<String> {
+        self.code()
+            .split(['/', ':', '"', ' ', '\n'])
+            .find_map(|name| normalize_release(name.strip_prefix("aurora-")?.strip_suffix(".jar")?))
+    }
+}
+
+/// Reads these files and those that they or the command name, the nearest first.
+pub(super) async fn follow(host: &dyn Host, first: &[String], command: &str) -> Vec<StartFile> {
+    let (mut files, mut tried, mut variables) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+    let mut open: VecDeque<_> = first.iter().map(|path| (path.clone(), 0)).collect();
+    open.extend(
+        paths_in(command, &mut variables)
+            .into_iter()
+            .map(|path| (path, 1)),
+    );
+    while let Some((path, depth)) = open.pop_front()
+        && tried.len() < PATHS_MAX
+    {
+        if tried.insert(path.clone())
+            && let Ok(file) = StartFile::read(host, &path).await
+            && !file.bytes.contains(&0)
+        {
+            if depth < DEPTH_MAX {
+                open.extend(
+                    paths_in(&file.code(), &mut variables)
+                        .into_iter()
+                        .map(|path| (path, depth + 1)),
+                );
+            }
+            files.push(StartFile {
+                is_followed: depth > 0,
+                ..file
+            });
+        }
+    }
+    files
+}
+
+/// Returns the absolute paths in a script or a service's file, and remembers its plain variables.
+fn paths_in(code: &str, variables: &mut BTreeMap<String, String>) -> Vec<String> {
+    let mut paths = Vec::new();
+    for word in code
+        .replace(['"', '\''], "")
+        .split(|char: char| char.is_whitespace() || ";&|()".contains(char))
+    {
+        // The value of a flag is data, and may be a file with a password.
+        let Some(word) = expand(word, variables).filter(|word| !word.starts_with('-')) else {
+            continue;
+        };
+        let mut parts = word.rsplit('=');
+        let value = parts
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches(['-', '@']);
+        variables.extend(parts.next().map(|name| (name.to_owned(), value.to_owned())));
+        if value.starts_with('/')
+            && !value.contains([':', '*'])
+            && !SKIPPED.iter().any(|place| value.starts_with(place))
+        {
+            paths.push(value.to_owned());
+        }
+    }
+    paths
+}
+
+/// Fills in `$NAME`, `${NAME}` and `${NAME:-DEFAULT}`. None if a value is unknown, or the result is too long for a path.
+fn expand(word: &str, variables: &BTreeMap<String, String>) -> Option<String> {
+    let mut parts = word.split('$');
+    let mut expanded = parts.next()?.to_owned();
+    for part in parts {
+        let (name, rest) = match part.strip_prefix('{') {
+            Some(braced) => braced.split_once('}')?,
+            None => part.split_at(
+                part.find(|char: char| !char.is_ascii_alphanumeric() && char != '_')
+                    .unwrap_or(part.len()),
+            ),
+        };
+        let (name, default) = name
+            .split_once(":-")
+            .map_or((name, None), |(name, default)| (name, Some(default)));
+        expanded.extend([variables.get(name).map(String::as_str).or(default)?, rest]);
+    }
+    (expanded.len() < 4096).then_some(expanded)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_found_through_plain_variables() {
+        for (code, expected) in [
+            ("ExecStart=-/bin/bash /opt/run.sh", "/opt/run.sh"),
+            (
+                "name=aurora\n[ -e x ] && . \"/etc/sysconfig/$name\"",
+                "/etc/sysconfig/aurora",
+            ),
+            (
+                "Environment=TOP=/opt\nExecStart=${TOP}/run",
+                "/opt /opt/run",
+            ),
+            (". ${CONF:-/etc/a}/flags; . $UNSET/flags", "/etc/a/flags"),
+            ("run -shiro_ini_path=/etc/users < /dev/zero", ""),
+        ] {
+            assert_eq!(paths_in(code, &mut BTreeMap::new()).join(" "), expected);
+        }
+    }
+}
