@@ -123,7 +123,7 @@ time_factor: "{{ outputs.newest.size_factor }}"
 conditions:
   has_zookeeper: { say: the cluster uses ZooKeeper, not: { text: "{{ cluster.zookeeper }}", is: [none] } }
   has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
-  never_reconciles: { say: Aurora is older than 0.9, text: "{{ cluster.version }}", is: ["0.5.0", "0.6.0", "0.7.0", "0.7.1", "0.8.0"] }
+  never_reconciles: { say: Aurora is older than 0.9, text: "{{ cluster.version }}", is: ["0.5.0", "0.5.1", "0.6.0", "0.6.1", "0.7.0", "0.7.1", "0.8.0", "0.8.1"] }
   blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
   simulates: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
   no_host_is_back: { text: "{{ session.back }}", is: [none] }
@@ -179,13 +179,12 @@ conditions:
   installs_log:
     say: a whole log was built for the hosts
     any: [writes_recovered_log, { all: [takes_direct_route, { not: { text: "{{ inputs.backup.path }}", is: [""] } }] }]
-  only_direct_is_open: { say: only the direct route can work, text: "{{ outputs.routes.only_direct }}", known: true }
   direct_is_recommended: { all: [{ mode: recovery }, { text: "{{ outputs.routes.recommended }}", known: true }] }
-  chosen_route_has_failed:
-    say: the chosen route has failed its checks
-    any:
-      - all: [{ not: takes_direct_route }, only_direct_is_open]
-      - all: [takes_direct_route, { text: "{{ outputs.routes.direct_fails }}", known: true }]
+  inventory_differs: { say: the flags contradict the inventory, text: "{{ outputs.routes.inventory_differs }}", known: true }
+  has_run_before: { say: the host is not new, not: { text: "{{ outputs.dirs.never_ran }}", known: true } }
+  has_new_hosts: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }
+  has_local_backups: { say: you named a file with --backup, text: "{{ session.local_backups }}", is: ["yes"] }
+  waits_for_gc: { say: a GC executor has tasks to kill, all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }] }
   lacks_login: { say: you went on without a login, all: [takes_direct_route, { text: "{{ outputs.routes.no_login }}", known: true }] }
   memory_is_short: { say: the memory may not be enough, text: "{{ outputs.memory.warning }}", known: true }
   start_has_failed: { say: the direct restore does not start, all: [takes_direct_route, { text: "{{ outputs.started.registered }}", is: ["no"] }] }
@@ -242,6 +241,7 @@ defaults:
     log_var: log_file
     connect: "{{ cluster.zookeeper }}"
     path: "{{ cluster.serverset_path }}"
+  local_backups: { master: "{{ cluster.master_url }}" }
   log_fits: { frameworks: frameworks }
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }
@@ -258,9 +258,11 @@ defaults:
     backups: found
     frameworks: frameworks
   outcome: { frameworks: frameworks }
+  port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
   rebuilt_log: { frameworks: frameworks }
   recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks }
   replica: { path: "{{ host.log_dir }}" }
+  scheduler_dirs: { log: "{{ host.log_dir }}", backups: "{{ host.backup_dir }}", user: "{{ cluster.scheduler_user }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
   serving_leader: { among: schedulers, url_var: api_url }
   sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}", frameworks: frameworks }
@@ -273,6 +275,12 @@ defaults:
     path: "{{ cluster.log_group_path }}"
   vars: { url: "{{ host.api_url }}" }
   verdict: { quorum: "{{ cluster.quorum }}", frameworks: frameworks }
+
+reword:
+  - from: " --bypass-leader-redirect"
+    to: ""
+    when: { any: [never_reconciles, { text: "{{ cluster.version }}", is: ["0.9.0", "0.9.1", "0.10.0", "0.11.0"] }] }
+  - { from: aurora update, to: aurora beta-update, when: { text: "{{ cluster.version }}", is: ["0.6.0", "0.6.1", "0.7.0", "0.7.1"] } }
 
 clocks:
   - id: sweep

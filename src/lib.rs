@@ -149,6 +149,8 @@
 //! - *This machine reads without a shell.* All hosts make changes with the same scripts, over ssh or in a local `sh`.
 //!   `LocalHost` adds direct reads of files and processes, because a session makes hundreds of them, and direct starts
 //!   of programs, which must end if Firstlight is killed. One contract test covers both.
+//! - *Tunnels belong to the process.* Every client of a system would otherwise need the hosts, only to pass them on.
+//!   `hosts::network` knows each `Hosts` for as long as it exists.
 //! - *Schemas are files.* The program checks runbooks against the schemas in `assets`, and a test generates those from
 //!   the types. The binary then needs no code that generates them.
 //! - *The age of a result is not on disk.* If a check finds the same as before, only its time in memory changes, and

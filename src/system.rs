@@ -76,6 +76,15 @@ pub trait System: Sync {
         None
     }
 
+    fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
+        None
+    }
+
+    /// Says why a file on this machine cannot be restored on this cluster.
+    fn why_unusable(&self, _: &Inventory, _backup: &str) -> Option<String> {
+        None
+    }
+
     /// Runs all checks of `doctor`, and adds them to these rows. Without this, the runbooks' own checks are run.
     fn check_up(&self, _: &Runtime, _: &Arc<Doctor>, _: &[CheckRow]) -> Option<CheckUp> {
         None

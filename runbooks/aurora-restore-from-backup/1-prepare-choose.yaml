@@ -55,10 +55,13 @@
   decision:
     headline: "{{ outputs.verdict.diagnosis }}: {{ outputs.verdict.because }}"
     means: "Seen: {{ outputs.verdict.seen }}. {{ outputs.verdict.elsewhere }}"
-    costs: "{{ outputs.plans.warning }}"
+    costs: |-
+      {{ outputs.plans.warning }}
+      {{ outputs.routes.obstacle }}
     table: { from: verdict, list: replicas, show: [host, log, holds] }
     evidence:
       - { step: running-tasks, as: tasks }
+      - { step: own-backups, as: file }
       - { step: early-backups, as: backups }
       - { step: early-replay, as: plans }
       - { step: compare-routes, as: routes }
@@ -194,33 +197,6 @@
     when: { text: "{{ inputs.course }}", is: [simulate] }
     outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
 
-- id: route-is-open
-  title: Check the chosen route again
-  why: It has failed its checks. To take the other route, go back, or set `route` in the answers file.
-  expect: No problem on any host. No scheduler has been stopped yet.
-  by_hand: firstlight doctor {{ cluster.name }}
-  on: schedulers
-  when: chosen_route_has_failed
-  stands_for: [way-is-open]
-  danger: reads
-  gates:
-    - possible:
-        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
-      say: the official route can work (or else go back, and take the direct one)
-      when: { not: takes_direct_route }
-      every: 5s
-      within: 5s
-    - aurora_login: {}
-      say: no problem with the login to Aurora is known (the direct route needs none)
-      when: { not: takes_direct_route }
-      every: 5s
-      within: 5s
-    - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
-      say: the direct route can work
-      when: takes_direct_route
-      every: 5s
-      within: 5s
-
 - id: other-backup
   title: Choose another backup
   why: The cluster goes back to this backup as it is, without the log's later changes.
@@ -283,10 +259,117 @@
   do:
     - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
 
+- id: create-dirs
+  title: Create the missing directories
+  why: Aurora creates them at its first start, so a new host does not have them. The new log and the backup need them.
+  expect: They are empty, and belong to {{ cluster.scheduler_user }}. Directories that exist stay as they are.
+  by_hand: sudo install -d -o {{ cluster.scheduler_user }} {{ host.log_dir }} {{ host.backup_dir }}
+  on: schedulers
+  when: has_new_hosts
+  decision:
+    headline: Create the scheduler's directories on {{ outputs.routes.new_hosts }}
+    means: >-
+      They are missing, as on a new host, and will belong to {{ cluster.scheduler_user }}. If a disk with the old log is
+      only not mounted, mount it instead, and go back to the diagnosis.
+    table: { from: routes, list: new_dirs, show: [host, missing] }
+  danger: changes
+  confirm: key
+  idempotent: true
+  undo: { unneeded: "Aurora creates the same directories at its first start" }
+  do:
+    - scheduler_dirs: { create: {} }
+  gates:
+    - files: { exists: { path: "{{ host.log_dir }}" } }
+      say: the log has a directory
+
+- id: way-is-open
+  title: Check that the later steps can run
+  why: >-
+    Problems that would stop you in the middle of the outage show up here, before anything is stopped. Examples
+    are flags that cannot be edited, a log that cannot be renamed, a full disk, and a missing password. Firstlight
+    also compares the inventory with the schedulers.
+  expect: >-
+    No problem on any host. Otherwise each problem is listed with its step. If the inventory is wrong, correct it,
+    and continue with firstlight resume last --inventory FILE. To take the other route, go back. A scheduler that is down is no problem.
+  by_hand: firstlight doctor {{ cluster.name }}
+  on: schedulers
+  danger: reads
+  gates:
+    - possible:
+        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
+      say: each host has what the later steps need
+      when: { not: takes_direct_route }
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - flags:
+        running:
+          version: "{{ cluster.version }}"
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            http_port: "{{ host.http_at }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            native_log_zk_group_path: "{{ cluster.log_group_path }}"
+            serverset_path: "{{ cluster.serverset_path }}"
+            backup_dir: "{{ host.backup_dir }}"
+      say: the inventory matches the running scheduler
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - flags:
+        file:
+          version: "{{ cluster.version }}"
+          has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            native_log_zk_group_path: "{{ cluster.log_group_path }}"
+            serverset_path: "{{ cluster.serverset_path }}"
+            backup_dir: "{{ host.backup_dir }}"
+      say: the flags file matches the inventory, and has its mesos_master_address
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - port: { master_address: "{{ cluster.mesos_master_address }}" }
+      say: the address of the Mesos master can be read
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - aurora_login: {}
+      say: no problem with the login to Aurora is known
+      when: { not: takes_direct_route }
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
+      say: each host has what the direct route needs
+      when: takes_direct_route
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - port: { reachable: {} }
+      say: this machine has a way to the scheduler's port
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - scheduler_dirs: { usable: { listed: early } }
+      say: no problem with the scheduler's access to its backups is known
+      needs_repair: true
+      every: 5s
+      within: 30s
+    - scheduler_dirs: { usable: { chosen: "{{ inputs.other_backup.path }}" } }
+      say: no problem with the scheduler's access to the chosen backup is known
+      when: wants_other_backup
+      needs_repair: true
+      every: 5s
+      within: 30s
+
 - id: plan-updates
   title: Pause the rolling updates?
   why: Aurora goes on with an update as soon as it registers, and kills its next instance. Its owner may have aborted it since.
-  expect: Firstlight pauses them in a copy of the backup. Their owners continue them with `aurora update resume`.
+  expect: Firstlight pauses them in a copy of the backup. Their owners resume them.
   by_hand: Right after the last start, run `aurora update pause` for each job.
   when: { all: [updates_go_on, { not: { all: [{ mode: training }, plan_loses_nothing] } }] }
   decision:
@@ -299,7 +382,7 @@
       title: Pause them in the restored file?
       type: choice
       choices:
-        - { choice: "yes", shown: pause them, means: "their owners run `aurora update resume`", advised: updates_go_on }
+        - { choice: "yes", shown: pause them, means: "their owners resume them later", advised: updates_go_on }
         - { choice: "no", shown: let them go on, means: "they may kill more tasks" }
       default: "no"
 

@@ -1,6 +1,6 @@
 # Prepare: find out what is wrong.
 #
-# These steps only read. Everything that could stop the recovery halfway is checked here, while stopping costs nothing.
+# These steps only read. A problem of a later step is only noted here, so that it cannot hide the diagnosis.
 
 - id: running-tasks
   title: Count the running tasks
@@ -35,6 +35,18 @@
   do:
     - backups: {}
       register: early
+
+- id: own-backups
+  title: Check the backup on this machine
+  why: You have named it with --backup. It counts like a backup on a host.
+  expect: It can be read to its last byte.
+  by_hand: firstlight backup inspect FILE
+  when: has_local_backups
+  danger: reads
+  may_skip: true
+  timeout: 30min
+  do:
+    - { local_backups: {}, register: early }
 
 - id: watch-leader
   title: Watch who leads
@@ -72,7 +84,9 @@
   may_skip: true
   timeout: 120s
   do:
+    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}" } }, may_fail: true, register: dirs }
     - log_lines: {}
+      when: has_run_before
       register: logs
 
 - id: elections
@@ -227,6 +241,34 @@
     - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
       may_fail: true
       register: direct_steps
+    - flags:
+        running:
+          version: "{{ cluster.version }}"
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            http_port: "{{ host.http_at }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            native_log_zk_group_path: "{{ cluster.log_group_path }}"
+            serverset_path: "{{ cluster.serverset_path }}"
+            backup_dir: "{{ host.backup_dir }}"
+      may_fail: true
+      register: running_fits
+    - flags:
+        file:
+          where_given:
+            cluster_name: "{{ cluster.name }}"
+            native_log_file_path: "{{ host.log_dir }}"
+            native_log_quorum_size: "{{ cluster.quorum }}"
+            backup_dir: "{{ host.backup_dir }}"
+      may_fail: true
+      register: file_fits
+    - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
+      may_fail: true
+      register: master_fits
+    - { port: { reachable: {} }, may_fail: true, register: port }
+    - { scheduler_dirs: { look: {} }, may_fail: true, register: dirs }
+    - { scheduler_dirs: { usable: { listed: early } }, may_fail: true, register: access }
 
 - id: compare-routes
   title: Compare the routes
@@ -237,28 +279,28 @@
   timeout: 30s
   do:
     - { config_management: {}, register: tools }
-    - restore_routes: { official: official_steps, direct: direct_steps, login: login, management: tools, backups: early, service: scheduler }
+    - restore_routes:
+        official: official_steps
+        direct: direct_steps
+        login: login
+        dirs: dirs
+        inventory: [running_fits, file_fits]
+        shared: [master_fits, port, access]
+        management: tools
+        backups: early
+        service: scheduler
       register: routes
 
-- id: way-is-open
-  title: Check that the later steps can run
-  why: >-
-    Problems that would stop you in the middle of the outage show up here, before anything is stopped. Examples
-    are flags that cannot be edited, a log that cannot be renamed, a full disk, and a missing password. Firstlight
-    also compares the inventory with the schedulers.
-  expect: >-
-    No problem on any host. Otherwise each problem is listed with its step. If the inventory is wrong, correct it,
-    and continue with firstlight resume last --inventory FILE. A scheduler that is down is no problem.
+- id: inventory-fits
+  title: Compare the inventory with the flags
+  why: They differ. With a wrong directory or quorum, the diagnosis would be wrong.
+  expect: The same cluster, directories and quorum.
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers
+  when: inventory_differs
+  stands_for: [way-is-open]
   danger: reads
   gates:
-    - possible:
-        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
-      say: each host has what the later steps need
-      when: { not: only_direct_is_open }
-      every: 10s
-      within: 30s
     - flags:
         running:
           version: "{{ cluster.version }}"
@@ -271,30 +313,19 @@
             serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the inventory matches the running scheduler
-      every: 10s
+      needs_repair: true
+      every: 5s
       within: 30s
     - flags:
         file:
-          version: "{{ cluster.version }}"
-          has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
           where_given:
             cluster_name: "{{ cluster.name }}"
             native_log_file_path: "{{ host.log_dir }}"
             native_log_quorum_size: "{{ cluster.quorum }}"
-            native_log_zk_group_path: "{{ cluster.log_group_path }}"
-            serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
-      say: the flags file matches the inventory, and has its mesos_master_address
-      every: 10s
-      within: 30s
-    - port: { master_address: "{{ cluster.mesos_master_address }}" }
-      say: the address of the Mesos master can be read
-      every: 10s
-      within: 30s
-    - aurora_login: {}
-      say: no problem with the login to Aurora is known
-      when: { not: only_direct_is_open }
-      every: 10s
+      say: the flags file matches the inventory
+      needs_repair: true
+      every: 5s
       within: 30s
 
 - id: backup-age

@@ -29,7 +29,7 @@
   gates:
     - firewall: { blocked: {} }
       say: the firewall rules are active
-    - port: { open_from: { at: "{{ host.http_at }}", from: local } }
+    - port: { reached: "{{ host.http_at }}" }
       say: you get through
       within: 120s
     - port: { shut_from: { at: "{{ host.outside_at }}", from: "{{ cluster.outside }}", open: "{{ host.http_at }}" } }
@@ -99,6 +99,19 @@
   do:
     - backups: { frameworks: frameworks }
       register: found
+
+- id: own-backups-again
+  title: Read the backup on this machine again
+  why: You have named it with --backup. It counts like a backup on a host.
+  expect: It can be read to its last byte.
+  by_hand: firstlight backup inspect FILE
+  when: has_local_backups
+  unless: keeps_recovered_log
+  danger: reads
+  may_skip: true
+  timeout: 30min
+  do:
+    - { local_backups: { frameworks: frameworks }, register: found }
 
 - id: other-restore
   title: Check whether someone else has restored a backup
@@ -360,6 +373,7 @@
           from_host: "{{ inputs.backup.host }}"
           to: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
           sha256: "{{ inputs.backup.sha256 }}"
+          owner: "{{ cluster.scheduler_user }}"
       when: { not: { text: "{{ inputs.backup.host }}", is: ["{{ outputs.leader.name }}"] } }
   gates:
     - files: { same: { path: "{{ host.backup_dir }}/{{ inputs.backup.name }}", sha256: "{{ inputs.backup.sha256 }}" } }
@@ -414,8 +428,8 @@
 - id: modify
   title: Finalize the list of staged tasks
   why: >-
-    You can remove a task that must not come back. If it runs, Aurora kills it at the first implicit
-    reconciliation. Cron jobs, quotas and updates cannot be removed.
+    You can remove a task that must not come back. If it runs, Aurora kills it
+    later. Cron jobs, quotas and updates cannot be removed.
   expect: >-
     Usually there is nothing to remove, and the answer stays empty. Otherwise Firstlight removes the tasks, a few
     hundred at a time, and checks that they are gone.

@@ -44,7 +44,7 @@
     # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
     # reconciliation_initial_delay and reconciliation_schedule_spread.
   on: { host: "{{ outputs.last_leader.name }}" }
-  when: runs_to_the_end
+  when: { all: [runs_to_the_end, { not: never_reconciles }] }
   danger: reads
   may_skip: true
   do:
@@ -124,6 +124,19 @@
       every: 2s
       within: 45min
 
+- id: gc-later
+  title: Leave the unknown tasks to the GC executor
+  why: Up to 0.8, each agent kills them at a time of its own. Firstlight does not wait, and so cannot count the loss.
+  expect: The last page lists the predicted kills, and says when they come.
+  by_hand: In an hour, compare the master's running tasks with the list from before the commit.
+  on: { host: "{{ outputs.last_leader.name }}" }
+  when: { all: [runs_to_the_end, waits_for_gc] }
+  danger: reads
+  may_skip: true
+  reminder: "Check later that the unknown tasks are gone: {{ outputs.sweep.why_unknown }}."
+  do:
+    - { sweep: {}, register: sweep }
+
 - id: compare
   title: Check what was lost
   why: >-
@@ -137,6 +150,7 @@
     all:
       - runs_to_the_end
       - { any: [never_reconciles, { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }] }
+  unless: waits_for_gc
   danger: reads
   may_skip: true
   gates:
@@ -152,7 +166,7 @@
       within: 120s
 
 - id: second-backup
-  title: Write a backup after the reconciliation
+  title: Write another backup
   why: The newest backup lacks the tasks that Aurora has started since the restore. The next recovery would kill them.
   expect: The counter of successful backups goes up. The answer to the call itself proves nothing.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}

@@ -273,8 +273,8 @@
 - id: start-normal
   title: Start every scheduler normally
   why: >-
-    The schedulers now reach the Mesos master, and adopt the tasks in their log. At the first implicit
-    reconciliation Aurora KILLS all others. After a restore, these are the tasks that are not in the backup. A
+    The schedulers now reach the Mesos master, and adopt the tasks in their log. Some time later,
+    Aurora KILLS all others. After a restore, these are the tasks that are not in the backup. A
     scheduler that finds no master gives up after a while, but its process stays, with a closed port; so a master
     must lead first. The log must also be the one that was checked.
   expect: One leader registers with its framework id. Aurora kills unknown tasks later; its flags say when.

@@ -70,8 +70,8 @@ enum CopyState {
     Copied(u64),
     /// It could not be written, when this many callers had waited.
     Unreachable { why: String, waits: u64 },
-    /// Its directory cannot be written to.
-    Unwritable,
+    /// Its directory cannot be written to. It is tried again before each change, because a step may create it.
+    Unwritable { waits: u64 },
     /// Somebody has taken over, or another session has the lock.
     TakenOver(String),
 }
@@ -198,9 +198,14 @@ fn wait_result(
             CopyState::TakenOver(why) => return Some(Err(why.clone())),
             CopyState::Copied(length) if *length >= bytes => any_complete = true,
             CopyState::Copied(_) => any_pending = true,
-            CopyState::Unreachable { waits: tried, .. } if *tried < waits => any_to_retry = true,
+            CopyState::Unreachable { waits: tried, .. }
+            | CopyState::Unwritable { waits: tried }
+                if *tried < waits =>
+            {
+                any_to_retry = true;
+            }
             CopyState::Unreachable { why, .. } => errors.push(format!("{host}: {why}")),
-            CopyState::Unwritable => {}
+            CopyState::Unwritable { .. } => {}
         }
     }
     if any_pending || any_to_retry && (!any_complete || hosts == WaitFor::All) {
@@ -293,16 +298,22 @@ impl CopyWriter {
                     CopyState::Copied(self.copied_bytes.unwrap_or(0))
                 }
                 Err(CopyError::Unreachable(why)) => CopyState::Unreachable { why, waits },
-                Err(CopyError::Unwritable) => CopyState::Unwritable,
+                Err(CopyError::Unwritable) => CopyState::Unwritable { waits },
                 Err(CopyError::TakenOver(why)) => CopyState::TakenOver(why),
             };
-            let is_final = matches!(copy, CopyState::TakenOver(_) | CopyState::Unwritable);
+            let is_final = matches!(copy, CopyState::TakenOver(_));
+            let is_unwritable = matches!(copy, CopyState::Unwritable { .. });
             copies.send_modify(|copies| {
                 if let Some((_, state)) = copies.get_mut(index) {
                     *state = copy;
                 }
             });
-            if is_final || !wait_for_work(&mut target, waits).await {
+            let goes_on = if is_unwritable {
+                target.wait_for(|target| target.waits > waits).await.is_ok()
+            } else {
+                !is_final && wait_for_work(&mut target, waits).await
+            };
+            if !goes_on {
                 return;
             }
         }
@@ -449,8 +460,9 @@ mod tests {
             (&[has(9), away(3)], None),
             (&[away(3), away(2)], None),
             (&[away(3), away(3)], Some(false)),
-            (&[away(3), CopyState::Unwritable], Some(false)),
-            (&[CopyState::Unwritable, CopyState::Unwritable], Some(true)),
+            (&[CopyState::Unwritable { waits: 2 }], None),
+            (&[away(3), CopyState::Unwritable { waits: 3 }], Some(false)),
+            (&[CopyState::Unwritable { waits: 3 }], Some(true)),
             (&[], Some(true)),
             (
                 &[has(10), CopyState::TakenOver("ben".to_owned())],

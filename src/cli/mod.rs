@@ -6,6 +6,7 @@ mod brief;
 mod completions;
 pub mod journal;
 mod lint;
+mod local_backups;
 mod man;
 mod manual;
 mod new;

@@ -29,6 +29,8 @@ pub struct RunArgs {
     /// The answers file. Its form is described below.
     #[arg(long)]
     answers: PathBuf,
+    #[command(flatten)]
+    backups: super::local_backups::LocalBackups,
     /// Print events as lines of JSON.
     #[arg(long)]
     json: bool,
@@ -43,7 +45,8 @@ pub struct RunArgs {
 
 pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let answers = read_answers(&args.answers)?;
-    let setup = SessionSetup::find(&args.runbook, args.cluster.as_deref(), answers.mode)?;
+    let mut setup = SessionSetup::find(&args.runbook, args.cluster.as_deref(), answers.mode)?;
+    args.backups.add_to(&mut setup)?;
     if args.dry_run {
         return dry_run(setup, &answers);
     }

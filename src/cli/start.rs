@@ -5,7 +5,11 @@ use std::io::{Write as _, stderr, stdout};
 use anyhow::{Context as _, Result};
 
 use super::args::{DEFAULT_RUNBOOK, parse_mode};
-use crate::{practice_clusters::life_cycle::with_practice_cluster, systems::HOOKS};
+use crate::{
+    discover::cold_start,
+    practice_clusters::life_cycle::with_practice_cluster,
+    systems::{HOOKS, SYSTEMS},
+};
 use driver::{
     cluster_identity,
     cluster_locks::UnfinishedPolicy,
@@ -27,6 +31,7 @@ const OFFERED_MAX: usize = 9;
 /// Printed by `firstlight` without a command.
 const FIRST_COMMANDS: &str = "
   firstlight practice                  practise on a small cluster on this machine
+  firstlight start --host HOST         recover a cluster, with nothing prepared
   firstlight discover CLUSTER          find a cluster's hosts, write its inventory
   firstlight doctor CLUSTER            check its health: could it be restored?
   firstlight start --cluster CLUSTER   recover it; diagnoses first
@@ -36,9 +41,16 @@ const FIRST_COMMANDS: &str = "
 
 #[derive(clap::Args)]
 pub struct StartArgs {
-    /// The name of a runbook (`firstlight runbooks` lists them), or a file.
-    #[arg(default_value = DEFAULT_RUNBOOK)]
-    runbook: String,
+    /// The name of a runbook (`firstlight runbooks` lists them), or a file. Without it, the recovery of the cluster's system.
+    runbook: Option<String>,
+    /// Without an inventory: one host of the cluster, as HOST or USER@HOST. Firstlight finds the others, or asks.
+    #[arg(long, conflicts_with = "cluster")]
+    host: Vec<String>,
+    /// With --host: an ssh configuration file, instead of your own.
+    #[arg(long, requires = "host", conflicts_with = "cluster")]
+    ssh_config: Option<std::path::PathBuf>,
+    #[command(flatten)]
+    backups: super::local_backups::LocalBackups,
     /// The cluster's name, or the path of its inventory. A runbook without hosts needs none.
     #[arg(long)]
     cluster: Option<String>,
@@ -51,9 +63,35 @@ pub struct StartArgs {
 pub fn run(args: &StartArgs) -> Result<Exit> {
     require_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
     let sessions = locate::sessions()?;
-    let (inventory_name, inventory) = match &args.cluster {
+    let runbook = args.runbook.as_deref().unwrap_or(DEFAULT_RUNBOOK);
+    let (mut hosts, mut cluster, mut connections) =
+        (args.host.clone(), args.cluster.clone(), Vec::new());
+    let is_shipped = runbook::shipped::RUNBOOKS
+        .iter()
+        .any(|shipped| shipped.name == runbook);
+    if hosts.is_empty()
+        && cluster.is_none()
+        && is_shipped
+        && has_terminal()
+        && locate::inventories().is_empty()
+    {
+        hosts.push(cold_start::ask_host()?);
+    }
+    if !hosts.is_empty() {
+        let Some(site) = cold_start::find(
+            &hosts,
+            args.ssh_config.clone(),
+            args.runbook.as_deref(),
+            SYSTEMS,
+        )?
+        else {
+            return Ok(Exit::Left);
+        };
+        (cluster, connections) = (Some(site.file), site.connections);
+    }
+    let (inventory_name, inventory) = match &cluster {
         Some(cluster) => locate::inventory(cluster)?,
-        None => locate::no_inventory(&locate::runbook(&args.runbook)?)?,
+        None => locate::no_inventory(&locate::runbook(runbook)?)?,
     };
     let (same, others): (Vec<_>, Vec<_>) = list_unfinished(&sessions)?
         .into_iter()
@@ -68,20 +106,30 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
             cluster_identity::describe(&inventory)
         );
     }
+    if args.backups.is_given() && !same.is_empty() {
+        tell!(
+            "--backup counts only for a new session: answer n for that. An unfinished one keeps its own files."
+        );
+    }
     if let Some(id) = choose_unfinished(&sessions, &same)? {
+        drop(connections);
         return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
-    let source = locate::runbook_for(&args.runbook, &inventory)?;
-    let setup = SessionSetup {
+    let source = locate::runbook_for(runbook, &inventory)?;
+    let mut setup = SessionSetup {
         source,
         inventory_name,
         inventory,
         mode: args.mode,
     };
-    run_in_wizard(
+    args.backups.add_to(&mut setup)?;
+    let session = setup.open_over(
         &sessions,
-        setup.open(&sessions, UnfinishedPolicy::AllowUnchanged)?,
-    )
+        UnfinishedPolicy::AllowUnchanged,
+        connections.last(),
+    )?;
+    drop(connections);
+    run_in_wizard(&sessions, session)
 }
 
 /// Offers an unfinished session, or else lists the first commands.

@@ -24,6 +24,7 @@ impl MissingValue {
 /// An inventory with its problems.
 pub struct InventoryDraft {
     pub yaml: String,
+    pub values: Vec<super::yaml::WrittenValue>,
     /// Contradictions, in words.
     pub findings: Vec<String>,
     /// Values that a person has to fill in.

@@ -1,6 +1,7 @@
 //! `discover`: finds a cluster's hosts and writes its inventory. Changes no host, and loses no file.
 
 mod ansible;
+pub mod cold_start;
 pub mod connect;
 pub mod draft;
 pub mod machine_facts;

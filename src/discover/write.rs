@@ -80,15 +80,10 @@ fn write_to_file(
     }
     let wrote =
         format!("Wrote {name}. Read it, then check the cluster: `firstlight doctor {name}`");
-    match fs::File::create_new(path) {
+    match create(path, yaml) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
         created => {
-            created
-                .and_then(|mut file| {
-                    file.write_all(yaml.as_bytes())?;
-                    file.sync_all()
-                })
-                .with_context(|| format!("writing {name}"))?;
+            created.with_context(|| format!("writing {name}"))?;
             page.hanging("", &wrote);
             return Ok(Exit::Done);
         }
@@ -127,10 +122,21 @@ fn write_to_file(
     Ok(Exit::Differs)
 }
 
+/// Writes a file that does not exist yet.
+pub(super) fn create(path: &Path, yaml: &str) -> std::io::Result<()> {
+    let mut file = fs::File::create_new(path)?;
+    file.write_all(yaml.as_bytes())?;
+    file.sync_all()
+}
+
 /// Returns whether the new inventory has every value of the old one, and only adds to it.
 fn keeps_all_values(old: &Inventory, new: &Inventory) -> bool {
     let updated = Inventory {
         vars: new.vars.clone(),
+        ssh: runbook::inventory::SshConfig {
+            loopback: new.ssh.loopback.clone(),
+            ..old.ssh.clone()
+        },
         services: new.services.clone(),
         groups: new.groups.clone(),
         ..old.clone()
@@ -168,7 +174,7 @@ fn keeps_reach(old: &Reach, new: &Reach) -> bool {
 }
 
 /// Writes a new file in place of an existing one, and returns the new name of the old one.
-fn replace_and_keep_old(path: &Path, yaml: &str) -> anyhow::Result<String> {
+pub(super) fn replace_and_keep_old(path: &Path, yaml: &str) -> anyhow::Result<String> {
     let path = &fs::canonicalize(path).with_context(|| path.display().to_string())?;
     let name = path.display();
     let mut old_copy = format!("{name}.old");

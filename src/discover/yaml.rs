@@ -17,12 +17,42 @@ const VALUE_WIDTH: usize = 44;
 
 /// The text so far.
 #[derive(Default)]
-pub struct YamlWriter(pub String);
+pub struct YamlWriter {
+    pub text: String,
+    pub values: Vec<WrittenValue>,
+}
+
+/// A single value, which a person may replace later.
+pub struct WrittenValue {
+    pub key: String,
+    pub text: String,
+    pub source: String,
+    indent: usize,
+    /// Its lines, with the comment.
+    bytes: std::ops::Range<usize>,
+}
+
+/// Returns the text with values that a person has entered.
+pub fn with_values(yaml: &str, mut changes: Vec<(&WrittenValue, String)>) -> String {
+    let mut yaml = yaml.to_owned();
+    changes.sort_by_key(|(old, _)| std::cmp::Reverse(old.bytes.start));
+    for (old, new) in changes {
+        let mut lines = YamlWriter::default();
+        lines.value(
+            old.indent,
+            &old.key,
+            new.parse::<u64>().map_or(new.into(), Value::from),
+            "entered by you",
+        );
+        yaml.replace_range(old.bytes.clone(), &lines.text);
+    }
+    yaml
+}
 
 impl YamlWriter {
     /// Adds a line unchanged. Never pass text from a host.
     pub fn line(&mut self, text: &str) {
-        self.0.extend([text, "\n"]);
+        self.text.extend([text, "\n"]);
     }
 
     /// Adds a comment on a separate line.
@@ -32,7 +62,15 @@ impl YamlWriter {
 
     /// Adds `key: value`, with its source as a comment.
     pub fn value(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
+        let start = self.text.len();
         self.commented_line(indent, &format!("{key}: {}", scalar(json!(value))), from);
+        self.values.push(WrittenValue {
+            key: key.to_owned(),
+            text: runbook::inventory::scalar_text(&json!(value)),
+            source: one_line(from),
+            indent,
+            bytes: start..self.text.len(),
+        });
     }
 
     /// Adds an entry of a list.

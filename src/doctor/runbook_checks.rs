@@ -98,13 +98,14 @@ pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
         let is_possible = |gate: &Gate| gate.kind.get::<Possible>().is_some();
         let preflight = runbook
             .all_steps()
-            .filter(|step| step.stands_for.is_empty() && step.gates.iter().any(is_possible))
+            .filter(|step| step.gates.iter().any(is_possible))
             .flat_map(|step| {
                 // A session may find a way around a problem, but it is still worth repairing.
                 let mut step = step.clone();
                 step.gates
                     .iter_mut()
                     .filter(|gate| is_possible(gate))
+                    .take(1)
                     .for_each(|gate| gate.when = None);
                 LaterCheck::for_step(&step, Mode::Recovery, &names)
             });

@@ -40,6 +40,13 @@ fn addresses(inventory: &Inventory) -> BTreeSet<String> {
         })
         .chain(ensemble)
         .chain(cluster_text(inventory, "master_url"))
+        .filter(|address| {
+            !inventory
+                .ssh
+                .loopback
+                .iter()
+                .any(|anywhere| address.contains(anywhere))
+        })
         .collect()
 }
 

@@ -240,7 +240,7 @@ fn lock_gone_error(dir: &SessionDir) -> anyhow::Error {
 fn warn_unlocked_hosts(hosts: &[String]) {
     if !hosts.is_empty() {
         tell!(
-            "firstlight: at the start, the lock against other sessions and the copy of the record could not be written to these hosts: {}. If a host answers, but nobody may write next to its log, \
+            "firstlight: at the start, the lock against other sessions and the copy of the record could not be written to these hosts: {}. Firstlight tries again before each change. If a host answers, but nobody may write next to its log, \
              name another directory as `session_dir` in the inventory",
             hosts.join("; ")
         );

@@ -45,12 +45,27 @@ pub fn to_more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<H
     // A host that does not answer keeps the screen empty for many seconds.
     if has_terminal() && earlier.is_none() {
         tell!(
-            "connecting to the hosts of {}…",
-            clean::line(&inventory.cluster)
+            "connecting to the hosts{}…",
+            prefixed(
+                " of ",
+                Some(clean::line(&inventory.cluster)).filter(|name| !name.is_empty())
+            )
         );
     }
     let duplicates = runtime.block_on(async {
-        let reached = hosts.connect(person, &print_progress).await;
+        let reached = hosts
+            .connect(person, &|event| match event {
+                // The person has seen this line.
+                ConnectEvent::Finished(result)
+                    if result.identity.as_ref().is_ok_and(|new| {
+                        earlier
+                            .iter()
+                            .flat_map(|hosts| hosts.known_identities())
+                            .any(|(_, known)| known == new)
+                    }) => {}
+                event => print_progress(event),
+            })
+            .await;
         let duplicates = hosts.duplicate_warnings(&reached);
         if !duplicates.is_empty() {
             hosts.close().await;

@@ -22,7 +22,10 @@ pub struct CorrectedInventory {
 
 /// Reads an inventory for a session, and checks that it fits what the session has done.
 pub fn load_corrected(state: &State, cluster: &str) -> Result<CorrectedInventory> {
-    let (name, inventory) = locate::inventory(cluster)?;
+    let (name, mut inventory) = locate::inventory(cluster)?;
+    inventory
+        .local_backups
+        .clone_from(&state.inventory().local_backups);
     let opened = &state.session.opened;
     locate::ensure_usable(state.runbook(), &name, &inventory, opened.mode)?;
     let differences = inventory_differences(state.inventory(), &inventory);

@@ -290,7 +290,7 @@ pub fn inventory(cluster: &str) -> Result<(String, Inventory)> {
             .map_or_else(String::new, |word| format!(" Did you mean {word}?"));
         bad_input(format!(
             "unknown cluster {cluster}: it has no inventory yet, because {}.{suggestion} Write one with its hosts, files and \
-             services: `firstlight discover {cluster}`. The path of an inventory must contain a slash or end in .yaml",
+             services: `firstlight discover {cluster}`, or `firstlight start --host HOST` if the cluster is down. The path of an inventory must contain a slash or end in .yaml",
             searched.join("; ")
         ))
     })

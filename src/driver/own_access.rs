@@ -26,6 +26,11 @@ pub fn from_inventory(recorded: &Inventory, own: &Inventory) -> Inventory {
         services: recorded.services.clone(),
         firewall: recorded.firewall.clone(),
         groups,
+        local_backups: recorded.local_backups.clone(),
+        ssh: runbook::inventory::SshConfig {
+            loopback: recorded.ssh.loopback.clone(),
+            ..own.ssh.clone()
+        },
         ..own.clone()
     }
 }

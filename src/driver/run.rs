@@ -102,6 +102,16 @@ impl SessionSetup {
 
     /// Opens a new session, unless another one has locked the cluster.
     pub fn open(&self, sessions: &SessionStore, policy: UnfinishedPolicy) -> Result<OpenSession> {
+        self.open_over(sessions, policy, None)
+    }
+
+    /// The same, over connections that are open already.
+    pub fn open_over(
+        &self,
+        sessions: &SessionStore,
+        policy: UnfinishedPolicy,
+        earlier: Option<&Hosts>,
+    ) -> Result<OpenSession> {
         let Self {
             source, inventory, ..
         } = self;
@@ -115,7 +125,7 @@ impl SessionSetup {
         }
         locate::ensure_usable(&runbook, &self.inventory_name, inventory, self.mode)?;
         // Before the session exists, because it would keep an inventory with wrong hosts.
-        let hosts = connect::to_hosts(inventory)?;
+        let hosts = connect::to_more_hosts(inventory, earlier)?;
         let now = system_clock();
         let id = session_id(now, &inventory.cluster, fastrand::u32(..));
         let opened = self.first_record(&id).context("the runbook is not UTF-8")?;

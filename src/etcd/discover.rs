@@ -2,11 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::survey::{EtcdMember, SCRIPT as SCRIPT_OF_ETCD, draft_etcd_inventory};
-use crate::discover::{DiscoverArgs, connect::command_stdout, not_found_error, write};
+use super::survey::{
+    EtcdMember, SCRIPT as SCRIPT_OF_ETCD, SHOWN_VARIABLES, absent_members, draft_etcd_inventory,
+};
+use crate::discover::{
+    DiscoverArgs,
+    cold_start::{ColdStart, FoundSite, SiteSearch},
+    connect::{command_stdout, connection_inventory, split_host_port, ssh_settings},
+    draft::{InventoryDraft, Variable},
+    is_safe_host_name, not_found_error, write,
+};
 use driver::{connect, exit::Exit, runtime};
 use hosts::{HostIdentity, Hosts};
 use runbook::inventory::{Reach, SshConfig};
+use text::units::host;
 
 /// Runs the script as root if sudo needs no password, and prints `SUDO` then.
 const SUDO_WRAPPER: &str = r#"if [ "$(id -u)" != 0 ] && [ "$2" != none ] && sudo -n true 2>/dev/null; then
@@ -17,40 +26,124 @@ type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
 
 /// Finds the members and writes the inventory.
 pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
+    let mut connections = Vec::new();
+    let (members, notes) = read_hosts(args, &args.systems.etcd, &mut connections)?;
+    connections.iter().try_for_each(connect::close)?;
+    let file = driver::locate::ConfigEnv::read().inventory_path(&args.cluster);
+    let mut draft = draft(args, &members, notes)?;
+    let absent = absent_members(&members).into_keys();
+    draft.findings.splice(
+        ..0,
+        absent.map(|name| {
+            format!("the member {name} was not found: name its host with --etcd as well")
+        }),
+    );
+    write::write(args, file.as_ref(), false, &draft)
+}
+
+impl ColdStart for super::Etcd {
+    fn title(&self) -> &'static str {
+        super::NAME
+    }
+
+    fn runbook(&self) -> &'static str {
+        "etcd-restore"
+    }
+
+    fn variables(&self) -> Vec<Variable> {
+        SHOWN_VARIABLES.to_vec()
+    }
+
+    fn is_installed(&self, search: &mut SiteSearch) -> anyhow::Result<bool> {
+        let (members, _) = read_hosts(&search.args, &search.hosts, &mut search.connections)?;
+        Ok(members.iter().any(EtcdMember::is_configured))
+    }
+
+    fn search(&self, search: &mut SiteSearch) -> anyhow::Result<FoundSite> {
+        let (mut args, mut places) = (search.args.clone(), search.hosts.clone());
+        let (mut members, mut notes) = read_hosts(&args, &places, &mut search.connections)?;
+        // ssh may know them under other names, which the person then adds.
+        let peers = absent_members(&members)
+            .into_values()
+            .filter_map(host::of_url)
+            .map(|peer| peer.host);
+        places.extend(peers.filter(|peer| is_safe_host_name(peer) && !host::is_loopback(peer)));
+        if places != search.hosts {
+            (members, notes) = read_hosts(&args, &places, &mut search.connections)?;
+        }
+        if args.cluster.is_empty() {
+            args.cluster = format!(
+                "etcd-{}",
+                members
+                    .iter()
+                    .map(EtcdMember::name)
+                    .min()
+                    .unwrap_or_default()
+            );
+        }
+        let absent = absent_members(&members)
+            .into_keys()
+            .collect::<Vec<_>>()
+            .join(", ");
+        let lacks_hosts =
+            (!absent.is_empty()).then(|| format!("These members were not found: {absent}."));
+        notes.extend(lacks_hosts.clone());
+        Ok(FoundSite {
+            draft: draft(&args, &members, notes)?,
+            hosts: members.iter().map(|member| member.reach.clone()).collect(),
+            summary: text::words::count(members.len() as u64, "member"),
+            lacks_hosts,
+        })
+    }
+}
+
+fn read_hosts(
+    args: &DiscoverArgs,
+    places: &[String],
+    connections: &mut Vec<Hosts>,
+) -> anyhow::Result<(Vec<EtcdMember>, Vec<String>)> {
     let mut ports_by_host = PortsByHost::new();
-    for place in &args.systems.etcd {
-        let (host, port) = crate::discover::connect::split_host_port(place);
+    for place in places {
+        let (host, port) = split_host_port(place);
         ports_by_host.entry(host).or_default().push(port);
     }
-    let ssh = crate::discover::connect::ssh_settings(args, SshConfig::default());
     let reached = ports_by_host
         .keys()
         .map(|&host| (host.into(), crate::discover::connect::reach(args, host)));
-    let hosts = connect::to_hosts(&crate::discover::connect::connection_inventory(
-        "members", reached, &ssh,
-    ))?;
-    let runtime = runtime()?;
-    let (members, notes) = runtime.block_on(search(args, &hosts, ports_by_host));
-    runtime.block_on(hosts.close());
+    let inventory = connection_inventory(
+        "members",
+        reached,
+        &ssh_settings(args, SshConfig::default()),
+    );
+    let hosts = connect::to_more_hosts(&inventory, connections.last())?;
+    connections.push(hosts.clone());
+    Ok(runtime()?.block_on(search(args, &hosts, ports_by_host)))
+}
+
+fn draft(
+    args: &DiscoverArgs,
+    members: &[EtcdMember],
+    notes: Vec<String>,
+) -> anyhow::Result<InventoryDraft> {
     if members.is_empty() {
         return Err(not_found_error(format!(
-            "found no member of {}: {}",
-            args.cluster,
+            "found no member: {}",
             notes.join("; ")
         )));
     }
-    if let Some(why) = describe_duplicate_names(&members) {
+    if let Some(why) = describe_duplicate_names(members) {
         return Err(not_found_error(why));
     }
-    let mut draft = draft_etcd_inventory(
-        &args.cluster,
-        &members,
-        &ssh,
-        args.systems.snapshots.as_deref(),
-    );
-    draft.findings.extend(notes);
-    let file = driver::locate::ConfigEnv::read().inventory_path(&args.cluster);
-    write::write(args, file.as_ref(), false, &draft)
+    let ssh = ssh_settings(args, SshConfig::default());
+    Ok(InventoryDraft {
+        findings: notes,
+        ..draft_etcd_inventory(
+            &args.cluster,
+            members,
+            &ssh,
+            args.systems.snapshots.as_deref(),
+        )
+    })
 }
 
 /// Returns the members on these hosts, and the problems of the search.

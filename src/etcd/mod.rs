@@ -55,6 +55,10 @@ impl System for Etcd {
         watch::spawn(running)
     }
 
+    fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
+        Some(&Self)
+    }
+
     fn drills(&self) -> Option<&'static dyn DrillRules> {
         Some(&Self)
     }

@@ -1,6 +1,9 @@
 //! An etcd cluster: from what each member is started with to an inventory for `etcd-restore`.
 
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use serde_json::json;
 
@@ -98,6 +101,18 @@ const MATCHES: Variable = (
     "a text that only its command line has, or `pid_file`; {{ host.NAME }} is a variable of its host",
 );
 
+pub const SHOWN_VARIABLES: [Variable; 9] = [
+    MEMBER,
+    CLIENT_URL,
+    DATA_DIR,
+    ("wal_dir", "its --wal-dir"),
+    SNAPSHOTS,
+    ("unit", "its unit of systemd"),
+    ("ca_file", "the authority of its certificate"),
+    ("cert_file", "a client's certificate"),
+    ("key_file", "the key of that certificate"),
+];
+
 /// The certificates with which etcdctl asks a member, each with the flag that names it.
 const CERTIFICATES: [(&str, &str); 3] = [
     ("ca_file", "trusted-ca-file"),
@@ -125,7 +140,7 @@ enum StartMethod {
 
 /// An etcd member with the settings that it is started with.
 pub struct EtcdMember {
-    reach: Reach,
+    pub reach: Reach,
     source: String,
     program: Option<String>,
     /// True if its command line has `--data-dir=`.
@@ -224,6 +239,11 @@ impl EtcdMember {
             .max_by_key(|(_, rest)| Reverse(rest.len()))
             .unwrap_or(("", path));
         Some(format!("{outside}{rest}"))
+    }
+
+    /// False for a package that nobody has set up.
+    pub fn is_configured(&self) -> bool {
+        !self.settings.is_empty()
     }
 
     /// Returns its name; `default` if it has none.
@@ -329,8 +349,9 @@ pub fn draft_etcd_inventory(
         }
     }
     InventoryDraft {
-        yaml: lines.0,
-        findings: missing_member_notes(members),
+        yaml: lines.text,
+        values: lines.values,
+        findings: Vec::new(),
         missing,
     }
 }
@@ -396,18 +417,14 @@ fn process_pattern(members: &[EtcdMember]) -> Option<&str> {
     is_distinct.then_some(program)
 }
 
-/// Names the members whose hosts are missing.
-fn missing_member_notes(members: &[EtcdMember]) -> Vec<String> {
-    let missing: BTreeSet<&str> = members
+/// Returns the peer URL of each member whose host is missing, by name.
+pub fn absent_members(members: &[EtcdMember]) -> BTreeMap<&str, &str> {
+    members
         .iter()
         .filter_map(|member| member.setting("initial-cluster"))
         .flat_map(|list| list.split(','))
-        .filter_map(|entry| entry.split('=').next())
-        .filter(|name| !name.is_empty() && members.iter().all(|member| member.name() != *name))
-        .collect();
-    missing
-        .iter()
-        .map(|name| format!("the member {name} was not found: name its host with --etcd as well"))
+        .filter_map(|entry| entry.split_once('='))
+        .filter(|(name, _)| !name.is_empty() && members.iter().all(|member| member.name() != *name))
         .collect()
 }
 
@@ -453,7 +470,7 @@ mod tests {
             runbook::inventory::check_needs("west.yaml", &runbook, &inventory).unwrap();
         }
         assert_eq!(
-            missing_member_notes(&EtcdMember::parse_all(&Reach::Local, pod)).len(),
+            absent_members(&EtcdMember::parse_all(&Reach::Local, pod)).len(),
             1,
             "e3 is somewhere else"
         );

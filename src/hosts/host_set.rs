@@ -20,6 +20,7 @@ use crate::{
     Host, HostError, HostIdentity, LocalHost,
     helper::HelperBinary,
     identity, local,
+    network::Gateway,
     shell::ShellHost,
     ssh::{self, LoginMode, SshConnectError, SshErrorKind, SshMaster, SshTransport},
 };
@@ -53,6 +54,7 @@ struct SshHost {
     name: HostName,
     master: Arc<SshMaster>,
     shell: ShellHost,
+    gateway: Arc<Gateway>,
     same_machine: bool,
 }
 
@@ -150,7 +152,10 @@ impl Hosts {
                     let line = SshTransport::new(Arc::clone(&master), reach.sudo.clone());
                     let shell = ShellHost::new(host.name.clone(), Arc::new(line))
                         .with_helper(binary.clone());
+                    let gateway = Gateway::register(Arc::clone(&master), shell.clone(), host);
+                    gateway.set_loopback(&inventory.ssh.loopback);
                     ssh_hosts.push(Arc::new(SshHost {
+                        gateway,
                         name: host.name.clone(),
                         master,
                         shell: shell.clone(),
@@ -168,6 +173,13 @@ impl Hosts {
             shared,
             concurrency,
         }
+    }
+
+    /// Replaces the inventory's `ssh.loopback`.
+    pub fn set_loopback(&self, addresses: &[String]) {
+        self.ssh_hosts
+            .iter()
+            .for_each(|host| host.gateway.set_loopback(addresses));
     }
 
     /// Replaces one host by another implementation.

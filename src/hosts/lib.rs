@@ -19,6 +19,7 @@ mod identity;
 mod local;
 mod local_dir;
 pub mod names;
+pub mod network;
 mod precondition;
 mod processes;
 pub mod shell;

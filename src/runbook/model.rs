@@ -71,11 +71,26 @@ pub struct Runbook {
     /// Words that `firstlight plan` prints in place of conditions.
     #[serde(default)]
     pub branches: Vec<Branch>,
+    /// Other words for the commands in `by_hand` and `on_paper`, such as those of an older release.
+    #[serde(default)]
+    pub reword: Vec<Rewording>,
     /// More columns for the wizard's table of hosts.
     #[serde(default)]
     pub host_columns: Vec<HostColumn>,
     /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
+}
+
+/// Replaces words in the commands for a person. It never changes what Firstlight runs.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Rewording {
+    /// It applies if this is known to be true.
+    pub when: Condition,
+    /// The words as the steps have them.
+    pub from: String,
+    /// The words to show instead.
+    pub to: String,
 }
 
 /// A future event. Every page shows the time that is left until then.
@@ -486,6 +501,9 @@ pub struct Gate {
     /// False if nobody can override it while it fails. If its result is unknown, only a person can, and no answers file.
     /// Without it, true.
     pub may_override: Option<bool>,
+    /// True if it does not pass by itself once it fails. Firstlight then recommends a repair, instead of waiting.
+    #[serde(default)]
+    pub needs_repair: bool,
 }
 
 impl Gate {
@@ -787,6 +805,14 @@ pub enum CompareOp {
 }
 
 impl Runbook {
+    /// Applies `reword` to commands for a person.
+    pub fn reworded(&self, commands: &Text, is_true: impl Fn(&Condition) -> bool) -> Text {
+        let rules = self.reword.iter().filter(|rule| is_true(&rule.when));
+        Text(rules.fold(commands.0.clone(), |text, rule| {
+            text.replace(&rule.from, &rule.to)
+        }))
+    }
+
     /// Returns every step in order, with its phase.
     pub fn steps_with_phases(&self) -> impl Iterator<Item = (&Phase, &Step)> {
         self.phases

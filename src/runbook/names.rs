@@ -18,30 +18,10 @@ use super::{
     overview::HostCell,
     problem::{DocPath, PathSegment, did_you_mean},
     shell,
-    template::{self, PlaceholderName, TemplatePart},
+    template::{self, PlaceholderName, ROOTS, SESSION_NAMES, TemplatePart},
     text::{Text, TextSlot},
 };
 use text::units::meaning;
-
-/// The first parts of names.
-const ROOTS: [&str; 7] = [
-    "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
-];
-/// The names below `session`.
-const SESSION_NAMES: [&str; 12] = [
-    "id",
-    "operator",
-    "mode",
-    "started",
-    "ending",
-    "changed",
-    "no_way_back",
-    "stopped",
-    "left_out",
-    "back",
-    "returned",
-    "unread",
-];
 
 /// Returns every step in order, with its path.
 pub(crate) fn steps_with_paths(runbook: &Runbook) -> impl Iterator<Item = (DocPath, &Step)> {
@@ -166,6 +146,11 @@ impl<'a> NameChecker<'a, '_> {
         }
         // A clock is shown once its time is known, so it can use the results of all steps.
         scope.step = Some(self.steps.len());
+        for (path, rule) in root.list("reword", &runbook.reword) {
+            self.check_condition([&rule.when], &path.key("when"), &scope);
+            self.checker
+                .require_non_empty(&rule.from, &path.key("from"));
+        }
         self.check_texts(&runbook.abandon, &root.key("abandon"), &scope);
         let last = Scope {
             step: Some(self.steps.len()),

@@ -723,7 +723,13 @@ impl<'a> RowContext<'a> {
         let mut commands = match markdown {
             Some(text) => super::markdown::render(text, self),
             None => {
-                template::render_commands(step.on_paper.as_ref().unwrap_or(&step.by_hand), self)
+                let commands = step.on_paper.as_ref().unwrap_or(&step.by_hand);
+                template::render_commands(
+                    &self
+                        .runbook
+                        .reworded(commands, |when| self.evaluate(when) == Some(true)),
+                    self,
+                )
             }
         };
         if explains

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Keys of a runbook that are only shown. `*` stands for each entry of a list or a map.
-const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches host_columns consequences/*/text checks/*/*/say phases/*/title";
+const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches reword host_columns consequences/*/text checks/*/*/say phases/*/title";
 /// The same for a step.
 const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_hand_when decision on_return abandon outcome ends/outcome \
                              checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded \

@@ -26,6 +26,27 @@ use text::units::meaning;
 /// The longest text after rendering, in bytes. It is longer than any command line can be.
 const RENDERED_BYTES_MAX: usize = 256 * 1024;
 
+/// The first parts of names.
+pub(crate) const ROOTS: [&str; 7] = [
+    "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
+];
+/// The names below `session`.
+pub(crate) const SESSION_NAMES: [&str; 13] = [
+    "local_backups",
+    "id",
+    "operator",
+    "mode",
+    "started",
+    "ending",
+    "changed",
+    "no_way_back",
+    "stopped",
+    "left_out",
+    "back",
+    "returned",
+    "unread",
+];
+
 /// A name such as `outputs.leader.url`, with at least two parts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PlaceholderName(Vec<String>);

@@ -11,6 +11,7 @@ mod content;
 mod dialog;
 mod drawing;
 mod flows;
+mod form;
 mod keys;
 pub mod report;
 mod runtime;
@@ -34,6 +35,7 @@ pub use flows::correction::{
     refining_question,
 };
 pub use flows::exclusion::seems_dead;
+pub use form::{Form, FormAnswer, FormField};
 pub use runtime::activity::{Activity, OnActivity};
 pub use runtime::app::{
     LONG_WAIT, OpenTableFn, PreviewFn, ReloadInventoryFn, RemainingRepairsFn, TuiExit, TuiOptions,

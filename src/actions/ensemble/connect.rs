@@ -87,10 +87,15 @@ pub async fn open_session(
 }
 
 async fn connect_to_server(
-    ensemble: Ensemble,
+    mut ensemble: Ensemble,
     digest: Option<Secret>,
     within: Duration,
 ) -> Result<Client, ZkError> {
+    for server in &mut ensemble.servers {
+        *server = hosts::network::tcp_address_for(server)
+            .await
+            .map_err(|_| ZkError::NoHosts)?;
+    }
     let mut connector = Client::connector()
         .with_session_timeout(SESSION_TIMEOUT)
         .with_connection_timeout(within.min(SESSION_TIMEOUT / 2))
@@ -124,8 +129,8 @@ async fn diagnose_servers(ensemble: &Ensemble, within: Duration) -> (ServerState
 
 async fn diagnose_server(server: &HostPort, deadline: Instant) -> (ServerState, String) {
     let unknown = |why: String| (ServerState::Unknown, why);
-    let mut stream = match timeout_at(deadline, hosts::names::connect(&server.to_string())).await {
-        Ok(Ok(stream)) => stream,
+    let mut stream = match timeout_at(deadline, hosts::network::connect(server)).await {
+        Ok(Ok(connection)) => connection.into_stream(),
         Ok(Err(error)) => return unknown(format!("cannot be reached ({error})")),
         Err(_) => return unknown("does not answer".to_owned()),
     };

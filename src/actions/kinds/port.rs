@@ -9,7 +9,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::{ensemble::EnsembleError, kinds::zookeeper, prelude::*};
-use hosts::{HostError, PortState};
+use hosts::{
+    HostError, PortState,
+    network::{self, Way},
+};
 use runbook::{inventory::Reach, model::LOCAL};
 use text::units::{ensemble::Znode, master_address::MasterAddress};
 
@@ -26,6 +29,15 @@ fields! {
             at: Text,
             /// The machine that connects: a host or group of the inventory, or `local` for your machine.
             from: Text,
+        },
+        /// Firstlight's clients get a connection: directly, or else through ssh.
+        Reached(Text),
+        /// They will get one once the program runs. A refused connection is no problem, but a missing route is.
+        Reachable {
+            /// The URL that your machine uses.
+            url: Text,
+            /// The address that the host itself uses.
+            at: Text,
         },
         /// No connection from other machines is accepted.
         ShutFrom {
@@ -58,6 +70,8 @@ impl Port {
             | Self::NoMasterAt(at)
             | Self::MasterAt(at)
             | Self::MasterAddress(at)
+            | Self::Reached(at)
+            | Self::Reachable { at, .. }
             | Self::OpenFrom { at, .. } => vec![at],
             Self::ShutFrom { at, open, .. } => std::iter::once(at).chain(open).collect(),
         }
@@ -81,6 +95,10 @@ impl Spec for Port {
     fn describe(&self) -> String {
         match self {
             Self::Open(at) => format!("{at} accepts connections"),
+            Self::Reached(at) => format!("you can connect to {at}, directly or through ssh"),
+            Self::Reachable { url, at } => {
+                format!("you have a way to {url}, and the host has one to {at}")
+            }
             Self::Closed(at) => format!("{at} refuses connections"),
             Self::OpenFrom { at, from } => format!("{at} accepts connections from {from}"),
             Self::ShutFrom {
@@ -128,6 +146,15 @@ impl Probe for Port {
         match self {
             Port::Open(at) => check_from_here(context, at, true).await,
             Port::Closed(at) => check_from_here(context, at, false).await,
+            Port::Reached(at) => {
+                let at = require_address(at)?;
+                Ok(report_state(
+                    &at,
+                    network::probe(&at, connect_timeout(context)).await,
+                    true,
+                ))
+            }
+            Port::Reachable { url, at } => check_reachable(context, url, at).await,
             Port::OpenFrom { at, from } => check_open_from(context, at, from).await,
             Port::ShutFrom { at, from, open } => {
                 check_shut_from(context, at, from, open.as_ref()).await
@@ -206,12 +233,41 @@ fn connect_timeout(context: &Context<'_>) -> Duration {
 
 async fn check_from_here(context: &Context<'_>, text: &Text, should_be_open: bool) -> CheckResult {
     let at = require_address(text)?;
+    Ok(report_state(
+        &at,
+        context.host.probe_port(&at, connect_timeout(context)).await,
+        should_be_open,
+    ))
+}
+
+fn report_state(at: &str, state: PortState, should_be_open: bool) -> Report {
+    match state {
+        PortState::Open => passes_if(should_be_open, format!("{at} accepts connections")),
+        PortState::Refused => passes_if(!should_be_open, format!("{at} refuses connections")),
+        PortState::NoResponse(why) | PortState::Unknown(why) => Report::unknown(format!(
+            "{at} neither accepts nor refuses connections: {why}"
+        )),
+    }
+}
+
+async fn check_reachable(context: &Context<'_>, url: &Text, at: &Text) -> CheckResult {
+    let (at, limit) = (require_address(at)?, connect_timeout(context));
+    let address = text::units::host::of_url(url.as_str())
+        .ok_or_else(|| format!("{url} is not an http or https URL"))?;
     Ok(
-        match context.host.probe_port(&at, connect_timeout(context)).await {
-            PortState::Open => passes_if(should_be_open, format!("{at} accepts connections")),
-            PortState::Refused => passes_if(!should_be_open, format!("{at} refuses connections")),
-            PortState::NoResponse(why) | PortState::Unknown(why) => Report::unknown(format!(
-                "{at} neither accepts nor refuses connections: {why}"
+        match tokio::join!(
+            context.host.probe_port(&at, limit),
+            network::find_way(&address, limit)
+        ) {
+            (PortState::Unknown(why), _) => {
+                Report::unknown(format!("the host cannot try its own address {at}: {why}"))
+            }
+            (_, Ok(Way::Direct)) => Report::passes(format!("{address} needs no tunnel")),
+            (_, Ok(Way::Ssh)) => Report::passes(format!("calls to {address} go through ssh")),
+            (_, Err(why)) => Report::fails(format!(
+                "this machine cannot reach {address}: {why}. Correct that or the inventory, and run `firstlight resume`. Or abort, \
+             and run Firstlight on {}",
+                context.host_name
             )),
         },
     )
@@ -300,10 +356,21 @@ async fn check_shut_from(
         ),
         None => Default::default(),
     };
-    let ((outside, lines), (inside, inside_lines)) = tokio::join!(
+    let ((outside, lines), (mut inside, mut inside_lines), on_route) = tokio::join!(
         connect_from_each(context, &outside, &at),
-        connect_from_each(context, &inside, &open)
+        connect_from_each(context, &inside, &open),
+        network::probe(&open, connect_timeout(context))
     );
+    // Only the proof that the port is open may take a tunnel.
+    if let (Some(own), Some(line)) = (inside.last_mut(), inside_lines.last_mut())
+        && *own != PortState::Open
+        && on_route == PortState::Open
+    {
+        (*own, *line) = (
+            on_route,
+            format!("through ssh, {open} accepts your connections"),
+        );
+    }
     let untried = outside
         .iter()
         .any(|answer| matches!(answer, PortState::Unknown(_)));
@@ -388,9 +455,9 @@ async fn check_master_at(context: &Context<'_>, address: &MasterAddress) -> Chec
         .inventory
         .host(context.host_name)
         .is_some_and(|(_, _, host)| matches!(host.reach, Reach::Ssh(_)));
-    let is_loopback = hosts
-        .iter()
-        .any(|at| ["localhost", "127.0.0.1", "::1"].contains(&at.host.as_str()));
+    let is_loopback = hosts.iter().any(|at| {
+        ["localhost", "127.0.0.1", "::1"].contains(&at.host.as_str()) && !network::is_on_hosts(at)
+    });
     let connect = hosts.iter().joined(",");
     let nodes = if is_remote && is_loopback {
         let why = "this address is only valid on that host";

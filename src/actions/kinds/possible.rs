@@ -18,6 +18,7 @@ use crate::{
     prelude::*,
     run::predict_until_deadline,
 };
+use runbook::inventory::Reach;
 use runbook::kind::{LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible};
 
 /// Longest time to check the programs of one host.
@@ -74,6 +75,8 @@ impl Probe for Possible {
         }
         if finding == Finding::Holds {
             parts.push("the later steps are possible".to_owned());
+        } else if let Some(advice) = sudo_advice(context, &self.actions).await {
+            parts.insert(0, advice);
         }
         let unchecked = predictions
             .iter()
@@ -87,6 +90,34 @@ impl Probe for Possible {
         }
         Ok(Report::new(finding, parts.join("; ")).with_details(details))
     }
+}
+
+/// Says what to do if the login may not write the data, and the inventory names no `sudo`.
+async fn sudo_advice(context: &Context<'_>, actions: &[LaterAction]) -> Option<String> {
+    let (.., host) = context.env.inventory.host(context.host_name)?;
+    let path = actions
+        .iter()
+        .find_map(|action| action.kind()?.owned_path())?;
+    let is_met = async |need| Some(needs::find_missing(context, &[need]).await.ok()?.is_empty());
+    if is_met(needs::Need::Write(hosts::parent_dir(&path.0))).await? {
+        return None;
+    }
+    let user = context.host.identity().await.ok()?.user;
+    let then = "write `sudo: root` next to each `to` in the inventory";
+    Some(match &host.reach {
+        Reach::Local if user != "root" => {
+            format!("{user} may not change the data: start Firstlight with sudo")
+        }
+        Reach::Ssh(ssh) if ssh.sudo.is_none() && user != "root" => {
+            match is_met(needs::Need::RunAs("root")).await {
+                Some(false) => format!(
+                    "sudo wants a password from {user}, or refuses. Add `{user} ALL=(ALL) NOPASSWD: ALL` with visudo, and {then}"
+                ),
+                _ => format!("{user} needs sudo: {then}"),
+            }
+        }
+        _ => return None,
+    })
 }
 
 /// Predicts an action after the earlier ones; `None` if its values are not known yet.

@@ -46,6 +46,8 @@ pub enum ClusterRef {
     Inventory {
         file: String,
         inventory: Box<Inventory>,
+        /// They are only connected if a call needs a tunnel.
+        hosts: Hosts,
     },
     /// A cluster that only `clusters.json` knows. It has nothing but the schedulers' address.
     ClustersJson {
@@ -66,10 +68,9 @@ impl ClusterRef {
     /// Returns the credentials, certificates and time limits for calls to its schedulers.
     pub fn client_options(&self) -> Result<ClientOptions> {
         match self {
-            Self::Inventory { inventory, .. } => Ok(client_options(
-                &inventory.api,
-                &Hosts::new(inventory, None),
-            )?),
+            Self::Inventory {
+                inventory, hosts, ..
+            } => Ok(client_options(&inventory.api, hosts)?),
             Self::ClustersJson { entry, .. } => {
                 let mut options = ClientOptions::default();
                 if entry.auth_mechanism.is_some() {
@@ -106,9 +107,9 @@ impl ClusterRef {
         let mut options = self.client_options()?;
         options.read_timeout = options.read_timeout.min(LEADER_READ_TIMEOUT);
         let (url, how) = match self {
-            Self::Inventory { inventory, file } => {
-                leader_from_inventory(inventory, file, &options).await?
-            }
+            Self::Inventory {
+                inventory, file, ..
+            } => leader_from_inventory(inventory, file, &options).await?,
             Self::ClustersJson { entry, file } => leader_from_entry(entry, file).await?,
         };
         let client = SchedulerClient::new(&url, options)?;
@@ -233,7 +234,11 @@ fn find_cluster(cluster: &str, env: ConfigEnv) -> Result<ClusterRef> {
     let mut searched = Vec::new();
     if let Some((file, inventory)) = env.find_inventory(cluster, &mut searched)? {
         let inventory = Box::new(inventory);
-        return Ok(ClusterRef::Inventory { file, inventory });
+        return Ok(ClusterRef::Inventory {
+            hosts: Hosts::new(&inventory, None),
+            file,
+            inventory,
+        });
     }
     let (named, known) = find_entry(cluster, env, &mut searched)?;
     if let Some((file, entry)) = named {

@@ -51,6 +51,22 @@ impl System for Aurora {
         Some(Box::new(::practice::Cluster::open(dir).ok()?))
     }
 
+    fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
+        Some(&Self)
+    }
+
+    fn why_unusable(&self, inventory: &Inventory, backup: &str) -> Option<String> {
+        let report = is_aurora(inventory)
+            .then(|| backup::read_report(backup))?
+            .for_staging();
+        let report = report.for_release(aurora_kinds::site_release(inventory).as_deref());
+        report
+            .problems
+            .first()
+            .filter(|_| !report.fit)
+            .map(|problem| text::clean::line(&problem.message))
+    }
+
     fn drills(&self) -> Option<&'static dyn DrillRules> {
         Some(&Self)
     }

@@ -19,6 +19,7 @@ pub mod leader;
 pub mod leadership;
 pub mod log_entry;
 pub mod mesos;
+pub mod release_words;
 pub mod replay;
 pub mod schema;
 pub mod selection;

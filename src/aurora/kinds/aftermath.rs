@@ -6,6 +6,7 @@ use crate::{api::change_error, client::SchedulerClient};
 use actions::prelude::*;
 use aurora::{
     impact::{RevertedChange, RevertedSection},
+    release_words::ReleaseWords,
     types::{JobUpdateQuery, JobUpdateStatus, JobUpdateSummary},
 };
 use text::words::count;
@@ -23,7 +24,11 @@ pub(super) fn resumed(section: &RevertedSection) -> Vec<String> {
 }
 
 /// Names the jobs whose updates stay paused, in a sentence. Empty if there are none.
-pub(super) fn describe_paused(updates: &RevertedSection, which: &[RevertedChange]) -> String {
+pub(super) fn describe_paused(
+    words: ReleaseWords,
+    updates: &RevertedSection,
+    which: &[RevertedChange],
+) -> String {
     let paused = updates
         .items
         .iter()
@@ -36,12 +41,15 @@ pub(super) fn describe_paused(updates: &RevertedSection, which: &[RevertedChange
         + &text_if(more > 0, format!(" and {more} more"));
     text_if(
         !jobs.is_empty(),
-        format!(" Updates paused until the owner runs `aurora update resume`: {names}."),
+        format!(
+            " Updates paused until the owner runs `{} resume`: {names}.",
+            words.update()
+        ),
     )
 }
 
 /// Empty without hosts.
-pub(super) fn drain_commands(cluster: &str, hosts: &[String]) -> String {
+pub(super) fn drain_commands(words: ReleaseWords, cluster: &str, hosts: &[String]) -> String {
     let hosts = hosts
         .iter()
         .map(|host| shlex::try_quote(host).unwrap_or_default())
@@ -49,13 +57,18 @@ pub(super) fn drain_commands(cluster: &str, hosts: &[String]) -> String {
     text_if(
         !hosts.is_empty(),
         format!(
-            "To end the drains that resumed:\naurora_admin host_activate --hosts={hosts} {cluster}"
+            "To end the drains that resumed:\n{} --hosts={hosts} {cluster}",
+            words.end_drain()
         ),
     )
 }
 
 /// Pauses those of the named updates that are rolling, and reads their state again.
-pub(super) async fn pause_updates(client: &SchedulerClient, names: &str) -> ActionResult {
+pub(super) async fn pause_updates(
+    release: Option<&str>,
+    client: &SchedulerClient,
+    names: &str,
+) -> ActionResult {
     let names: BTreeSet<&str> = names.split(',').map(str::trim).collect();
     let rolling = rolling_updates(client, &names).await?;
     for update in &rolling {
@@ -70,8 +83,9 @@ pub(super) async fn pause_updates(client: &SchedulerClient, names: &str) -> Acti
     Ok(Report::passes(match rolling.len() {
         0 => "nothing to pause: these updates have already ended or are paused".to_owned(),
         paused => format!(
-            "paused {}; owners continue with `aurora update resume`",
-            count(paused as u64, "update")
+            "paused {}; owners continue with `{} resume`",
+            count(paused as u64, "update"),
+            ReleaseWords::of(release).update()
         ),
     }))
 }

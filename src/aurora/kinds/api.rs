@@ -365,7 +365,12 @@ impl ActionImpl for Aurora {
             Aurora::Backup { .. } => caller.backup().await,
             Aurora::PauseUpdates { updates, .. } => {
                 caller.verify_identity().await?;
-                super::aftermath::pause_updates(&caller.client, updates.as_str()).await
+                super::aftermath::pause_updates(
+                    crate::site_release(&context.env.inventory).as_deref(),
+                    &caller.client,
+                    updates.as_str(),
+                )
+                .await
             }
             _ => not_an_action(),
         }

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::future::join_all;
-use tokio::{net::TcpStream, sync::Notify, time::timeout};
+use tokio::{sync::Notify, time::timeout};
 
 use super::roster::rendered_var;
 use crate::client::mesos::{MasterOptions, TaskCounter};
@@ -100,9 +100,6 @@ impl ClusterWatch {
 
 /// Returns the host unless its port accepts a connection in time.
 async fn host_if_down<'a>(host: &'a str, port: &str) -> Option<&'a str> {
-    let is_up = matches!(
-        timeout(ANSWER_TIMEOUT, TcpStream::connect(port)).await,
-        Ok(Ok(_))
-    );
+    let is_up = hosts::network::probe(port, ANSWER_TIMEOUT).await == hosts::PortState::Open;
     (!is_up).then_some(host)
 }

@@ -202,8 +202,9 @@ impl Probe for Impact {
         let orphans = live.orphans_with(side.framework_id.as_deref());
         let master_lists = crate::plans::lists_every_task(&live);
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
-        let (impact, prediction) =
+        let (mut impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
+        impact.site_release = crate::site_release(&context.env.inventory);
         let kills = KillCount::new(&impact);
         let confirmed = self.kills_at_most.as_ref();
         let confirmed = confirmed.map(|text| KillCount::parse(text.as_str()));
@@ -408,7 +409,7 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
         owners: job.owners.clone(),
     });
     let updates = resumed(&impact.reverted.updates);
-    let paused = |which| describe_paused(&impact.reverted.updates, which);
+    let paused = |which| describe_paused(impact.words(), &impact.reverted.updates, which);
     ImpactOutputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
         gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
@@ -423,7 +424,11 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
             .filter_map(|name| name.split(' ').next())
             .joined(", "),
         updates: updates.join(","),
-        drain_commands: drain_commands(cluster, &resumed(&impact.reverted.maintenance)),
+        drain_commands: drain_commands(
+            impact.words(),
+            cluster,
+            &resumed(&impact.reverted.maintenance),
+        ),
         unknown_text: Some(describe_unknowns(impact)),
         goes_on_if_paused: impact.describe_resumed(true)
             + &paused(&[RevertedChange::Stays, RevertedChange::Resumes]),

@@ -23,6 +23,7 @@ mod kill_count;
 mod leader;
 mod leadership;
 pub mod live_scheduler;
+mod local_backups;
 mod log_begin;
 mod log_fits;
 mod log_group;
@@ -50,6 +51,7 @@ mod restored_log;
 mod roster;
 mod same_host;
 mod same_state;
+mod scheduler_dirs;
 mod serverset;
 mod serving_leader;
 mod staged_ids;
@@ -89,6 +91,8 @@ actions::kinds! {
     "leader" = Leader in leader: "Find the leader in three ways.",
     "replica" = Replica in replica: "Read one replica of the log.",
     "backups" = Backups in backups: "Read all backups in a directory.",
+    "local_backups" = LocalBackups in local_backups: "Read the backups that `--backup` has named.",
+    "scheduler_dirs" = SchedulerDirs in scheduler_dirs: "Create or check the directories of a scheduler.",
     "backup" = Backup in backup: "Read one backup file.",
     "replayed_backup" = ReplayedBackup in replayed_backup: "Add the later changes of a damaged log to the newest backup.",
     "recovery_plans" = RecoveryPlans in plans: "Compare the ways to recover, with what each one loses.",

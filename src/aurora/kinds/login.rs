@@ -127,6 +127,16 @@ impl AuroraLogin {
             }
             client => client?,
         };
+        if api.via == ApiTransport::AuroraAdmin
+            && let Some(address) = text::units::host::of_url(self.url.as_str())
+            && hosts::network::find_way(&address, HTTP_MAX.min(context.time_left() / 4)).await
+                == Ok(hosts::network::Way::Ssh)
+        {
+            return Ok(Report::fails(format!(
+                "only ssh leads to {address}, and aurora_admin cannot use that. Take the direct route, or run Firstlight on {}",
+                context.host_name
+            )));
+        }
         let (access, mechanism) =
             futures_util::future::join(client.check_admin_access(), self.mechanism(context)).await;
         let problem = refusal(&access, &client, api)

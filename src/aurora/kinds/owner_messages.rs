@@ -6,6 +6,7 @@ use crate::impact::{jobs_with_kills, lost_jobs};
 use actions::prelude::*;
 use aurora::{
     impact::{RestoreImpact, RevertedChange, TaskFate},
+    release_words::ReleaseWords,
     replay::Setback,
 };
 use session::shared_outputs::Message;
@@ -27,13 +28,13 @@ enum Duty {
 }
 
 impl Duty {
-    fn sentence(self, cluster: &str, job: &str) -> String {
+    fn sentence(self, words: ReleaseWords, cluster: &str, job: &str) -> String {
         match self {
             Self::Check { kills } => format!("{} killed. Check its instances and its version", count(kills, "task")),
             Self::Create { kills } => format!("{} killed. The job is lost: create it again", count(kills, "task")),
             Self::CheckRevived { tasks } => format!("Aurora restarts {} that had ended since the backup. Kill what should not run", count(tasks, "task")),
-            Self::ResumeUpdate => format!("its update is paused until you run `aurora update resume {cluster}/{job}`"),
-            Self::CheckUpdate => format!("its update may go on, and kill more tasks. Check it with `aurora update info {cluster}/{job}`"),
+            Self::ResumeUpdate => format!("its update is paused until you run `{} resume {cluster}/{job}`", words.update()),
+            Self::CheckUpdate => format!("its update may go on, and kill more tasks. Check it with `{} {cluster}/{job}`", words.show_update()),
             Self::RepeatChange => "its latest changes are lost. Make them again, unless they were a mistake".to_owned(),
             Self::SetQuota => "the latest change of this role's quota is lost. Have it set again".to_owned(),
             Self::Deploy => "its running tasks are adopted, perhaps with an older configuration. A drain can still restart them. Deploy it again".to_owned(),
@@ -57,6 +58,7 @@ impl Duty {
 
 pub(super) struct OwnerMessages<'a> {
     cluster: &'a str,
+    words: ReleaseWords,
     by_owner: BTreeMap<String, Vec<(String, Duty)>>,
 }
 
@@ -135,14 +137,18 @@ impl<'a> OwnerMessages<'a> {
                     .push((clean::line(job), duty));
             }
         }
-        Self { cluster, by_owner }
+        Self {
+            cluster,
+            words: impact.words(),
+            by_owner,
+        }
     }
 
     fn text(&self, duties: &[(String, Duty)], lines_max: usize) -> String {
         let cluster = self.cluster;
         let lines = duties
             .iter()
-            .map(|(job, duty)| format!("- {job}: {}.", duty.sentence(cluster, job)));
+            .map(|(job, duty)| format!("- {job}: {}.", duty.sentence(self.words, cluster, job)));
         let more = duties.len().saturating_sub(lines_max);
         format!(
             "The restore of Aurora on {cluster} from a backup means this for your jobs:\n{}{}",

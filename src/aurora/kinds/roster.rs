@@ -120,7 +120,11 @@ pub(super) async fn resolve_name(name: &str) -> Vec<String> {
     }
     match timeout(RESOLVE_TIMEOUT, lookup_host((name, 0))).await {
         Ok(Ok(resolved)) => resolved.map(|address| address.ip().to_string()).collect(),
-        _ => Vec::new(),
+        _ => hosts::network::resolve_on_hosts(name, RESOLVE_TIMEOUT)
+            .await
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
     }
 }
 

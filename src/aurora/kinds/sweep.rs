@@ -23,7 +23,7 @@ use aurora::{
 fields! {
     /// Calculates the time of the first implicit reconciliation, at which Aurora kills the tasks that it does not know. It
     /// uses the time of the registration and the scheduler's flags. Outputs `at_ms`, `at` and `after` (the delay in words).
-    /// Each can be `unknown`, as in Aurora up to 0.8, which has no reconciliation.
+    /// Each can be `unknown`, as in Aurora up to 0.8, which has no reconciliation. `why_unknown` then has the reason.
     pub struct Sweep {
         /// Base URL of the leading scheduler.
         pub url: Text,
@@ -39,6 +39,7 @@ outputs! {
         at_ms: Option<i64> as OrUnknown,
         at: String,
         after: String,
+        why_unknown: Option<String>,
     }
 }
 
@@ -118,6 +119,7 @@ impl Probe for Sweep {
             at_ms: Some(at_ms),
             at,
             after,
+            why_unknown: None,
         };
         Ok(Report::passes(message).with_outputs(outputs.into()))
     }
@@ -128,6 +130,7 @@ fn unknown_time_report(why: &str) -> Report {
         at_ms: None,
         at: "unknown".into(),
         after: "unknown".into(),
+        why_unknown: Some(why.to_owned()),
     };
     Report::passes(format!(
         "it is unknown when the scheduler kills unknown tasks: {why}"
@@ -145,6 +148,7 @@ fn unknown_start_report(delay: Duration, why: &str) -> Report {
         at_ms: None,
         at: "unknown".into(),
         after,
+        why_unknown: Some(why.to_owned()),
     };
     Report::passes(message).with_outputs(outputs.into())
 }
@@ -152,11 +156,17 @@ fn unknown_start_report(delay: Duration, why: &str) -> Report {
 /// Returns the time from the registration to the first implicit reconciliation on this cluster, or why there is none.
 pub(super) fn delay_on_cluster(context: &Context<'_>, flags: &Flags) -> Result<Duration, String> {
     if flags.has(GC_EXECUTOR_FLAG) {
-        let why =
-            "this release has no reconciliation; the executors on each host ask at different times";
+        let why = "each agent's GC executor runs at a random time within -executor_gc_interval, by default an hour";
         return Err(why.to_owned());
     }
     let inventory = &context.env.inventory;
+    if !aurora::release_words::ReleaseWords::of(crate::site_release(inventory).as_deref())
+        .reconciles()
+    {
+        return Err(format!(
+            "without -{GC_EXECUTOR_FLAG}, this release NEVER kills them"
+        ));
+    }
     let speed = inventory
         .cluster_var(SPEED_VAR)
         .and_then(|speed| speed.as_f64())

@@ -67,12 +67,13 @@ pub fn discover(args: &DiscoverArgs, file: &Path) -> Result<Exit> {
     };
     import.write_cluster()?;
     import.write_groups(chosen_groups(&listing, &args.group)?, &listing.host_vars())?;
-    load_inventory("the new inventory", import.yaml.0.as_bytes()).map_err(|problems| {
+    load_inventory("the new inventory", import.yaml.text.as_bytes()).map_err(|problems| {
         bad_input(format!("{problems}\nNothing was written. Correct this in {name}, or take fewer hosts with `--group NAME`"))
     })?;
     let (note, findings) = (import.variables_note(), import.finding_lines());
     let draft = InventoryDraft {
-        yaml: import.yaml.0,
+        yaml: import.yaml.text,
+        values: import.yaml.values,
         findings,
         missing: Vec::new(),
     };

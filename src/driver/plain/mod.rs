@@ -373,6 +373,7 @@ impl Dialogue {
         }
         // Print the question again, because an empty line always answers the last printed question.
         self.last_question = None;
+        self.printed_problem = None;
         None
     }
 

@@ -574,7 +574,10 @@ impl Host for ShellHost {
     }
 
     async fn probe_port(&self, address: &str, time_limit: Duration) -> PortState {
-        let parts = address
+        let own_view = crate::network::as_seen_on(self.name(), address);
+        let parts = own_view
+            .as_deref()
+            .unwrap_or(address)
             .rsplit_once(':')
             .map(|(host, port)| (host.trim_matches(['[', ']']), port));
         let Some((host, port)) = parts

@@ -305,6 +305,15 @@ impl SshMaster {
         Ok((link, master))
     }
 
+    /// Opens a connection from the host to an address, as `ssh -W` does.
+    pub(crate) async fn forward(
+        &self,
+        to: &text::units::host::HostPort,
+    ) -> std::io::Result<UnixStream> {
+        let (_, master) = self.connect_socket().await.map_err(std::io::Error::other)?;
+        mux_client::forward(master, &to.host, to.port).await
+    }
+
     /// Runs a command over the connection `link`, or over another one if the server refuses it there.
     pub(super) async fn run_command(
         master: Weak<Self>,

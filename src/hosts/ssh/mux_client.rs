@@ -13,13 +13,14 @@ use std::{
 
 use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg};
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _, Interest},
-    net::UnixStream,
+    io::{AsyncReadExt as _, AsyncWriteExt as _, Interest, copy},
+    net::{UnixStream, unix::pipe},
 };
 
 const VERSION: u32 = 4;
 const HELLO: u32 = 1;
 const NEW_SESSION: u32 = 0x1000_0002;
+const NEW_FORWARD: u32 = 0x1000_0008;
 const DENIED: u32 = 0x8000_0002;
 const FAILURE: u32 = 0x8000_0003;
 const EXIT: u32 = 0x8000_0004;
@@ -112,6 +113,38 @@ async fn run_protocol(
             _ => {}
         }
     }
+}
+
+/// Returns a stream that leads to a port, as seen from the host.
+pub async fn forward(mut master: UnixStream, host: &str, port: u16) -> io::Result<UnixStream> {
+    master
+        .write_all(&MuxMessage::new(HELLO).number(VERSION).into_bytes())
+        .await?;
+    read_message(&mut master).await?;
+    let request = MuxMessage::new(NEW_FORWARD)
+        .number(0)
+        .text("")
+        .text(host)
+        .number(port.into());
+    master.write_all(&request.into_bytes()).await?;
+    // Pipes, because ssh does not shut down one direction of a socket: the reader would never see the end.
+    let ((mut input, read), (write, mut output)) = (pipe::pipe()?, pipe::pipe()?);
+    for end in [read.into_blocking_fd()?, write.into_blocking_fd()?] {
+        master
+            .async_io(Interest::WRITABLE, || send_descriptor(&master, &end))
+            .await?;
+    }
+    if number_at(&read_message(&mut master).await?, 0) != Some(OPENED) {
+        return Err(ErrorKind::PermissionDenied.into());
+    }
+    let (outer, mut inner) = UnixStream::pair()?;
+    tokio::spawn(async move {
+        let (mut requests, mut answers) = inner.split();
+        // A server may answer and close before it has read everything.
+        tokio::select! { Ok(_) = copy(&mut requests, &mut input) => {}, _ = copy(&mut output, &mut answers) => {} }
+        drop(master);
+    });
+    Ok(outer)
 }
 
 /// Sends a file descriptor, together with one byte.

@@ -111,6 +111,11 @@ pub fn inventory_yaml(inventory: &Inventory) -> String {
 impl Checker<'_> {
     fn check_inventory(&mut self, raw: RawInventory) -> Inventory {
         let (root, cluster, mut groups) = (DocPath::root(), raw.cluster, raw.groups);
+        for (path, address) in root.key("ssh").list("loopback", &raw.ssh.loopback) {
+            if text::units::host::parse(address).is_none() {
+                self.error(&path, format!("`{address}` is not `address:port`"));
+            }
+        }
         let path = root.key("cluster");
         self.require_non_empty(&cluster.name, &path.key("name"));
         self.check_vars(&cluster.vars, &path);
@@ -142,6 +147,7 @@ impl Checker<'_> {
         });
         let mut inventory = Inventory {
             cluster: cluster.name,
+            local_backups: Vec::new(),
             practice: cluster.practice,
             api: cluster.api,
             zookeeper_auth: cluster.zookeeper_auth,

@@ -53,6 +53,9 @@ pub struct Inventory {
     pub firewall: Option<FirewallConfig>,
     /// Groups of hosts.
     pub groups: BTreeMap<GroupName, HostGroup>,
+    /// The absolute paths from `--backup`. They belong to one session, so an inventory's file has no key for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub local_backups: Vec<String>,
 }
 
 /// How to call the schedulers. Write the place of a password here, never the password.
@@ -118,6 +121,10 @@ pub struct SshConfig {
     #[serde(skip_serializing_if = "is_default")]
     #[schemars(with = "String")]
     pub helper: HelperSource,
+    /// Ports on the hosts' loopback interfaces, which are reached through ssh. `127.0.0.1:2181` means any host that listens
+    /// there, and `s1:8081` means `localhost:8081` on s1. Any other loopback address means your machine.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub loopback: Vec<String>,
 }
 
 impl Default for SshConfig {
@@ -126,6 +133,7 @@ impl Default for SshConfig {
             config: None,
             at_once: AT_ONCE_DEFAULT,
             helper: HelperSource::default(),
+            loopback: Vec::new(),
         }
     }
 }

@@ -203,6 +203,8 @@ pub struct KindFacts<'a> {
     pub needs_own_stops: bool,
     /// True if it compares the inventory with the cluster, also without a session. `doctor` runs such a gate.
     pub checks_inventory: bool,
+    /// True if it reads the files of `--backup`. A runbook without such a kind refuses that option.
+    pub reads_local_backups: bool,
     /// True if it only protects the start of a service, and no other action.
     pub guards_only_starts: bool,
     /// The earlier state with which it compares data, as a text with a placeholder.

@@ -32,6 +32,10 @@ impl DecisionDraft<'_> {
         let is_silent = matches!(cause, Some(crate::Cause::HostUnreachable { .. }));
         let outputs = crate::shared_outputs::Tolerated {
             problem: Some(why.clone()),
+            no_result: cause
+                .as_ref()
+                .is_some_and(crate::Cause::leaves_unknown)
+                .then_some(true),
         };
         (action.may_fail && attempt.undoes.is_none() && !is_silent)
             .then(|| Outcome::Done(Report::passes(why).with_outputs(outputs.into())))

@@ -424,13 +424,20 @@ impl State {
             )
         }));
         remedies.extend(may_rerun.then_some(again));
+        let wait = remedy(Do::Wait, "Wait longer", "continues when the check passes");
         remedies.push(match cause {
             Some(Cause::LoginRefused) => remedy(
                 Do::Wait,
                 "Correct the login",
                 self.inventory().api.how_to_correct_login(),
             ),
-            _ => remedy(Do::Wait, "Wait longer", "continues when the check passes"),
+            Some(Cause::TimeLimit { .. }) => wait,
+            _ if model.gates.get(gate).is_some_and(|gate| gate.needs_repair) => remedy(
+                Do::Wait,
+                "Repair it",
+                "in another terminal; Firstlight notices that",
+            ),
+            _ => wait,
         });
         remedies.push(remedy(
             Do::Override(host.clone(), gate),

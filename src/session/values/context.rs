@@ -86,9 +86,25 @@ impl<'a> RenderContext<'a> {
         text.and_then(|text| self.render(text).ok())
     }
 
+    /// Leaves out each line with an unknown value; `None` if no line is left.
+    pub fn render_known_lines(&self, text: Option<&Text>) -> Option<String> {
+        let lines: Vec<_> = text?
+            .0
+            .lines()
+            .filter_map(|line| self.render(&line.into()).ok())
+            .collect();
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
     /// Renders commands that a person types. An unknown value stays as its name in angle brackets.
     pub fn render_commands(&self, text: &Text) -> String {
-        template::render_commands(text, self)
+        template::render_commands(
+            &self
+                .state
+                .runbook()
+                .reworded(text, |when| self.is_true(when)),
+            self,
+        )
     }
 
     /// Returns whether a condition is true, if that is known. Without a condition, it is true.
@@ -588,6 +604,7 @@ impl<'a> RenderContext<'a> {
                 unread.peek().ok_or(LookupError::NotYet)?;
                 join_host_names(unread)
             }
+            "local_backups" => yes_or_no(!self.state.inventory().local_backups.is_empty()),
             "changed" => yes_or_no(self.state.has_changed_anything()),
             "stopped" => yes_or_no(self.state.has_run_a_stop()),
             "no_way_back" => yes_or_no(self.state.passed_point_of_no_return().is_some()),

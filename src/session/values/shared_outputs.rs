@@ -15,6 +15,8 @@ outputs! {
     /// The result of a check with `may_fail`.
     pub struct Tolerated {
         problem: Option<String>,
+        /// It is there if the check had no result.
+        no_result: Option<bool>,
     }
 
     /// What an entry of a list is.

@@ -30,6 +30,21 @@ pub fn parse(text: &str) -> Option<HostPort> {
     })
 }
 
+/// Returns the server of an `http` or `https` URL.
+pub fn of_url(url: &str) -> Option<HostPort> {
+    let (port, rest) = match url.trim().split_once("://")? {
+        (scheme, rest) if scheme.eq_ignore_ascii_case("http") => (80, rest),
+        (scheme, rest) if scheme.eq_ignore_ascii_case("https") => (443, rest),
+        _ => return None,
+    };
+    let server = rest.split(['/', '?', '#']).next()?;
+    if split(server).1.is_some() {
+        parse(server)
+    } else {
+        parse(&format!("{server}:{port}"))
+    }
+}
+
 fn is_host_char(char: char) -> bool {
     !char.is_whitespace() && !char.is_control() && !"/,@".contains(char)
 }
@@ -55,6 +70,14 @@ pub fn is_same(a: &str, b: &str) -> bool {
         (Err(_), Err(_)) => a == b || is_first_label(&a, &b) || is_first_label(&b, &a),
         _ => false,
     }
+}
+
+/// Returns whether a name or an address means the machine that uses it.
+pub fn is_loopback(host: &str) -> bool {
+    host.eq_ignore_ascii_case("localhost")
+        || host
+            .parse::<IpAddr>()
+            .is_ok_and(|address| address.is_loopback())
 }
 
 fn is_first_label(short: &str, long: &str) -> bool {

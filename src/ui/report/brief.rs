@@ -508,7 +508,7 @@ fn describe_next_decision(state: &State, model: &Step) -> String {
         ": ",
         decision.means.as_ref().map(|means| context.display(means)),
     );
-    let costs = prefixed(" ", context.render_if_known(decision.costs.as_ref()));
+    let costs = prefixed(" ", context.render_known_lines(decision.costs.as_ref()));
     format!("{}{typed}{means}{costs}", headline.trim_end_matches('.'))
 }
 

@@ -427,7 +427,7 @@ fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFac
             Some(context.display(&decision.headline))
                 .filter(|text| !text.starts_with(&model.title)),
             decision.means.as_ref().map(|means| context.display(means)),
-            context.render_if_known(decision.costs.as_ref()),
+            context.render_known_lines(decision.costs.as_ref()),
         ];
         facts.extend(
             texts

@@ -225,7 +225,7 @@ fn write_body(
             .map(|part| part.trim_start_matches(' '));
         doc.truncated_text(sentences.collect::<String>().trim(), explanation);
     }
-    if let Some(costs) = context.render_if_known(decision.costs.as_ref()) {
+    if let Some(costs) = context.render_known_lines(decision.costs.as_ref()) {
         doc.text(TextRole::Bad, costs.trim_end());
     }
     step_page::write_warnings(state, model, doc);

@@ -239,7 +239,7 @@ fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: 
     let state = scene.state();
     let is_named = |host: &str| {
         matches!(page, PageKind::Decision(pending) if RenderContext::local(state)
-            .render_if_known(pending.decision.costs.as_ref())
+            .render_known_lines(pending.decision.costs.as_ref())
             .is_some_and(|costs| costs.contains(host)))
     };
     for excluded in &state.excluded_hosts {

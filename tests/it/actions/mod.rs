@@ -1002,6 +1002,7 @@ async fn copy_gets_its_final_name_only_when_verified() {
     let digest = "ed7002b439e9ac845f22357d822bac1444730fbdb6016d3ec9432297b9ec9f73";
     let copy = |sha256: &str, to: &str| {
         Kind::from(Files::Copy {
+            owner: None,
             from: bench.text("from"),
             from_host: Some(Text::from("s1")),
             to: bench.text(to),

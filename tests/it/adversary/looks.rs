@@ -514,7 +514,7 @@ fn run_check_on_host(
                 .is_some_and(|log| log.holds == ModelContent::Backup);
             is(lines.snapshot.is_none() || restored, "its log")
         }
-        Typed::Possible(_) | Typed::Port(Port::MasterAddress(_)) => {
+        Typed::SchedulerDirs(_) | Typed::Possible(_) | Typed::Port(Port::MasterAddress(_) | Port::Reachable { .. }) => {
             Report::passes("nothing stands in the way")
         }
         Typed::Isolation(isolation) => is_isolated(machine, isolation, at, known),
@@ -532,7 +532,7 @@ fn run_check_on_host(
                 service: "scheduler".to_owned(),
             })
         }
-        Typed::Port(Port::Open(_) | Port::OpenFrom { .. }) => {
+        Typed::Port(Port::Open(_) | Port::Reached(_) | Port::OpenFrom { .. }) => {
             is(open.is_some(), "whether its port is open")
         }
         Typed::Port(Port::Closed(_)) => is(open.is_none(), "whether its port is closed"),

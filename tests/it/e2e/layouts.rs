@@ -1,4 +1,4 @@
-//! `discover` reads stopped schedulers, however they were installed, and asks for little.
+//! Firstlight reads stopped schedulers, however they were installed, and asks for little.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, process::Command};
 
@@ -7,8 +7,10 @@ use crate::ui::terminal::WorkDir;
 use runbook::inventory::load_inventory;
 use testing::needs;
 
-const FLAGS: &str = "-cluster_name=west -http_port=1 -zk_endpoints=127.0.0.1:1 -mesos_master_address=127.0.0.1:1 -serverset_path=/leader \
+const FLAGS: &str = "-cluster_name=west -http_port=1 -zk_endpoints=127.0.0.9:1 -mesos_master_address=127.0.0.9:1 -serverset_path=/leader \
     -native_log_quorum_size=1 -native_log_zk_group_path=/replicas -native_log_file_path=/opt/db -backup_dir=/opt/backups";
+
+const NOBODY: &str = "127.0.0.9:1";
 
 /// A path and its text. `FLAGS…` stands for the flags.
 type File = (&'static str, &'static str);
@@ -23,7 +25,7 @@ const SYSTEMCTL: File = (
 );
 const DEFAULTS: File = (
     "/etc/default/aurora-scheduler",
-    "HTTP_PORT=1\nQUORUM_SIZE=1\nZK_ENDPOINTS=127.0.0.1:1\nMESOS_MASTER=127.0.0.1:1\nZK_SERVERSET_PATH=/leader\nZK_LOGDB_PATH=/replicas\nLOGDB_FILE_PATH=/opt/db\nBACKUP_DIR=/opt/backups\n",
+    "CLUSTER_NAME=west\nHTTP_PORT=1\nQUORUM_SIZE=1\nZK_ENDPOINTS=127.0.0.9:1\nMESOS_MASTER=127.0.0.9:1\nZK_SERVERSET_PATH=/leader\nZK_LOGDB_PATH=/replicas\nLOGDB_FILE_PATH=/opt/db\nBACKUP_DIR=/opt/backups\n",
 );
 const SYSCONFIG: File = (
     "/etc/sysconfig/aurora",
@@ -126,25 +128,39 @@ const LAYOUTS: &[(&[File], &str)] = &[
     ),
 ];
 
-/// Runs `discover` on a machine that has only these files, and returns the inventory and the messages.
-fn discover(files: &[File], options: &str) -> (String, String) {
-    let rig = Rig::bare();
+/// Returns Firstlight on a machine that has only these files. `servers` are ZooKeeper and the master.
+fn on_machine(rig: &Rig, files: &[File], servers: [&str; 2], arguments: &str) -> Command {
     for dir in ["opt/db", "opt/backups", "etc", "var/log"] {
         fs::create_dir_all(rig.path(dir)).unwrap();
     }
-    for (path, text) in [LAUNCHER, SYSTEMCTL].iter().chain(files) {
+    for (path, text) in [
+        LAUNCHER,
+        SYSTEMCTL,
+        ("/opt/bin/journalctl", "#!/bin/sh\n"),
+        ("/opt/bin/docker", "#!/bin/sh\n"),
+    ]
+    .iter()
+    .chain(files)
+    {
         let path = rig.path(path.trim_start_matches('/'));
         fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(&path, text.replace("FLAGS…", FLAGS)).unwrap();
+        fs::write(
+            &path,
+            text.replace("FLAGS…", FLAGS)
+                .replacen(NOBODY, servers[0], 1)
+                .replace(&format!("={NOBODY}"), &format!("={}", servers[1])),
+        )
+        .unwrap();
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     }
     let script = format!(
         "set -e; cp -RH /etc/passwd /etc/group /etc/hosts /etc/alternatives etc; chown daemon opt/db; chmod -R go-w opt etc
          touch firstlight; mount --bind \"$0\" firstlight; for dir in etc opt var/log; do mount --bind $dir /$dir; done
          if [ -d opt/open ]; then chmod 777 opt/open; fi
-         printf systemd > /proc/1/comm; PATH=/opt/bin:$PATH ./firstlight discover west --scheduler localhost --out - {options}; exit"
+         printf systemd > /proc/1/comm; PATH=/opt/bin:$PATH ./firstlight {arguments}; exit"
     );
-    let ran = Command::new("unshare")
+    let mut command = Command::new("unshare");
+    command
         .args([
             "--mount",
             "--pid",
@@ -157,8 +173,21 @@ fn discover(files: &[File], options: &str) -> (String, String) {
         ])
         .current_dir(rig.path(""))
         .env("XDG_CONFIG_HOME", rig.path("config"))
-        .output()
-        .unwrap();
+        .env("XDG_STATE_HOME", rig.state());
+    command
+}
+
+/// Returns the inventory and the messages.
+fn discover(files: &[File], options: &str) -> (String, String) {
+    let rig = Rig::bare();
+    let ran = on_machine(
+        &rig,
+        files,
+        [NOBODY; 2],
+        &format!("discover west --scheduler localhost --out - {options}"),
+    )
+    .output()
+    .unwrap();
     assert!(!rig.path("opt/ran").exists());
     let said = String::from_utf8(ran.stderr).unwrap();
     (
@@ -169,12 +198,47 @@ fn discover(files: &[File], options: &str) -> (String, String) {
 
 #[test]
 #[ignore = "long"]
-fn each_layout_gives_a_complete_inventory() {
-    if !needs::mounts() {
+fn each_layout_reaches_the_diagnosis_with_enter_alone() {
+    if !needs::mounts() || !needs::zookeeper() {
         return;
     }
+    let site = Rig::with_zookeeper(practice::Scenario::WipedLog, 1);
+    let plan = site.cluster().plan();
+    let (zookeeper, master) = (
+        plan.zookeeper().unwrap(),
+        format!("127.0.0.1:{}", plan.master_port),
+    );
+    let backups = site.cluster().layout().home("s1").backup_dir();
+    let backup = fs::read_dir(backups)
+        .unwrap()
+        .map(|file| file.unwrap().path())
+        .max()
+        .unwrap();
     for (files, expected) in LAYOUTS {
-        let (text, said) = discover(files, "");
+        let rig = Rig::bare();
+        let log_file = expected
+            .rsplit(' ')
+            .next()
+            .filter(|file| file.starts_with('/'))
+            .map(|file| (file, ""));
+        let mut command = on_machine(
+            &rig,
+            &[files, log_file.as_slice()].concat(),
+            [&zookeeper, &master],
+            &format!(
+                "start --plain --host localhost --backup {} 2>&1",
+                backup.display()
+            ),
+        );
+        let (_, said) = crate::driver::plain::answered_seeing(&mut command, |said| {
+            (said.contains("(recommended)") || said.ends_with("?\n")).then_some(":quit")
+        });
+        assert!(
+            said.contains("The replicated log is lost") && said.contains("restore a backup"),
+            "{expected}: {said}"
+        );
+        assert!(!rig.path("opt/ran").exists());
+        let text = fs::read_to_string(rig.path("config/firstlight/west.yaml")).unwrap();
         load_inventory("found", text.as_bytes())
             .unwrap_or_else(|why| panic!("{expected}: {why}\n{text}\n{said}"));
         let values = [
@@ -284,4 +348,55 @@ fn the_flags_file_answers_most_questions_and_no_answer_is_lost() {
     ] {
         assert!(text.contains(value), "{value}: {text}");
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn the_page_keeps_typed_answers_and_another_inventory() {
+    let place = WorkDir::new();
+    let [config, flags] = ["config", "flags"].map(|name| place.path(name).display().to_string());
+    fs::write(
+        &flags,
+        FLAGS.replace("=west", "=nowhere").replace("/opt", &config),
+    )
+    .unwrap();
+    let answer = |steps: &[(&str, &str)]| {
+        let mut terminal = place.open(
+            &["start", "aurora-restore-from-backup"],
+            &[("XDG_CONFIG_HOME", &config)],
+        );
+        for (question, keys) in [("Which host", "localhost:1\r")].iter().chain(steps) {
+            terminal.wait(question);
+            terminal.press(keys);
+        }
+        terminal
+    };
+    let path = format!("{flags}\r");
+    answer(&[
+        ("Not found: The file", &path),
+        ("Not found: Aurora's release", "newest\r"),
+        ("Not found: The user", "\u{3}"),
+    ])
+    .wait("continues with your answers");
+    let other = place.path("config/firstlight/nowhere.yaml");
+    fs::write(&other, "mine").unwrap();
+    let mut terminal = answer(&[
+        ("Not found: The user", "games\r"),
+        ("Not found: The service manager", "runit\r"),
+        ("Not found: The scheduler's name", "planner\r"),
+        ("Not found: The scheduler's log", "/opt/log\r"),
+        ("> newest", "\u{15}0.16.0\r"),
+    ]);
+    terminal.wait("Save these values");
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    for next in ["with other values", "consequences"] {
+        terminal.press("\r");
+        terminal.wait(next);
+    }
+    assert_eq!(fs::read_to_string(&other).unwrap(), "mine");
+    assert!(
+        fs::read_to_string(other.with_file_name("nowhere-2.yaml"))
+            .unwrap()
+            .contains("version: 0.16.0")
+    );
 }

@@ -24,4 +24,5 @@ mod same_name;
 pub mod scenarios;
 mod signals;
 pub mod survivor;
+mod unprepared;
 mod wrong_inventory;

@@ -45,6 +45,7 @@ pub fn opened(id: &str) -> SessionStart {
         runbook_sha256: "00".to_owned(),
         inventory_name: "west.yaml".to_owned(),
         inventory: Inventory {
+            local_backups: Vec::new(),
             cluster: "west".to_owned(),
             practice: true,
             api: runbook::inventory::ApiConfig::default(),

@@ -2,6 +2,7 @@
 //! ZooKeeper and the schedulers of the practice cluster, or etcd. The tests run complete recoveries on them, as on a real
 //! cluster.
 
+mod cold_start;
 mod etcd;
 mod init;
 mod rig;

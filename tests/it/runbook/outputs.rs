@@ -60,9 +60,11 @@ fn a_register_of_a_shipped_runbook_has_one_type() {
             runbook::load_runbook(name, &driver::locate::runbook(name).unwrap().bytes).unwrap();
         let mut kinds = std::collections::BTreeMap::new();
         for (register, kind) in loaded.all_steps().flat_map(runbook::model::Step::writers) {
+            // Both list backups.
+            let name_of_type = kind.name().trim_start_matches("local_");
             assert_eq!(
-                *kinds.entry(register).or_insert(kind.name()),
-                kind.name(),
+                *kinds.entry(register).or_insert(name_of_type),
+                name_of_type,
                 "{name}: {register}"
             );
         }

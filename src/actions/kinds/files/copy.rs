@@ -16,8 +16,9 @@ use super::{ENTRIES_MAX, check_path, file_digest, with_mode};
 use crate::{
     needs::{self, Need},
     prelude::*,
+    program::sh,
 };
-use hosts::{Attributes, PathKind, Stat, StopSignal, parent_dir};
+use hosts::{Attributes, DiscardOutput, PathKind, Run, Stat, StopSignal, parent_dir};
 
 /// A copy from a host to the host of the context.
 pub struct Transfer<'a> {
@@ -43,7 +44,7 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    pub async fn copy_file(&self, expected: Option<&Text>) -> ActionResult {
+    pub async fn copy_file(&self, expected: Option<&Text>, owner: Option<&Text>) -> ActionResult {
         let Self {
             context,
             from,
@@ -95,7 +96,28 @@ impl<'a> Transfer<'a> {
                     .with_outputs(outputs),
             );
         }
-        let attributes = new_file_attributes(directory, target_site.target, &original)?;
+        let other_owner = owner.filter(|owner| {
+            target_site
+                .target
+                .as_ref()
+                .is_some_and(|stat| stat.owner != owner.0)
+        });
+        let mut attributes = new_file_attributes(directory, target_site.target, &original)?;
+        if let Some(owner) = other_owner {
+            let run = Run::new(
+                sh(r#"[ "$(id -u)" = 0 ] && id -u -- "$0""#, &[&owner.0]),
+                context.time_left(),
+            );
+            let ran = context
+                .host
+                .exec(&run, &DiscardOutput, &context.stop)
+                .await
+                .map_err(nothing_changed)?;
+            attributes.uid = String::from_utf8_lossy(&ran.stdout)
+                .trim()
+                .parse()
+                .unwrap_or(attributes.uid);
+        }
         let inner = source.reader(from).await.map_err(nothing_changed)?;
         let mut reader = StoppableReader {
             inner,

@@ -55,6 +55,8 @@ fields! {
             to: Text,
             /// The SHA-256 (hex) that the source must have.
             sha256: Option<Text> = default,
+            /// The user who gets the file, if Firstlight is root there. Otherwise the owner of the directory.
+            owner: Option<Text> = default,
         },
         /// Copy the contents of a directory into an empty or new one. The files get their names only after their digests
         /// were checked. Equal files stay as they are; anything else in the target is refused. So are sockets and devices in
@@ -234,6 +236,7 @@ impl Spec for Files {
                 from_host,
                 to,
                 sha256,
+                ..
             } => {
                 let host = phrase("", from_host, ":");
                 format!(
@@ -447,9 +450,10 @@ impl ActionImpl for Files {
                 from_host,
                 to,
                 sha256,
+                owner,
             } => {
                 Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
-                    .copy_file(sha256.as_ref())
+                    .copy_file(sha256.as_ref(), owner.as_ref())
                     .await
             }
             Self::CopyDir {
@@ -502,6 +506,7 @@ impl ActionImpl for Files {
                 from_host,
                 to,
                 sha256,
+                ..
             } => {
                 Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
                     .predict_file(sha256.as_ref())

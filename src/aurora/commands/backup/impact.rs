@@ -127,6 +127,7 @@ pub(super) struct Addresses {
     cluster: Option<String>,
     /// The login for the master, and the certificate authorities.
     pub api: ApiConfig,
+    _tunnels: Option<hosts::Hosts>,
 }
 
 impl Addresses {
@@ -176,6 +177,7 @@ impl Addresses {
             schedulers,
             cluster: Some(inventory.cluster.clone()),
             api: inventory.api.clone(),
+            _tunnels: Some(hosts::Hosts::new(inventory, None)),
         }
     }
 }

@@ -16,6 +16,7 @@ mod verify;
 
 use crate::backup_args::BackupCommand;
 use driver::exit::Exit;
+pub(super) use open::read_report;
 
 pub use impact::ImpactArgs;
 pub use replay::ReplayArgs;

@@ -129,7 +129,7 @@ pub(super) fn open_or_exit(path: &str) -> Result<Box<dyn Read>, ExitError> {
 }
 
 /// Reads a backup and checks whether it is safe to restore.
-pub(super) fn read_report(path: &str) -> BackupReport {
+pub fn read_report(path: &str) -> BackupReport {
     read_report_with(path, |reader| read_backup_from(reader)).for_release(None)
 }
 

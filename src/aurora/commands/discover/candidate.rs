@@ -244,6 +244,7 @@ mod tests {
             pid: Some(pid),
             facts,
             address: HttpAddress {
+                is_on_loopback: false,
                 host: None,
                 port: Some(port),
             },

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 
 use serde_json::Value;
 
-use super::places;
+use super::{loopback, places};
 use crate::{
     aurora_commands::{
         known_cluster::KnownCluster,
@@ -14,11 +14,12 @@ use crate::{
     discover::{DiscoverArgs, is_safe_host_name},
 };
 use aurora_kinds::client::mesos::find_master_url;
-use hosts::{Host, PortState};
+use hosts::{Host, Hosts, PortState};
 use text::units::{ensemble::Znode, master_address::MasterAddress};
 
 /// Ports to try for an address at which nothing answers. The first one is from Aurora's own guide.
 const UNUSED_PORT_CANDIDATES: [u16; 4] = [1111, 1112, 1113, 11_111];
+const ADDRESS_BYTES_MAX: u64 = 4096;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the values that are known already.
@@ -40,11 +41,15 @@ pub(super) fn begin_survey(args: &DiscoverArgs, before: &KnownCluster) -> Cluste
 }
 
 /// Finds the cluster's values after the schedulers were read.
-pub(super) async fn finish_survey(survey: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) {
+pub(super) async fn finish_survey(
+    survey: &mut ClusterSurvey,
+    hosts: &[Arc<dyn Host>],
+    connections: &[Hosts],
+) {
     // Only practice clusters have this variable.
     survey.practice |= survey.value("speed").is_some();
     keep_service(survey);
-    if let Err(note) = find_masters(survey).await {
+    if let Err(note) = find_masters(survey, hosts, connections).await {
         survey.notes.push(note);
     }
     if let Err(why) = count_replicas(survey).await {
@@ -81,8 +86,25 @@ fn keep_service(survey: &mut ClusterSurvey) {
 }
 
 /// Finds the Mesos masters in ZooKeeper, or in the scheduler's flag.
-async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
-    let address = survey.value("mesos_master_address");
+async fn find_masters(
+    survey: &mut ClusterSurvey,
+    machines: &[Arc<dyn Host>],
+    connections: &[Hosts],
+) -> Result<(), String> {
+    let mut address = survey.value("mesos_master_address");
+    if let Some(Ok(MasterAddress::File(file))) = address.as_deref().map(MasterAddress::parse)
+        && let Some(machine) = machines.first()
+        && let Ok(bytes) = machine.read_file(&file, ADDRESS_BYTES_MAX).await
+    {
+        let text = String::from_utf8_lossy(&bytes).trim().to_owned();
+        // No message may show a password.
+        address = (!text.contains('@')).then_some(text);
+        loopback::add(
+            survey,
+            connections,
+            loopback::addresses_in(address.as_deref().unwrap_or_default()),
+        );
+    }
     match address.as_deref().map(MasterAddress::parse) {
         Some(Ok(MasterAddress::Direct(direct))) => {
             let url = find_master_url(&direct.to_string(), None, &survey.earlier.api).await;
@@ -98,6 +120,7 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
                 .map_err(|why| format!("the Mesos masters are unknown: {why}"))?;
             let mut masters = BTreeSet::new();
             for (address, name) in nodes.iter().filter_map(master_addresses) {
+                loopback::add(survey, connections, loopback::addresses_in(&address));
                 masters
                     .insert(find_master_url(&address, name.as_deref(), &survey.earlier.api).await);
             }
@@ -116,9 +139,11 @@ async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns `host:port` of a master from its node, and the same with its host name. Versions before 0.24 write no JSON
-/// and are ignored.
+/// Returns `host:port` of a master from its node, and the same with its host name.
 fn master_addresses(node: &Znode) -> Option<(String, Option<String>)> {
+    if node.name.starts_with("info_") {
+        return Some((address_in_protobuf(&node.data)?, None));
+    }
     let data = node.name.starts_with("json.info_").then_some(&node.data)?;
     let info: Value = serde_json::from_slice(data).ok()?;
     let port = info
@@ -135,6 +160,19 @@ fn master_addresses(node: &Znode) -> Option<(String, Option<String>)> {
     // The host name may not resolve on this machine.
     let address = first(&["/address/ip", "/address/hostname", "/hostname"])?;
     Some((address, first(&["/address/hostname", "/hostname"])))
+}
+
+/// Before 0.24, Mesos writes its `MasterInfo` in binary. Field 4 is a text, `master@IP:PORT`, after its tag and length.
+fn address_in_protobuf(data: &[u8]) -> Option<String> {
+    (0..data.len()).find_map(|at| {
+        let [0x22, length, rest @ ..] = data.get(at..)? else {
+            return None;
+        };
+        let address = str::from_utf8(rest.get(..usize::from(*length))?)
+            .ok()?
+            .strip_prefix("master@")?;
+        Some(address.parse::<std::net::SocketAddr>().ok()?.to_string())
+    })
 }
 
 /// Warns if more replicas are registered than schedulers were found, because a restore would not stop them.
@@ -181,4 +219,23 @@ async fn find_unused_port(hosts: &[Arc<dyn Host>]) -> Option<u16> {
         }
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_master_is_found_in_its_binary_node() {
+        let data = b"\x0a\x02id\x10\x22\x18\xba\x27\x22\x14master@10.0.0.7:5050\x2a\x02m1";
+        let node = |data: &[u8]| Znode {
+            name: "info_0000000003".to_owned(),
+            data: data.to_vec(),
+        };
+        assert_eq!(
+            master_addresses(&node(data)),
+            Some(("10.0.0.7:5050".to_owned(), None))
+        );
+        assert_eq!(master_addresses(&node(&data[..29])), None);
+    }
 }

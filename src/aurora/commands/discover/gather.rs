@@ -16,7 +16,7 @@ use crate::{
             normalize_release,
         },
     },
-    discover::DiscoverArgs,
+    discover::{DiscoverArgs, is_safe_host_name},
 };
 use aurora::{flags::Flags, vars::Vars};
 use aurora_kinds::{
@@ -24,8 +24,9 @@ use aurora_kinds::{
     client_options,
 };
 use driver::runtime;
-use hosts::Hosts;
+use hosts::{Hosts, PortState};
 use runbook::inventory::{Inventory, Reach};
+use text::units::host::{self, HostPort};
 
 /// Longest silence of a scheduler.
 const HTTP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -45,6 +46,20 @@ pub(super) fn gather(
     known: KnownPlaces,
     election: Option<ElectionAddress>,
 ) -> anyhow::Result<ClusterSurvey> {
+    let mut connections = Vec::new();
+    let survey = gather_over(args, before, known, election, &mut connections);
+    connections.iter().try_for_each(driver::connect::close)?;
+    survey
+}
+
+/// The same, but it adds to these connections, and leaves them open.
+pub(super) fn gather_over(
+    args: &DiscoverArgs,
+    before: &KnownCluster,
+    known: KnownPlaces,
+    election: Option<ElectionAddress>,
+    connections: &mut Vec<Hosts>,
+) -> anyhow::Result<ClusterSurvey> {
     let runtime = runtime()?;
     let survey = cluster::begin_survey(args, before);
     let options = ClientOptions {
@@ -57,13 +72,12 @@ pub(super) fn gather(
         )?
     };
     let mut search = SchedulerSearch::new(args, survey, election);
+    search.connections = std::mem::take(connections);
     let result = search.run(&runtime, known);
     if result.is_ok() {
         runtime.block_on(complete_survey(&mut search, before, &options));
     }
-    for hosts in &search.connections {
-        runtime.block_on(hosts.close());
-    }
+    *connections = search.connections;
     result.map(|()| search.survey)
 }
 
@@ -74,6 +88,7 @@ async fn complete_survey(
     options: &ClientOptions,
 ) {
     search.survey.notes = search.notes();
+    search.survey.stopped_notes = search.stopped_notes();
     search.survey.restarted = search.restarted();
     let (survey, candidates) = (&mut search.survey, std::mem::take(&mut search.candidates));
     // Nothing on these machines belongs to the cluster that was asked for.
@@ -87,7 +102,7 @@ async fn complete_survey(
             .flat_map(|candidate| candidate.scheduler.other_clusters.clone())
             .collect();
     }
-    let names = unique_names(&candidates);
+    let (names, is_alone) = (unique_names(&candidates), candidates.len() == 1);
     let machines: Vec<String> = candidates
         .iter()
         .filter_map(|candidate| candidate.machine_id.clone())
@@ -98,6 +113,9 @@ async fn complete_survey(
                 .machine_id
                 .as_ref()
                 .is_some_and(|own| is_duplicate(own, &machines));
+        }
+        if survey.is_remote {
+            choose_address(survey, &search.connections, &mut candidate, is_alone).await;
         }
         survey
             .schedulers
@@ -114,7 +132,39 @@ async fn complete_survey(
         let name = machine_name(&scheduler.reach);
         hosts.extend(search.connections.iter().find_map(|hosts| hosts.get(&name)));
     }
-    cluster::finish_survey(survey, &hosts).await;
+    cluster::finish_survey(survey, &hosts, &search.connections).await;
+}
+
+/// Gives a scheduler an address that its own host knows, and that leads to no other scheduler.
+async fn choose_address(
+    survey: &mut ClusterSurvey,
+    connections: &[Hosts],
+    candidate: &mut Candidate,
+    is_alone: bool,
+) {
+    let (port, machine) = (
+        candidate.port().unwrap_or(HTTP_PORT),
+        machine_name(&candidate.place.reach),
+    );
+    let (login_host, at) = (&candidate.place.host, &mut candidate.scheduler.address);
+    let is_called_localhost = at.host.as_deref().is_some_and(host::is_loopback);
+    if candidate.place.facts.text("api_url").is_some() {
+        return;
+    }
+    if at.is_on_loopback || is_called_localhost {
+        at.host
+            .take_if(|name| !(is_called_localhost && is_alone || host::is_same(name, login_host)));
+        let host = at.host.clone().unwrap_or(login_host.clone());
+        super::loopback::add(survey, connections, vec![HostPort { host, port }]);
+    } else if at.host.is_none()
+        && let Some(machine) = connections.iter().find_map(|hosts| hosts.get(&machine))
+        // The name may exist only in the engineer's ssh configuration.
+        && let PortState::Unknown(_) = machine.probe_port(&format!("{login_host}:{port}"), HTTP_TIMEOUT).await
+        && let Ok(identity) = machine.identity().await
+        && is_safe_host_name(&identity.host_name)
+    {
+        candidate.place.host = identity.host_name;
+    }
 }
 
 /// Returns the name that a scheduler already has, or else the first part of its host's name.
@@ -172,7 +222,7 @@ async fn survey_scheduler(
     let Candidate {
         place,
         scheduler: mut found,
-        ..
+        machine_id,
     } = candidate;
     let (facts, at) = (&mut found.facts, &found.address);
     let mut host = at.host.clone().unwrap_or(place.host);
@@ -223,6 +273,7 @@ async fn survey_scheduler(
     SurveyedScheduler {
         name,
         http_host: host,
+        was_read: machine_id.is_some(),
         reach: place.reach,
         source: place.source,
         facts: found.facts,

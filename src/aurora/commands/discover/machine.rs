@@ -51,6 +51,9 @@ pub(super) struct FoundScheduler {
     pub other_clusters: BTreeSet<String>,
     /// True if a flags file was found, and belongs to this cluster.
     pub has_own_file: bool,
+    pub has_container: bool,
+    /// Its `-cluster_name`.
+    pub cluster_name: Option<String>,
 }
 
 impl FoundScheduler {
@@ -98,6 +101,7 @@ pub(super) struct MachineSearchResult {
     pub ended: Vec<EndedScheduler>,
     /// True if the processes were listed.
     pub has_process_list: bool,
+    pub is_this_machine: bool,
 }
 
 /// Selects the schedulers of one cluster.
@@ -155,6 +159,7 @@ pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> Machine
     )
     .await;
     let here = this_machine(&identity).await;
+    result.is_this_machine = here.is_some();
     for (process, flags) in schedulers.ended {
         let home = practice::PracticeHome::from_process(process, here.as_deref()).await;
         result.ended.push(EndedScheduler {
@@ -315,11 +320,17 @@ impl MachineReader<'_> {
             .ok();
         if let Some(flags) = scheduler.flags.as_ref().or(in_file.as_ref()) {
             scheduler.address = http_address(flags);
+            scheduler.cluster_name = cluster_name(flags);
             if running.is_some() || self.filter.accepts(flags) {
                 scheduler.has_own_file = !scheduler.facts.get("flags_file").is_empty();
             } else {
                 scheduler.other_clusters.extend(cluster_name(flags));
             }
+        }
+        if in_file.is_none() && scheduler.practice.is_none() {
+            let warnings = super::containers::warnings(self.host).await;
+            scheduler.has_container = !warnings.is_empty();
+            notes.splice(..0, warnings);
         }
         add_machine_facts(&root, &machine_facts, &installation, &mut scheduler);
         if scheduler.facts.get("scheduler_user").is_empty() {

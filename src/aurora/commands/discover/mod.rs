@@ -3,9 +3,12 @@
 mod ask;
 mod candidate;
 mod cluster;
+mod cold_start;
+mod containers;
 mod flags_file;
 mod gather;
 mod installation;
+mod loopback;
 mod machine;
 mod places;
 mod practice;

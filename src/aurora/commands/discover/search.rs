@@ -127,12 +127,15 @@ impl SchedulerSearch {
                         )
                     });
             }
-            places.retain(|place| !self.is_known(place));
+            // A scheduler that calls itself localhost is not on this machine.
+            places.retain(|place| {
+                !(self.is_known(place) || self.survey.is_remote && host::is_loopback(&place.host))
+            });
             if places.is_empty() {
                 break;
             }
-            let machines = self.connect(places)?;
-            runtime.block_on(self.search_machines(machines));
+            self.search_only(runtime, places)?;
+            self.add_loopback_addresses();
             if self.election.is_none() {
                 self.election = self
                     .candidates
@@ -141,6 +144,32 @@ impl SchedulerSearch {
             }
         }
         Ok(())
+    }
+
+    /// Reads these machines once, and follows nothing.
+    pub fn search_only(
+        &mut self,
+        runtime: &Runtime,
+        places: Vec<PossibleHost>,
+    ) -> anyhow::Result<()> {
+        let machines = self.connect(places)?;
+        runtime.block_on(self.search_machines(machines));
+        Ok(())
+    }
+
+    fn add_loopback_addresses(&mut self) {
+        self.survey.is_remote = !self
+            .last_results
+            .values()
+            .any(|result| result.is_this_machine);
+        let values = self.candidates.iter().flat_map(|candidate| {
+            ["zookeeper", "mesos_master_address"].map(|name| candidate.scheduler.facts.text(name))
+        });
+        let addresses = values
+            .flatten()
+            .flat_map(|value| super::loopback::addresses_in(&value))
+            .collect();
+        super::loopback::add(&mut self.survey, &self.connections, addresses);
     }
 
     /// Returns whether a scheduler with the name of this place was found already.
@@ -287,17 +316,22 @@ impl SchedulerSearch {
             .collect()
     }
 
+    pub fn stopped_notes(&self) -> Vec<String> {
+        let stopped = self.last_results.values().filter(|search| {
+            !self
+                .running()
+                .any(|candidate| candidate.machine_id == search.machine_id)
+        });
+        stopped
+            .filter_map(|search| search.none_running_note.clone())
+            .collect()
+    }
+
     /// Returns the notes of the election and of all machines, without duplicates.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.election_notes.clone();
         for search in self.last_results.values() {
             notes.extend_from_slice(&search.notes);
-            if !self
-                .running()
-                .any(|candidate| candidate.machine_id == search.machine_id)
-            {
-                notes.extend(search.none_running_note.clone());
-            }
         }
         for (machine, names) in &self.names_by_machine {
             let on_machine = self
@@ -356,8 +390,8 @@ impl TargetMachine {
         {
             Ok(_) => Ok(self.hosts.through_sudo(&self.name, sudo_user)),
             Err(why) => Err(format!(
-                "{user} cannot run commands as {sudo_user} on {} without a password ({why}). Allow it in sudoers (NOPASSWD), and write \
-                 `sudo: {sudo_user}` next to `to`. Until then, a restore is not possible, and `discover` sees only what {user} may see",
+                "{user} cannot run commands as {sudo_user} on {} without a password ({why}). A restore needs that: add \
+                 `{user} ALL=(ALL) NOPASSWD: ALL` with visudo, and search again",
                 self.name
             )),
         }

@@ -18,9 +18,18 @@ use text::{clean, words::count};
 /// With more running tasks, the whole list would burden the leader. It is then asked only about suspicious jobs.
 const LISTED_TASKS_MAX: usize = 20_000;
 const NAMED_MAX: usize = 3;
-const ADVICE: &str = "kill such an instance with `aurora job kill CLUSTER/ROLE/ENV/JOB/INSTANCE`, and add it again \
-                      with `aurora job add`. End the older of two updates with `aurora update abort`. Start no other \
-                      update of these jobs before that";
+
+fn advice(doctor: &Doctor) -> String {
+    let words = aurora::release_words::ReleaseWords::of(
+        aurora_kinds::site_release(doctor.inventory()).as_deref(),
+    );
+    format!(
+        "kill such an instance with `aurora job kill CLUSTER/ROLE/ENV/JOB/INSTANCE`, and add it again with {}. End the older of two \
+             updates with `{} abort`. Start no other update of these jobs before that",
+        words.add_instance(),
+        words.update()
+    )
+}
 
 pub(super) fn leader_url(doctor: &Doctor, schedulers: &Schedulers) -> Option<String> {
     let (leader, _) = schedulers.iter().find(|(_, scheduler)| {
@@ -101,7 +110,7 @@ pub(super) async fn row(
             count(tasks.len() as u64, "active task")
         ),
     };
-    Some(judge(&check.finish(false), checked))
+    Some(judge(&check.finish(false), checked).with_advice(advice(doctor)))
 }
 
 fn judge(found: &[Inconsistency], checked: String) -> CheckRow {
@@ -116,7 +125,5 @@ fn judge(found: &[Inconsistency], checked: String) -> CheckRow {
     if found.len() > NAMED_MAX {
         named.push(format!("and {} more", found.len() - NAMED_MAX));
     }
-    CheckKind::Tasks
-        .bad(clean::line(named.join("; ")))
-        .with_advice(ADVICE)
+    CheckKind::Tasks.bad(clean::line(named.join("; ")))
 }

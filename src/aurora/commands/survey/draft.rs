@@ -36,6 +36,8 @@ pub struct SurveyedScheduler {
     pub name: String,
     /// Its name or address in a URL.
     pub http_host: String,
+    /// False if its host did not answer.
+    pub was_read: bool,
     pub reach: Reach,
     /// How its host was found, in words.
     pub source: String,
@@ -61,6 +63,8 @@ pub struct ClusterSurvey {
     /// True for a practice cluster.
     pub practice: bool,
     pub ssh: SshConfig,
+    /// True if no scheduler is on this machine.
+    pub is_remote: bool,
     /// Facts about the cluster that do not come from its schedulers.
     pub facts: DiscoveredFacts,
     pub schedulers: Vec<SurveyedScheduler>,
@@ -70,6 +74,10 @@ pub struct ClusterSurvey {
     pub restarted: BTreeSet<String>,
     /// Problems during the discovery, in words.
     pub notes: Vec<String>,
+    /// One for each host on which no scheduler runs.
+    pub stopped_notes: Vec<String>,
+    /// True if a person corrects it on a page, and not with options.
+    pub is_on_page: bool,
     /// An earlier inventory, or an empty one. Its parts that only a person can know are kept.
     pub earlier: Inventory,
     /// The schedulers' service in the earlier inventory, if it is kept.
@@ -140,7 +148,12 @@ impl ClusterSurvey {
         else {
             return (
                 &self.requested_name,
-                "the name that you gave; no scheduler confirmed it".to_owned(),
+                if self.is_on_page {
+                    "-cluster_name in the flags file"
+                } else {
+                    "the name that you gave; no scheduler confirmed it"
+                }
+                .to_owned(),
             );
         };
         let hosts: Vec<_> = running
@@ -187,6 +200,7 @@ impl ClusterSurvey {
         self.restart_note()
             .into_iter()
             .chain(self.notes.clone())
+            .chain(self.stopped_notes.clone())
             .collect()
     }
 
@@ -219,6 +233,24 @@ impl ClusterSurvey {
             .collect();
         self.schedulers.len() > 1 && values.is_some_and(|values| values.len() == 1)
     }
+}
+
+/// The values for a person to check, the most important first.
+pub fn shown_variables() -> Vec<Variable> {
+    let service = [
+        (
+            MANAGER,
+            "the service manager: systemd, upstart, sysv, runit or supervisor",
+        ),
+        (UNIT, UNIT_MEANING),
+    ];
+    let all = [&CLUSTER_VARIABLES[..], &HOST_VARIABLES, &service].concat();
+    let order = "flags_file version quorum log_dir backup_dir scheduler_user manager unit log_file zookeeper master_url \
+              mesos_master_address serverset_path log_group_path http_at api_url";
+    order
+        .split(' ')
+        .filter_map(|name| all.iter().copied().find(|(known, _)| *known == name))
+        .collect()
 }
 
 /// Writes the inventory.
@@ -256,7 +288,8 @@ pub fn draft_inventory(survey: &ClusterSurvey) -> InventoryDraft {
     write_firewall(&mut lines, survey);
     write_groups(&mut lines, survey);
     InventoryDraft {
-        yaml: lines.0,
+        yaml: lines.text,
+        values: lines.values,
         findings: findings::collect(survey),
         missing,
     }
@@ -333,7 +366,11 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
             None => lines.value(
                 4,
                 MANAGER,
-                ServiceManager::Systemd.name(),
+                if survey.is_on_page {
+                    UNSEEN
+                } else {
+                    ServiceManager::Systemd.name()
+                },
                 "or upstart, sysv, runit, supervisor",
             ),
         }
@@ -384,8 +421,8 @@ fn write_groups(lines: &mut YamlWriter, survey: &ClusterSurvey) {
     lines.line(&format!("  {GROUP}:"));
     let (common, own): (Vec<_>, Vec<_>) = HOST_VARIABLES
         .into_iter()
-        // Every host needs a variable of its own.
-        .partition(|(name, _)| *name != "http_at" && survey.is_common(name));
+        // Every host needs a variable of its own. On the page, each may get another value.
+        .partition(|(name, _)| *name != "http_at" && !survey.is_on_page && survey.is_common(name));
     if !common.is_empty() {
         lines.line("    vars:");
     }
@@ -464,6 +501,7 @@ mod tests {
         SurveyedScheduler {
             name: name.to_owned(),
             http_host: name.to_owned(),
+            was_read: true,
             reach,
             source: from,
             facts,

@@ -132,7 +132,9 @@ fn check_scheduler_count(survey: &ClusterSurvey) -> Option<String> {
     let quorum: usize = survey.value("quorum")?.parse().ok()?;
     let expected = quorum.checked_mul(2)?.checked_sub(1)?;
     let found = survey.schedulers.len();
-    let advice = if found < expected {
+    let advice = if found < expected && survey.is_on_page {
+        "a missing one could keep running while the log is replaced"
+    } else if found < expected {
         "if one is restarting, run the same command again. Name any other one with --scheduler, because a missing one would keep running while the log is replaced"
     } else {
         "with more replicas than that, two halves of the cluster could both write"

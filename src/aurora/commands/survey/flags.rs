@@ -37,6 +37,8 @@ pub struct HttpAddress {
     pub host: Option<String>,
     /// Its port; none if it takes any.
     pub port: Option<u16>,
+    /// True if only its own host can connect.
+    pub is_on_loopback: bool,
 }
 
 /// Reads the address from the flags.
@@ -49,7 +51,12 @@ pub fn http_address(flags: &Flags) -> HttpAddress {
         .get("http_port")
         .and_then(|port| port.parse().ok())
         .filter(|port| *port != 0);
-    HttpAddress { host, port }
+    let is_on_loopback = flags.get("ip").is_some_and(text::units::host::is_loopback);
+    HttpAddress {
+        host,
+        port,
+        is_on_loopback,
+    }
 }
 
 /// Returns whether these flags isolate a scheduler from Mesos, so that its master address is not the real one.
@@ -181,6 +188,7 @@ mod tests {
         assert_eq!(
             http_address(&Flags::parse_line(LINE)),
             HttpAddress {
+                is_on_loopback: false,
                 host: Some("s1".to_owned()),
                 port: Some(8081)
             }
@@ -188,6 +196,7 @@ mod tests {
         assert_eq!(
             http_address(&Flags::parse_line("-http_port=0")),
             HttpAddress {
+                is_on_loopback: false,
                 host: None,
                 port: None
             }

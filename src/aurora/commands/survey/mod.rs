@@ -13,7 +13,9 @@ mod owner;
 mod service;
 mod variables;
 
-pub use draft::{ClusterSurvey, FIREWALL, MANAGER, SurveyedScheduler, draft_inventory};
+pub use draft::{
+    ClusterSurvey, FIREWALL, MANAGER, SurveyedScheduler, draft_inventory, shown_variables,
+};
 pub use fact::{DiscoveredFacts, EARLIER_SOURCE, SourceRank};
 pub use flags::{HttpAddress, facts_from_flags, http_address};
 pub use owner::{ProcessOwner, owns_package_directory, process_owner, unit_runs_as};

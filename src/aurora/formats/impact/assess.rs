@@ -237,6 +237,7 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Assessment<'a> {
         live: live_facts(live, source),
         framework,
         version: version::check(backup, live),
+        site_release: None,
         counts: totals.counts,
         fates: TaskFate::ALL
             .map(|fate| (fate.name().to_owned(), fate.describe().to_owned()))

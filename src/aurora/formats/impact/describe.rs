@@ -122,9 +122,19 @@ impl RestoreImpact {
         }
     }
 
+    /// The words of the release that restores the backup.
+    pub fn words(&self) -> crate::release_words::ReleaseWords {
+        crate::release_words::ReleaseWords::of(
+            self.site_release
+                .as_deref()
+                .or(self.version.read_by.as_deref()),
+        )
+    }
+
     /// Says when the tasks of [`Self::kills`] are killed.
     fn kill_time(&self) -> &'static str {
         match self.counts.sum(TaskFate::is_killed_early) {
+            _ if !self.words().reconciles() => "by the GC executor, usually within an hour",
             0 => "at the first implicit reconciliation",
             early if early == self.kills() => "within about a minute of the start",
             _ => "between the start and the first implicit reconciliation",
@@ -140,8 +150,13 @@ impl RestoreImpact {
             (0, 0) => return "The number of killed tasks is UNKNOWN".to_owned(),
             (first, 0) => format!("{} will be KILLED {when}", counted(first, "running task")),
             (0, later) => format!(
-                "{} will be KILLED after the first implicit reconciliation",
-                counted(later, "running task")
+                "{} will be KILLED {}",
+                counted(later, "running task"),
+                if self.words().reconciles() {
+                    "after the first implicit reconciliation"
+                } else {
+                    "later"
+                }
             ),
             (first, later) => format!(
                 "{} will be KILLED: {first} {when}, {later} later",
@@ -174,6 +189,9 @@ impl RestoreImpact {
             ImpactVerdict::MustNotRestore => return "This backup MUST NOT be restored.".to_owned(),
             ImpactVerdict::KillsNone if later.is_empty() => {
                 "No running task will be killed.".to_owned()
+            }
+            ImpactVerdict::KillsNone if !self.words().reconciles() => {
+                "No running task will be killed at first.".to_owned()
             }
             ImpactVerdict::KillsNone => {
                 "No running task will be killed at the first implicit reconciliation.".to_owned()

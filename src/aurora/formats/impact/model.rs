@@ -90,6 +90,9 @@ pub struct RestoreImpact {
     pub framework: FrameworkCheck,
     /// Whether the scheduler can read the backup.
     pub version: VersionCheck,
+    /// The release in the inventory. It only chooses words.
+    #[serde(skip)]
+    pub site_release: Option<String>,
     /// Tasks by fate.
     pub counts: FateCounts,
     /// The meaning of each fate.

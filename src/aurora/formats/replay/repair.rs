@@ -239,7 +239,7 @@ pub(super) fn pause_updates(store: &mut Store<'_>, report: &mut ReplayReport, wh
         set_update_status(store, &name, paused, why);
         report.paused_updates.push(name.clone());
         report.repairs.push(format!(
-            "paused the update {name}: its owner continues it with `aurora update resume`"
+            "paused the update {name}: its owner has to resume it"
         ));
     }
 }

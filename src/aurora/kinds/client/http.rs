@@ -10,6 +10,7 @@ use reqwest::{
 use super::{
     error::{ClientError, Sent},
     options::{BasicLogin, ClientOptions},
+    routed::RoutedClient,
 };
 use actions::{wait_message::with_wait_message, wording::JoinExt as _};
 use hosts::tls::{ClientCertificate, Trust, client_builder};
@@ -25,7 +26,7 @@ pub(super) type TakePiece<'a> = &'a mut (dyn FnMut(&[u8]) -> Result<(), ClientEr
 /// One server and the settings for it.
 #[derive(Clone, Debug)]
 pub(super) struct HttpClient {
-    client: reqwest::Client,
+    client: RoutedClient,
     pub base: Url,
     login: Option<BasicLogin>,
     /// Longest wait for the next data.
@@ -52,13 +53,16 @@ impl HttpClient {
             let url = format!("{scheme}://…@{host}");
             return Err(bad_url(&url, "an address must not contain credentials"));
         }
-        let client = direct_builder(scheme == "https", &options.trust, None)
-            .map_err(|why| bad_url(base_url, why))?
-            .connect_timeout(options.connect_timeout)
-            .read_timeout(options.read_timeout)
-            .timeout(options.total_timeout)
-            .build()
-            .map_err(|error| bad_url(base_url, describe_causes(&error)))?;
+        let (https, own) = (scheme == "https", options.clone());
+        let client = RoutedClient::new(
+            options.connect_timeout.min(options.total_timeout),
+            move || {
+                Ok(direct_builder(https, &own.trust, None)?
+                    .read_timeout(own.read_timeout)
+                    .timeout(own.total_timeout))
+            },
+        )
+        .map_err(|why| bad_url(base_url, why))?;
         let login = options.login_for(host).map_err(ClientError::Credentials)?;
         Ok(Self {
             client,
@@ -83,14 +87,14 @@ impl HttpClient {
     }
 
     pub fn post(&self, path: &str) -> RequestBuilder {
-        self.with_login(self.client.post(self.url(path)))
+        self.with_login(self.client.direct.post(self.url(path)))
     }
 
     /// Reads a page. Schedulers do not require credentials for pages, but a proxy may, so they are only sent
     /// over TLS.
     pub async fn get(&self, path: &str, limit: usize) -> Result<RawResponse, ClientError> {
         let url = self.url(path);
-        let mut request = self.client.get(url.clone());
+        let mut request = self.client.direct.get(url.clone());
         if url.scheme() == "https" {
             request = self.with_login(request);
         }
@@ -115,7 +119,7 @@ impl HttpClient {
         let response = with_wait_message(
             self.base.as_str(),
             self.read_timeout,
-            send(request, url, limit, take),
+            send(&self.client, request, url, limit, take),
         )
         .await;
         let server = url.origin().ascii_serialization();
@@ -170,13 +174,24 @@ fn header(response: &Response, name: HeaderName) -> Option<String> {
 }
 
 async fn send(
+    client: &RoutedClient,
     request: RequestBuilder,
     url: &Url,
     limit: usize,
     take: Option<TakePiece<'_>>,
 ) -> Result<RawResponse, ClientError> {
-    let mut response = request
-        .send()
+    let request = request
+        .build()
+        .map_err(|error| transport_error(&error, url, Sent::No))?;
+    let client = client
+        .for_request(url)
+        .await
+        .map_err(|why| ClientError::Connect {
+            url: url.to_string(),
+            why,
+        })?;
+    let mut response = client
+        .execute(request)
         .await
         .map_err(|error| transport_error(&error, url, Sent::No))?;
     let mut take = take.filter(|_| response.status() == StatusCode::OK);

@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
-use reqwest::{Client, Response, StatusCode, Url};
+use reqwest::{Response, StatusCode, Url};
 
 use super::{
     BasicLogin, credentials,
     http::{describe_causes, direct_builder},
     mesos::{MasterError, MasterOptions},
+    routed::RoutedClient,
 };
 use actions::credentials::read_pem;
 use hosts::tls::{ClientCertificate, Trust};
@@ -23,7 +24,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A client for one master, and for the leader that it names.
 pub(super) struct MasterClient<'a> {
-    client: Client,
+    client: RoutedClient,
     pub base: Url,
     pub options: &'a MasterOptions,
 }
@@ -55,12 +56,11 @@ impl<'a> MasterClient<'a> {
             .filter(|_| https)
             .transpose()
             .map_err(no_access)?;
-        let client = direct_builder(https, &trust, identity.as_ref())
-            .map_err(no_access)?
-            .connect_timeout(options.connect_timeout)
-            .read_timeout(options.read_timeout)
-            .build()
-            .map_err(|error| bad_url(describe_causes(&error)))?;
+        let read_timeout = options.read_timeout;
+        let client = RoutedClient::new(options.connect_timeout, move || {
+            Ok(direct_builder(https, &trust, identity.as_ref())?.read_timeout(read_timeout))
+        })
+        .map_err(no_access)?;
         Ok(Self {
             client,
             base: url,
@@ -70,9 +70,17 @@ impl<'a> MasterClient<'a> {
 
     /// Requests a page, and again with a login if the master asks for one.
     pub async fn get(&self, url: &Url) -> Result<Response, MasterError> {
-        let request = || self.client.get(url.clone());
+        let request = || async {
+            let client = self.client.for_request(url).await;
+            client
+                .map(|client| client.get(url.clone()))
+                .map_err(|why| MasterError::NoAnswer {
+                    url: url.to_string(),
+                    why,
+                })
+        };
         let failed = |error| no_answer(url, &error);
-        let response = request().send().await.map_err(failed)?;
+        let response = request().await?.send().await.map_err(failed)?;
         if response.status() != StatusCode::UNAUTHORIZED {
             return Ok(response);
         }
@@ -83,7 +91,9 @@ impl<'a> MasterClient<'a> {
         let (login, source) = self
             .login_for(url.host_str().unwrap_or_default())
             .map_err(refused)?;
-        let request = request().basic_auth(&login.user, Some(login.password.expose()));
+        let request = request()
+            .await?
+            .basic_auth(&login.user, Some(login.password.expose()));
         let response = request.send().await.map_err(failed)?;
         if response.status() == StatusCode::UNAUTHORIZED {
             return Err(refused(format!(
@@ -233,6 +243,12 @@ pub async fn find_master_url(address: &str, name: Option<&str>, api: &ApiConfig)
 /// Requests the page that needs no login. `None` if no request can be made.
 async fn probe(base: &str, options: &MasterOptions) -> Option<reqwest::Result<StatusCode>> {
     let master = MasterClient::new(base, options).ok()?;
-    let response = master.client.get(master.base.join("/health").ok()?).send();
+    let response = master
+        .client
+        .for_request(&master.base)
+        .await
+        .ok()?
+        .get(master.base.join("/health").ok()?)
+        .send();
     Some(response.await.map(|response| response.status()))
 }

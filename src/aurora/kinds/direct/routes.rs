@@ -13,6 +13,9 @@ fields! {
     /// - `recommended`: the same, unless configuration management is active and no start block holds
     /// - `direct_fails`: why the direct route fails. `too_large` is there if the newest backup is the reason
     /// - `no_login`: why Firstlight cannot make an administrator's calls
+/// - `obstacle`: a problem that blocks both routes, in a sentence
+    /// - `inventory_differs`: the flags are known to contradict the inventory
+    /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     ///
     /// `official` and `direct` always describe the two routes.
     pub struct RestoreRoutes {
@@ -22,6 +25,12 @@ fields! {
         pub direct: String,
         /// The register of `aurora_login`.
         pub login: String,
+        /// The register of `scheduler_dirs: look`.
+        pub dirs: String,
+        /// The registers of checks that both routes need.
+        pub shared: Vec<String>,
+        /// The registers of checks that compare the inventory with the flags.
+        pub inventory: Vec<String>,
         /// The register of `config_management`.
         pub management: String,
         /// The register of `backups`.
@@ -32,7 +41,16 @@ fields! {
 }
 
 outputs! {
+    pub struct NewDirs {
+        host: HostName,
+        missing: String,
+    }
+
     struct Outputs {
+        new_dirs: Vec<NewDirs>,
+        obstacle: Option<String>,
+        inventory_differs: Option<bool>,
+        new_hosts: Option<String>,
         only_direct: Option<String>,
         recommended: Option<String>,
         direct_fails: Option<String>,
@@ -43,11 +61,17 @@ outputs! {
     }
 }
 
+/// The plans need the rest of the page. The check before the stop shows all of it.
+const OBSTACLE_WIDTH: usize = 190;
+
 #[derive(Default)]
 pub struct RouteFacts {
     pub official_fails: Option<String>,
     pub direct_fails: Option<String>,
     pub no_login: Option<String>,
+    pub inventory_differs: bool,
+    pub both_fail: Option<String>,
+    pub new_hosts: Vec<NewDirs>,
     pub backup_bytes: u64,
     /// Also true if that is unknown.
     pub is_managed: bool,
@@ -65,13 +89,19 @@ impl Spec for RestoreRoutes {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        vec![
+        [
+            &self.dirs,
             &self.official,
             &self.direct,
             &self.login,
             &self.management,
             &self.backups,
         ]
+        .into_iter()
+        .chain(&self.shared)
+        .chain(&self.inventory)
+        .map(String::as_str)
+        .collect()
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
@@ -81,10 +111,24 @@ impl Spec for RestoreRoutes {
 
 impl Probe for RestoreRoutes {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let problem = |register| {
+        let dirs = context.results::<crate::scheduler_dirs::DirsOutputs>(&self.dirs);
+        let new_hosts: Vec<_> = dirs
+            .filter(|(host, _)| !context.is_excluded(host))
+            .filter_map(|(host, dirs)| {
+                Some(NewDirs {
+                    host: host.clone(),
+                    missing: dirs.missing?,
+                })
+            })
+            .collect();
+        let problem = |register: &String| {
+            let needs_dirs = [&self.official, &self.direct].contains(&register);
             context
                 .results::<Tolerated>(register)
-                .filter(|(host, _)| !context.is_excluded(host))
+                .filter(|(host, _)| {
+                    !(context.is_excluded(host)
+                        || needs_dirs && new_hosts.iter().any(|new| new.host == **host))
+                })
                 .find_map(|(host, found)| Some(format!("on {host}, {}", found.problem?)))
         };
         let newest = listed_backups(context, &self.backups)
@@ -94,6 +138,13 @@ impl Probe for RestoreRoutes {
             official_fails: problem(&self.official),
             direct_fails: problem(&self.direct),
             no_login: problem(&self.login),
+            inventory_differs: self
+                .inventory
+                .iter()
+                .flat_map(|register| context.results::<Tolerated>(register))
+                .any(|(_, found)| found.problem.is_some() && found.no_result.is_none()),
+            both_fail: self.shared.iter().find_map(problem),
+            new_hosts: new_hosts.clone(),
             backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
             is_managed: context
                 .first_result::<ManagementOutputs>(&self.management)
@@ -123,12 +174,36 @@ impl RouteFacts {
             (_, Some(_)) => "the official one fails its checks",
             _ => "one start, no changed flags",
         };
+        let obstacle = self
+            .both_fail
+            .or(official_fails.clone().filter(|_| direct_fails.is_some()));
+        let new_hosts = self
+            .new_hosts
+            .first()
+            .map(|_| self.new_hosts.iter().map(|new| &new.host).joined(", "));
+        let otherwise = obstacle.clone().or(new_hosts
+            .as_ref()
+            .map(|hosts| format!("they are checked once the directories exist on {hosts}")));
         let seen = [("official", &official_fails), ("direct", &direct_fails)]
             .into_iter()
             .filter_map(|(route, why)| Some(format!("the {route} route fails {}", why.as_ref()?)))
-            .joined_or("; ", "both routes pass their checks");
+            .joined_or(
+                "; ",
+                otherwise
+                    .as_deref()
+                    .unwrap_or("both routes pass their checks"),
+            );
         let outputs = Outputs {
-            official: if only_direct.is_some() {
+            inventory_differs: self.inventory_differs.then_some(true),
+            new_dirs: self.new_hosts,
+            new_hosts,
+            obstacle: obstacle.map(|why| {
+                format!(
+                    "To repair before the stop: {}",
+                    text::truncate(&why, OBSTACLE_WIDTH, '…')
+                )
+            }),
+            official: if official_fails.is_some() {
                 "it FAILS its checks"
             } else {
                 "stages and commits"

@@ -306,6 +306,7 @@ pub(super) async fn predict_edit(store: &FlagsStore<'_>, flags: &Flags) -> Predi
         ],
     )
     .await?;
+    needs::require(store.context, &needs::programs(&store.write_program())).await?;
     let mut details = redacted_diff_lines(&edited.diff);
     match why_file_is_unused(store, &current.bytes, flags, &resolved).await {
         Ok(None) => {}

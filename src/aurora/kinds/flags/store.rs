@@ -65,6 +65,14 @@ pub(super) struct FlagsContent {
 }
 
 impl<'a> FlagsStore<'a> {
+    /// The program that writes the flags, if they are in no file.
+    pub fn write_program(&self) -> Option<String> {
+        match &self.backend {
+            FlagsBackend::Command(commands) => self.context.render(commands.write.first()?).ok(),
+            FlagsBackend::File(_) => None,
+        }
+    }
+
     pub fn new(context: &'a Context<'a>, flags: &'a Flags) -> Result<Self, String> {
         let (Flags::Edit {
             file: path,

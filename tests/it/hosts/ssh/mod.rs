@@ -12,5 +12,6 @@ mod person;
 pub mod rig;
 mod rounds;
 mod take_over;
+mod tunnels;
 mod waiting;
 mod wide;

@@ -199,7 +199,7 @@ fn unknown_commands_are_reported_and_not_run() {
             "#!/bin/sh\nexec java -cp x org.example.Other\n",
             "without any flags",
         ),
-        ("#!/bin/sh\nX=1\n", "it does not start a program"),
+        ("#!/bin/sh\nX=1\nsleep 1\n", "it does not start a program"),
         (
             "start on x\nexec /usr/bin/aurora-scheduler-startup\n",
             "without any flags",

@@ -1,0 +1,193 @@
+//! `scheduler_dirs`: the directories for a scheduler's log and backups, which a new host does not have yet.
+
+use crate::outputs::BackupList;
+use actions::{prelude::*, program::sh};
+use hosts::{DiscardOutput, ProgramEnd, Run};
+use runbook::{
+    kind::{Fields as _, KindField},
+    text::TextSlot,
+};
+
+fields! {
+    /// The directories of a scheduler, and what its user may do in them.
+    pub enum SchedulerDirs {
+        /// Check: always passes. Output `missing`: the directories to create, if the recovery cannot do without.
+        Look(Dirs),
+        /// Create the missing ones for the user. Those that exist stay as they are.
+        Create(Dirs),
+        /// Check: the user can write new backups, and read those that a restore would use.
+        Usable(Dirs),
+    }
+}
+
+fields! {
+    /// A scheduler's directories.
+    pub struct Dirs {
+        /// The directory of the replicated log.
+        pub log: Text,
+        /// The directory of the backups.
+        pub backups: Text,
+        /// The scheduler's user.
+        pub user: Text,
+        /// For `look`: the scheduler's log file. If neither it nor the replicated log exists, there is the output `never_ran`.
+        pub log_file: Option<Text> = default,
+        /// For `usable`: the register of `backups`. The newest usable one of this host must be readable.
+        pub listed: Option<String> = default,
+        /// For `usable`: another file that must be readable if this host has it.
+        pub chosen: Option<Text> = default,
+    }
+}
+
+outputs! {
+    pub struct DirsOutputs {
+        missing: Option<String>,
+        never_ran: Option<bool>,
+    }
+}
+
+impl KindField for Dirs {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        self.fields()
+            .into_iter()
+            .for_each(|(_, field)| field.visit_texts(visit));
+    }
+}
+
+const SCRIPT: &str = include_str!("scheduler_dirs.sh");
+/// The script's exit code if it cannot become the user.
+const UNTESTED: i32 = 3;
+
+impl Spec for SchedulerDirs {
+    fn change(&self) -> Option<ChangeSpec> {
+        matches!(self, Self::Create(_)).then(|| ChangeSpec::new("creates directories"))
+    }
+
+    fn outputs(&self) -> OutputType {
+        OutputType::of::<DirsOutputs>()
+    }
+
+    fn needed_registers(&self) -> Vec<&str> {
+        Vec::from_iter(self.dirs().listed.as_deref())
+    }
+
+    fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
+        vec![
+            (&self.dirs().log, ValueFormat::Path),
+            (&self.dirs().backups, ValueFormat::Path),
+        ]
+    }
+
+    fn describe(&self) -> String {
+        let Dirs {
+            log, backups, user, ..
+        } = self.dirs();
+        match self {
+            Self::Look(_) => format!("see whether {log} and {backups} have to be created"),
+            Self::Create(_) => {
+                format!("create {log} and {backups} for {user}, if they are missing")
+            }
+            Self::Usable(_) => format!("{user} can read and write backups in {backups}"),
+        }
+    }
+}
+
+impl SchedulerDirs {
+    fn dirs(&self) -> &Dirs {
+        let (Self::Look(dirs) | Self::Create(dirs) | Self::Usable(dirs)) = self;
+        dirs
+    }
+
+    fn program(&self, context: &Context<'_>, mode: &str) -> Run {
+        let Dirs {
+            log,
+            backups,
+            user,
+            listed,
+            chosen,
+            ..
+        } = self.dirs();
+        let listed: Option<BackupList> = listed
+            .as_ref()
+            .and_then(|register| context.result_of(register, context.host_name));
+        let newest = listed.and_then(|list| {
+            list.backups
+                .into_iter()
+                .filter(|entry| entry.fit)
+                .min_by_key(|entry| entry.rank)
+        });
+        let mut argv = sh(SCRIPT, &["sh", mode, &user.0, &log.0, &backups.0]);
+        argv.extend(newest.map(|entry| entry.path));
+        argv.extend(
+            chosen
+                .iter()
+                .map(|path| path.0.clone())
+                .filter(|path| path.starts_with(&backups.0)),
+        );
+        Run::new(argv, context.time_left())
+    }
+}
+
+impl ActionImpl for SchedulerDirs {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let run = self.program(
+            context,
+            match self {
+                Self::Look(_) => "look",
+                Self::Usable(_) => "usable",
+                Self::Create(_) => return not_a_check(),
+            },
+        );
+        let ran = context.exec(&run, &DiscardOutput).await?;
+        let (user, paths) = (
+            &self.dirs().user,
+            clean::lines(&ran.stdout, 4)
+                .iter()
+                .map(|path| quoted(path))
+                .joined(" "),
+        );
+        Ok(match (self, &ran.end) {
+(Self::Look(dirs), ProgramEnd::Exited(0)) => {
+ let file = dirs.log_file.as_ref().filter(|file| file.0.starts_with('/') && !file.0.contains(['*', '?']));
+ let never_ran = match file {
+    Some(file) => context.host.stat(&dirs.log.0).await?.is_none() && context.host.stat(&file.0).await?.is_none(),
+    None => false,
+ };
+ let missing = (!paths.is_empty()).then_some(paths);
+ Report::passes(format!("{}directories to create: {}", text_if(never_ran, "no log file, as on a new host; "), missing.as_deref().unwrap_or("none")))
+    .with_outputs(DirsOutputs { missing, never_ran: never_ran.then_some(true) }.into())
+}
+            (_, ProgramEnd::Exited(0)) if paths.is_empty() => Report::passes(format!("{user} can read and write backups")),
+            (_, ProgramEnd::Exited(0)) => Report::fails(format!(
+                "{user} cannot read or write backups. Run there: sudo chown {user} {paths} && sudo chmod u+rwX {paths}"
+            )).with_cause(Cause::PermissionDenied),
+            (_, ProgramEnd::Exited(UNTESTED)) => Report::passes(format!("not tested, because this login cannot become {user}")),
+            _ => Report::unknown(describe_exit(&ran, &run)),
+        })
+    }
+
+    async fn act(&self, context: &Context<'_>) -> ActionResult {
+        let Self::Create(Dirs { user, .. }) = self else {
+            return not_an_action();
+        };
+        let run = self.program(context, "create");
+        let ran = context.exec(&run, &DiscardOutput).await?;
+        if ran.end != ProgramEnd::Exited(0) {
+            return failed(describe_exit_and_output(&ran, &run));
+        }
+        Ok(Report::passes(format!(
+            "created for {user}: {}",
+            output_lines(&ran).iter().joined_or(", ", "nothing")
+        )))
+    }
+
+    async fn predict(
+        &self,
+        context: &Context<'_>,
+    ) -> Result<Option<ActionPrediction>, ActionError> {
+        let Self::Create(Dirs { user, .. }) = self else {
+            return Ok(None);
+        };
+        actions::needs::require(context, &[actions::needs::Need::User(&user.0)]).await?;
+        Ok(Some(feasible(format!("would {}", self.describe()))))
+    }
+}

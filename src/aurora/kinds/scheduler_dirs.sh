@@ -1,0 +1,56 @@
+# shellcheck shell=sh
+# MODE USER LOG_DIR BACKUP_DIR [BACKUP...]: prints the paths that are missing, were created, or cannot be used.
+mode=$1 user=$2 log=$3 backups=$4
+shift 4
+cd / || exit 1
+
+as_user() {
+    if [ "$(id -un)" = "$user" ]; then
+        "$@"
+    elif [ "$(id -u)" = 0 ]; then
+        chroot --userspec="$user:$(id -g -- "$user")" --groups="$(id -G -- "$user" | tr ' ' ,)" / "$@"
+    else
+        sudo -n -u "$user" -- "$@"
+    fi 2>/dev/null
+}
+
+nearest_existing() {
+    if [ -e "$1" ] || [ -L "$1" ]; then printf '%s\n' "$1"; else nearest_existing "$(dirname -- "$1")"; fi
+}
+
+# A closed directory hides whether something is in it.
+is_missing() {
+    [ ! -e "$1" ] && [ -x "$(nearest_existing "$1")" ]
+}
+
+create() {
+    [ ! -e "$1" ] || return 0
+    create "$(dirname -- "$1")" && mkdir -m 755 -- "$1" || exit 1
+    chown -h -- "$user:" "$1" || { rmdir -- "$1"; exit 1; }
+    printf '%s\n' "$1"
+}
+
+# The scheduler creates its backup directory itself, if it may.
+can_write_backups() {
+    as_user test -w "$(nearest_existing "$backups")/."
+}
+
+case $mode in
+look)
+    # A new log gets the owner of its parent.
+    if { is_missing "$log" && [ "$(stat -L -c %U -- "$(dirname -- "$log")" 2>/dev/null)" != "$user" ]; } ||
+        { is_missing "$backups" && as_user true && ! can_write_backups; }; then
+        for dir in "$log" "$backups"; do
+            if is_missing "$dir"; then printf '%s\n' "$dir"; fi
+        done
+    fi
+    ;;
+create) create "$log" && create "$backups" ;;
+usable)
+    as_user true || exit 3
+    if [ -e "$backups" ] && ! can_write_backups; then printf '%s\n' "$backups"; fi
+    for file; do
+        if [ -e "$file" ] && ! as_user test -r "$file"; then printf '%s\n' "$file"; fi
+    done
+    ;;
+esac

@@ -1,0 +1,232 @@
+//! Puts the typed answers into a found inventory, and makes the page that shows the result.
+
+use super::{ColdStart, FLAGS_FILE, FoundSite, HOSTS, NAME, parse_hosts, typed::Values};
+use crate::discover::{
+    is_safe_host_name,
+    yaml::{WrittenValue, with_values},
+};
+use runbook::{
+    Mode,
+    inventory::{Reach, UNSEEN, load_inventory},
+    model::Runbook,
+    problem::Problem,
+};
+use text::words::capitalized;
+use ui::{Form, FormField};
+
+/// Returns the page, and the inventory that it shows.
+pub(super) fn build(
+    system: &dyn ColdStart,
+    site: &FoundSite,
+    runbook: &Runbook,
+    typed: &Values,
+) -> (Form, String) {
+    let draft = &site.draft;
+    let mut variables = vec![(NAME, "the cluster's name")];
+    for variable in system.variables().into_iter().chain(
+        draft
+            .missing
+            .iter()
+            .map(|missing| (missing.name, missing.meaning)),
+    ) {
+        if variables.iter().all(|(name, _)| *name != variable.0) {
+            variables.push(variable);
+        }
+    }
+    // It answers most other questions.
+    variables.sort_by_key(|(name, _)| *name != FLAGS_FILE);
+    let (mut fields, mut changes) = (vec![hosts_field(site, typed.get(HOSTS))], Vec::new());
+    for (name, meaning) in variables {
+        let written: Vec<_> = draft
+            .values
+            .iter()
+            .filter(|value| value.key == name)
+            .collect();
+        fields.extend(field(&written, meaning, typed.get(name), &mut changes));
+    }
+    let yaml = with_values(&draft.yaml, changes);
+    let mut form = Form {
+        headline: format!(
+            "{}: {}. Nothing has been changed.",
+            system.title(),
+            site.summary
+        ),
+        warnings: draft
+            .findings
+            .iter()
+            .map(|finding| text::clean::text(finding))
+            .collect(),
+        fields,
+        go_on: "Save these values, and go on to the diagnosis".to_owned(),
+    };
+    if form.first_question().is_none() {
+        add_problems(&mut form, runbook, &yaml);
+    }
+    (form, yaml)
+}
+
+fn hosts_field(site: &FoundSite, typed: Option<&String>) -> FormField {
+    let mut found: Vec<&str> = site
+        .hosts
+        .iter()
+        .map(|reach| match reach {
+            Reach::Ssh(ssh) => ssh.to.rsplit('@').next().unwrap_or_default(),
+            Reach::Local => "localhost",
+        })
+        .collect();
+    found.dedup();
+    let (value, question) = match typed.map(|typed| (typed, parse_hosts(typed))) {
+        Some((typed, Err(why))) => (typed.clone(), Some(why)),
+        Some(_) => (found.join(" "), None),
+        None => (
+            found.join(" "),
+            site.lacks_hosts.as_ref().map(|why| {
+                format!("{why} Add the other hosts, also dead ones, with spaces between them.")
+            }),
+        ),
+    };
+    let about =
+        "All hosts, as ssh knows them, with spaces between them. A change starts a new search."
+            .to_owned();
+    FormField {
+        name: HOSTS.to_owned(),
+        value: value + " ",
+        about,
+        question,
+    }
+}
+
+/// One line for all places of a key. If the hosts' values differ, it has one word for each.
+fn field<'a>(
+    written: &[&'a WrittenValue],
+    meaning: &str,
+    typed: Option<&String>,
+    changes: &mut Vec<(&'a WrittenValue, String)>,
+) -> Option<FormField> {
+    let (first, meaning) = (written.first()?, capitalized(meaning));
+    let is_shared = written.iter().all(|value| value.text == first.text);
+    let found = if is_shared {
+        first.text.clone()
+    } else {
+        written
+            .iter()
+            .map(|value| value.text.as_str())
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    let value = typed.cloned().unwrap_or(found);
+    let words: Vec<&str> = value.split_whitespace().collect();
+    let is_for_each = written.len() > 1 && words.len() == written.len();
+    // Hosts can share a path, but no address.
+    let is_for_all = is_shared || words.len() == 1 && value.starts_with('/');
+    let question = if words.contains(&UNSEEN) {
+        Some(format!("Not found: {meaning}."))
+    } else if typed.is_some() && !is_for_each && !is_for_all {
+        Some(format!(
+            "Write {} values, one for each host, with spaces between them.",
+            written.len()
+        ))
+    } else if first.key == NAME && !is_safe_host_name(&value) {
+        Some("A name has only letters, digits and . - _".to_owned())
+    } else {
+        None
+    };
+    if typed.is_some() {
+        let texts = if is_for_each {
+            words
+        } else {
+            vec![value.as_str(); written.len()]
+        };
+        changes.extend(
+            written
+                .iter()
+                .copied()
+                .zip(texts.into_iter().map(str::to_owned)),
+        );
+    }
+    let about = match (typed, first.source.as_str()) {
+        (Some(_), _) => format!("{meaning}. You have entered it."),
+        (None, "") => format!("{meaning}."),
+        (None, source) => format!("{meaning}. Source: {source}."),
+    };
+    Some(FormField {
+        name: first.key.clone(),
+        value: if value == UNSEEN {
+            String::new()
+        } else {
+            value
+        },
+        about,
+        question,
+    })
+}
+
+/// Asks again for each value with which no session would begin.
+fn add_problems(form: &mut Form, runbook: &Runbook, yaml: &str) {
+    let problems = match load_inventory("", yaml.as_bytes()) {
+        Ok(inventory) => driver::locate::unreadable_values(runbook, "", &inventory, Mode::Recovery),
+        Err(problems) => problems,
+    };
+    let key_of = |problem: &Problem| {
+        problem
+            .path
+            .to_string()
+            .rsplit('.')
+            .next()
+            .unwrap_or_default()
+            .to_owned()
+    };
+    for (key, problem) in problems.0.iter().map(|problem| (key_of(problem), problem)) {
+        match form.fields.iter_mut().find(|field| field.name == key) {
+            Some(field) => {
+                field.question = Some(format!("This cannot be used: {}.", problem.message));
+            }
+            None => form
+                .warnings
+                .push(format!("{}: {}", problem.path, problem.message)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::discover::yaml::YamlWriter;
+
+    #[test]
+    fn an_answer_counts_for_all_hosts_or_for_each() {
+        for (found, typed, expected) in [
+            ([UNSEEN, UNSEEN], "/db", Some("/db /db")),
+            (["/a", "/a"], "/b /c", Some("/b /c")),
+            (["/a", UNSEEN], "/b", Some("/b /b")),
+            (["s1:1", "s2:1"], "s1:2 s2:2", Some("s1:2 s2:2")),
+            (["s1:1", "s2:1"], "s1:2", None),
+            (["/a", UNSEEN], "/a UNSEEN", None),
+        ] {
+            let (mut writer, mut changes) = (YamlWriter::default(), Vec::new());
+            found
+                .iter()
+                .for_each(|value| writer.value(0, "key", value, &"a long source ".repeat(9)));
+            let field = field(
+                &Vec::from_iter(&writer.values),
+                "",
+                Some(&typed.to_owned()),
+                &mut changes,
+            )
+            .unwrap();
+            let yaml = with_values(&writer.text, changes);
+            let values = yaml
+                .lines()
+                .filter_map(|line| line.split(' ').nth(1))
+                .collect::<Vec<_>>()
+                .join(" ");
+            assert_eq!(
+                (
+                    field.value.as_str(),
+                    field.question.is_none().then_some(values.as_str())
+                ),
+                (typed, expected)
+            );
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Sites with a problem that blocks a later step, with an old release, or with containers.
+
+use std::{fs, os::unix::fs::PermissionsExt as _, process::Command};
+
+use serde_json::{Value, json};
+
+use super::{
+    cluster_checks::Before,
+    rig::{RECOVERY_TIMEOUT, Rig, answers_text},
+};
+use crate::{actions::services::script, driver::plain::answered_seeing};
+use practice::Scenario;
+
+fn edit_inventory(rig: &Rig, edit: impl FnOnce(&mut Value)) {
+    let mut inventory = serde_yaml::from_slice(&fs::read(rig.inventory()).unwrap()).unwrap();
+    edit(&mut inventory);
+    fs::write(rig.inventory(), inventory.to_string()).unwrap();
+}
+
+fn direct_answers() -> String {
+    answers_text(Scenario::WipedLog).replace("inputs:\n", "inputs:\n  route: direct\n")
+}
+
+#[test]
+#[ignore = "long"]
+fn a_later_problem_comes_with_the_diagnosis_and_blocks_the_stop() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    edit_inventory(&rig, |inventory| {
+        inventory["services"]["scheduler"]["stop"] = json!(["no-such-program"]);
+    });
+    let mut command = Command::new(crate::binary());
+    command
+        .args(["start", "--plain", "--cluster", &rig.inventory()])
+        .env("XDG_STATE_HOME", rig.state());
+    let (_, said) = answered_seeing(&mut command, |said| {
+        said.contains("Repair it").then_some(":quit")
+    });
+    let (_, diagnosis) = said.split_once("The replicated log is lost").expect(&said);
+    assert!(
+        diagnosis.contains("To repair before the stop") && diagnosis.contains("no-such-program"),
+        "{said}"
+    );
+    assert!(
+        !said.contains("Wait longer") && !said.contains("Type: stop"),
+        "{said}"
+    );
+}
+
+#[test]
+#[ignore = "long"]
+fn an_old_release_ends_well_while_its_unknown_tasks_still_run() {
+    let rig = Rig::up(Scenario::WipedLog, 3);
+    edit_inventory(&rig, |inventory| {
+        inventory["cluster"]["vars"]["version"] = json!("0.7.0");
+    });
+    let plan = rig
+        .run(&["plan", "--cluster", &rig.inventory()])
+        .expect(0)
+        .out;
+    assert!(
+        plan.contains("scheduler_commit_recovery isolated")
+            && !plan.contains("--bypass")
+            && !plan.contains("aurora update")
+    );
+    for host in ["s1", "s2", "s3"] {
+        let file = rig.cluster().layout().home(host).flags_file();
+        fs::write(&file, fs::read_to_string(&file).unwrap() + "EXTRA_SCHEDULER_ARGS=\"$EXTRA_SCHEDULER_ARGS -reconciliation_initial_delay=300days\"\n").unwrap();
+    }
+    let before = Before::of(&rig);
+    let answers = rig.file(
+        "old.yaml",
+        &(direct_answers() + "override: { way-is-open: it stands in for 0.7 }\n"),
+    );
+    rig.start_recovery(&answers)
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    let (unknown, lost) = (before.newer_than_backup(), before.lost(&rig));
+    assert!(unknown.iter().any(|id| !lost.contains(id)), "{lost:?}");
+    let report = rig.report();
+    assert!(
+        report.contains("Check later that the unknown tasks are gone")
+            && report.contains("by the GC executor"),
+        "{report}"
+    );
+    assert!(!report.contains("`aurora update"), "{report}");
+}
+
+/// `docker` is a stand-in that controls a practice scheduler.
+#[test]
+#[ignore = "long"]
+fn the_manual_s_inventory_restores_a_container() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let (before, home) = (Before::of(&rig), rig.cluster().layout().home("s1"));
+    let manual = include_str!("../../../assets/manual/hosts.md")
+        .split_once("## Containers")
+        .unwrap()
+        .1;
+    let example = manual
+        .split("```")
+        .find_map(|block| block.strip_prefix("yaml"))
+        .unwrap();
+    let (docker, pid_file) = (rig.path("docker"), home.pid_file());
+    let service = format!(
+        "{} practice service $verb s1 --dir {}",
+        crate::binary(),
+        rig.cluster().layout().dir().display()
+    );
+    script(
+        &docker,
+        &format!(
+            "#!/bin/sh\nverb=$1 log={}\n[ $1 != start ] || : > $log\ncase $1 in\nstart | stop) {service} ;;\n\
+         inspect) verb=status; {service} > /dev/null && echo true || echo false ;;\n\
+         logs) exec tail -n +1 --pid={} -f $log ;;\nesac\n",
+            home.log_file().display(),
+            std::process::id()
+        ),
+    );
+    let mut example: Value =
+        serde_yaml::from_str(&example.replace("docker ", &format!("{} ", docker.display())))
+            .unwrap();
+    edit_inventory(&rig, |own| {
+        example["cluster"] = own["cluster"].take();
+        // Other tests run schedulers on this machine.
+        let scheduler = example["services"]["scheduler"].as_object_mut().unwrap();
+        scheduler.remove("matches");
+        scheduler.insert("pid_file".to_owned(), json!(pid_file));
+        let vars = &own["groups"]["schedulers"]["hosts"][0]["vars"];
+        let mut vars: Value = ["http_at", "outside_at", "api_url", "log_dir", "backup_dir"]
+            .into_iter()
+            .map(|name| (name, vars[name].clone()))
+            .collect();
+        vars["log_file"] = json!(rig.file(
+            "container.log",
+            &fs::read_to_string(home.log_file()).unwrap()
+        ));
+        example["groups"]["schedulers"]["hosts"] =
+            json!([{ "name": "s1", "reach": "local", "vars": vars }]);
+        *own = example;
+    });
+    rig.start_recovery(&rig.file("direct.yaml", &direct_answers()))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_has_the_backup(&rig);
+}
+
+#[test]
+fn the_scheduler_s_user_gets_new_directories_and_must_read_the_backup() {
+    if !testing::needs::root() {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    fs::set_permissions(&dir, fs::Permissions::from_mode(0o755)).unwrap();
+    let [log, backups, file] = ["state/db", "state/backups", "state/backups/one"]
+        .map(|name| dir.path().join(name).display().to_string());
+    let run = |mode| {
+        let ran = Command::new("sh")
+            .args([
+                "-c",
+                include_str!("../../../src/aurora/kinds/scheduler_dirs.sh"),
+                "sh",
+                mode,
+                "daemon",
+                &log,
+                &backups,
+                &file,
+            ])
+            .output()
+            .unwrap();
+        assert!(ran.status.success(), "{ran:?}");
+        String::from_utf8(ran.stdout).unwrap()
+    };
+    assert_eq!(run("look"), format!("{log}\n{backups}\n"));
+    assert_eq!(run("create").lines().count(), 3);
+    assert_eq!(["look", "create", "usable"].map(run), [""; 3]);
+    fs::write(&file, "").unwrap();
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
+    std::os::unix::fs::chown(&backups, Some(0), Some(0)).unwrap();
+    assert_eq!(run("usable"), format!("{backups}\n{file}\n"));
+}

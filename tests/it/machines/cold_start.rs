@@ -1,0 +1,148 @@
+//! Recoveries from a machine that reaches nothing but ssh, with nothing prepared.
+
+use std::{fs, process::Command};
+
+use super::{init::Init, rig::Site};
+use crate::{
+    driver::plain::answered_seeing,
+    e2e::{
+        cluster_checks::Before,
+        rig::{Rig, answers_text},
+    },
+};
+use practice::Scenario;
+
+const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
+
+/// Returns Firstlight in a network without any route. Only ssh leads out, to the hosts that `reachable` matches.
+fn from_afar(site: &Site, rig: &Rig, reachable: &str) -> Command {
+    let near = fs::read_to_string(site.ssh()).unwrap();
+    let way_out = format!(
+        "nsenter --net=/proc/{}/ns/net ssh -F {} -W %h:%p %n",
+        std::process::id(),
+        rig.file("near", &near)
+    );
+    fs::write(
+        site.ssh(),
+        format!("Host {reachable}\n  ProxyCommand {way_out}\nHost s?\n  ProxyJump probe\n{near}"),
+    )
+    .unwrap();
+    let mut command = Command::new("unshare");
+    command.args([
+        "--net",
+        "sh",
+        "-c",
+        r#"ip link set lo up && exec "$0" "$@" 2>&1"#,
+        crate::binary(),
+    ]);
+    command
+        .env("XDG_STATE_HOME", rig.state())
+        .env("XDG_CONFIG_HOME", rig.path("config"));
+    command
+}
+
+fn stopped_site() -> Option<(Site, Rig, Before)> {
+    let (site, rig) = Site::up(Init::Systemd, Scenario::WipedLog, 3)?;
+    let before = Before::of(&rig);
+    for host in HOSTS {
+        assert!(
+            Command::new("ssh")
+                .arg("-F")
+                .arg(site.ssh())
+                .args([host, "systemctl stop aurora-scheduler"])
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+    Some((site, rig, before))
+}
+
+#[test]
+#[ignore = "long"]
+fn one_host_name_and_a_jump_host_are_enough() {
+    let Some((site, rig, before)) = stopped_site() else {
+        return;
+    };
+    // These machines have no journal, so the person corrects what was found.
+    let log_files = &*HOSTS
+        .map(|host| {
+            rig.cluster()
+                .layout()
+                .home(host)
+                .log_file()
+                .display()
+                .to_string()
+        })
+        .join(" ")
+        .leak();
+    let mut command = from_afar(&site, &rig, "probe");
+    command
+        .args([
+            "start",
+            "aurora-restore-from-backup",
+            "--plain",
+            "--host",
+            "s1",
+            "--ssh-config",
+        ])
+        .arg(site.ssh());
+    let (code, said) = answered_seeing(&mut command, |said| match said.lines().last()? {
+        line if line.starts_with("hosts [") => Some("s2 s3"),
+        "version?" => Some("0.23.0"),
+        line if line.starts_with("Save these") && !said.contains("log_file [") => Some("log_file"),
+        line if line.starts_with("log_file [") => Some(log_files),
+        _ => said.contains("Try again").then_some(":quit"),
+    });
+    assert_eq!(code, Some(0), "{said}");
+    before.assert_has_the_backup(&rig);
+    before.assert_flags_restored();
+    assert!(rig.report().contains("go through ssh"));
+}
+
+#[test]
+#[ignore = "long"]
+fn empty_hosts_get_a_backup_from_this_machine() {
+    let Some((site, rig, before)) = stopped_site() else {
+        return;
+    };
+    let (home, copy) = (
+        |host| rig.cluster().layout().home(host),
+        rig.path("off-site copy"),
+    );
+    let newest = fs::read_dir(home("s1").backup_dir())
+        .unwrap()
+        .map(|file| file.unwrap().path())
+        .max()
+        .unwrap();
+    fs::copy(newest, &copy).unwrap();
+    for host in HOSTS {
+        fs::remove_dir_all(home(host).log_dir().parent().unwrap()).unwrap();
+        fs::remove_file(home(host).log_file()).unwrap();
+    }
+    let answers = rig.file("answers.yaml", &answers_text(Scenario::WipedLog));
+    let mut command = from_afar(&site, &rig, "*");
+    command
+        .args([
+            "run",
+            "aurora-restore-from-backup",
+            "--cluster",
+            &rig.inventory(),
+            "--answers",
+            &answers,
+            "--backup",
+        ])
+        .arg(copy);
+    let ran = command.output().unwrap();
+    assert!(
+        ran.status.success(),
+        "{}",
+        String::from_utf8_lossy(&ran.stdout)
+    );
+    before.assert_recovered(&rig);
+    // A tunnel shows that the port is open, and a direct attempt that it is closed for others.
+    let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
+    for said in ["created for root", "through ssh, 10.", "from probe, 10."] {
+        assert!(journal.contains(said), "{said}");
+    }
+}
