@@ -299,7 +299,7 @@
         steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
       say: each host has what the later steps need
       when: { not: takes_direct_route }
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - flags:
@@ -314,7 +314,7 @@
             serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the inventory matches the running scheduler
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - flags:
@@ -329,40 +329,40 @@
             serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the flags file matches the inventory, and has its mesos_master_address
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - port: { master_address: "{{ cluster.mesos_master_address }}" }
       say: the address of the Mesos master can be read
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - aurora_login: {}
       say: no problem with the login to Aurora is known
       when: { not: takes_direct_route }
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
       say: each host has what the direct route needs
       when: takes_direct_route
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - port: { reachable: {} }
       say: this machine has a way to the scheduler's port
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - scheduler_dirs: { usable: { listed: early } }
       say: no problem with the scheduler's access to its backups is known
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
     - scheduler_dirs: { usable: { chosen: "{{ inputs.other_backup.path }}" } }
       say: no problem with the scheduler's access to the chosen backup is known
       when: wants_other_backup
-      needs_repair: true
+      needs_repair: host
       every: 5s
       within: 30s
 

@@ -166,8 +166,7 @@
 - id: judge
   title: Diagnose the log
   why: >-
-    Firstlight compares your answers with the evidence. It changes nothing. If you are unsure, the log is
-    reinitialized, as the procedure demands.
+    Firstlight judges the log by the evidence, and changes nothing. You may leave the three questions at “unsure”.
   expect: A verdict with its reasons. It warns you if reinitializing the log would destroy the only good copy.
   by_hand: >-
     Answer the three questions. After one “yes” or “unsure”, the log has to be reinitialized, unless a replica has
@@ -313,7 +312,7 @@
             serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the inventory matches the running scheduler
-      needs_repair: true
+      needs_repair: inventory
       every: 5s
       within: 30s
     - flags:
@@ -324,7 +323,7 @@
             native_log_quorum_size: "{{ cluster.quorum }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the flags file matches the inventory
-      needs_repair: true
+      needs_repair: inventory
       every: 5s
       within: 30s
 

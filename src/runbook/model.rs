@@ -501,9 +501,19 @@ pub struct Gate {
     /// False if nobody can override it while it fails. If its result is unknown, only a person can, and no answers file.
     /// Without it, true.
     pub may_override: Option<bool>,
-    /// True if it does not pass by itself once it fails. Firstlight then recommends a repair, instead of waiting.
-    #[serde(default)]
-    pub needs_repair: bool,
+    /// For a check that does not pass by itself: what is probably wrong. If it fails, a person is asked to repair that, and
+    /// does not wait for `within`.
+    pub needs_repair: Option<Repair>,
+}
+
+/// What a person has to correct.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Repair {
+    /// Something on the host.
+    Host,
+    /// A value of the inventory.
+    Inventory,
 }
 
 impl Gate {

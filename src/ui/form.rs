@@ -235,6 +235,8 @@ impl FormPage<'_> {
             cursor = Some((2 + ratatui::text::Span::raw(&before).width(), bottom.len()));
             bottom.line(false, [(TextRole::Plain, format!("> {before}{after}"))]);
             "Enter take it   Ctrl-U clear   Esc see the other values"
+        } else if self.row > 0 && self.field().is_none() {
+            "Down see the values   Home back to the top   r search again   q leave"
         } else if self.row == 0 {
             "Enter go on   Down check the values   r search again   q leave"
         } else {

@@ -76,7 +76,8 @@ impl Probe for Possible {
         if finding == Finding::Holds {
             parts.push("the later steps are possible".to_owned());
         } else if let Some(advice) = sudo_advice(context, &self.actions).await {
-            parts.insert(0, advice);
+            // The other problems probably follow from it.
+            return Ok(Report::new(finding, advice).with_details([parts, details].concat()));
         }
         let unchecked = predictions
             .iter()

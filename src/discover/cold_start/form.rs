@@ -44,6 +44,23 @@ pub(super) fn build(
             .collect();
         fields.extend(field(&written, meaning, typed.get(name), &mut changes));
     }
+    let mut warnings = Vec::new();
+    for (old, new) in changes
+        .iter()
+        .filter(|(old, new)| old.text != UNSEEN && old.text != *new)
+    {
+        warnings.push(format!(
+            "you have changed {} from {} to {new}",
+            old.key, old.text
+        ));
+    }
+    warnings.dedup();
+    warnings.extend(
+        draft
+            .findings
+            .iter()
+            .map(|finding| text::clean::text(finding)),
+    );
     let yaml = with_values(&draft.yaml, changes);
     let mut form = Form {
         headline: format!(
@@ -51,11 +68,7 @@ pub(super) fn build(
             system.title(),
             site.summary
         ),
-        warnings: draft
-            .findings
-            .iter()
-            .map(|finding| text::clean::text(finding))
-            .collect(),
+        warnings,
         fields,
         go_on: "Save these values, and go on to the diagnosis".to_owned(),
     };

@@ -104,6 +104,17 @@ impl State {
             (ProblemKind::Outdated | ProblemKind::ServiceRuns { .. }, Some(cause)) => {
                 format!("{cause}\n{detail}")
             }
+            (ProblemKind::Gate { gate, .. }, _)
+                if model
+                    .gates
+                    .get(*gate)
+                    .is_some_and(|gate| gate.needs_repair.is_some()) =>
+            {
+                format!(
+                    "{detail}\nThe inventory is {}",
+                    self.session.opened.inventory_name
+                )
+            }
             _ => detail,
         };
         let advice = self.advice_after_failed_answers(step, model, &kind, now);

@@ -4,7 +4,7 @@ use crate::{
     AttemptId, Cause, Command, Finding, MissingValue, ProblemKind, RowStatus, Stamp, State,
     StepState, asking::plans::DataLocations, decide,
 };
-use runbook::model::{Confirm, HostName, InputId, InputKind, Step, StepId};
+use runbook::model::{Confirm, HostName, InputId, InputKind, Repair, Step, StepId};
 use text::words::{count, duration};
 
 #[derive(Debug, Clone, PartialEq)]
@@ -377,11 +377,7 @@ impl State {
                 gate,
                 finding,
                 cause,
-            } => {
-                let mut remedies = self.for_gate(model, (host, *gate), *finding, cause.as_ref());
-                remedies.push(inventory);
-                remedies
-            }
+            } => self.for_gate(model, (host, *gate), *finding, cause.as_ref(), inventory),
         }
     }
 
@@ -391,6 +387,7 @@ impl State {
         (host, gate): (&HostName, usize),
         finding: Finding,
         cause: Option<&Cause>,
+        inventory: Remedy,
     ) -> Vec<Remedy> {
         use RemedyAction as Do;
         let may_rerun = model.idempotent && model.has_changes() && finding == Finding::Fails;
@@ -424,6 +421,7 @@ impl State {
             )
         }));
         remedies.extend(may_rerun.then_some(again));
+        let repair = model.gates.get(gate).and_then(|gate| gate.needs_repair);
         let wait = remedy(Do::Wait, "Wait longer", "continues when the check passes");
         remedies.push(match cause {
             Some(Cause::LoginRefused) => remedy(
@@ -432,9 +430,9 @@ impl State {
                 self.inventory().api.how_to_correct_login(),
             ),
             Some(Cause::TimeLimit { .. }) => wait,
-            _ if model.gates.get(gate).is_some_and(|gate| gate.needs_repair) => remedy(
+            _ if repair.is_some() => remedy(
                 Do::Wait,
-                "Repair it",
+                "Repair the host",
                 "in another terminal; Firstlight notices that",
             ),
             _ => wait,
@@ -445,6 +443,14 @@ impl State {
             risk,
         ));
         remedies.extend(matches!(cause, Some(Cause::TimeLimit { .. })).then(|| self.exclude(host)));
+        remedies.insert(
+            if repair == Some(Repair::Inventory) {
+                0
+            } else {
+                remedies.len()
+            },
+            inventory,
+        );
         remedies
     }
 

@@ -22,7 +22,10 @@ pub struct GateView {
 pub fn gate_view(gate: &Gate, gate_state: &GateState, since: Stamp, now: Stamp) -> GateView {
     let (has_passed, reason) = evaluate_gate(gate, gate_state, now);
     // However short the limit is, the first check gets the time that it may take.
-    let limit_ms = match gate_state.observation {
+    let limit_ms = match &gate_state.observation {
+        Some(seen) if gate.needs_repair.is_some() && seen.finding == Finding::Fails => {
+            gate.within_ms.min(gate.every_ms)
+        }
         Some(_) => gate.within_ms,
         None => gate.within_ms.max(CHECK_TIMEOUT_MS),
     };

@@ -33,7 +33,7 @@ fn a_later_problem_comes_with_the_diagnosis_and_blocks_the_stop() {
         .args(["start", "--plain", "--cluster", &rig.inventory()])
         .env("XDG_STATE_HOME", rig.state());
     let (_, said) = answered_seeing(&mut command, |said| {
-        said.contains("Repair it").then_some(":quit")
+        said.contains("Repair the host").then_some(":quit")
     });
     let (_, diagnosis) = said.split_once("The replicated log is lost").expect(&said);
     assert!(

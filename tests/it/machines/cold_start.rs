@@ -92,11 +92,12 @@ fn one_host_name_and_a_jump_host_are_enough() {
         "version?" => Some("0.23.0"),
         line if line.starts_with("Save these") && !said.contains("log_file [") => Some("log_file"),
         line if line.starts_with("log_file [") => Some(log_files),
-        _ => said.contains("Try again").then_some(":quit"),
+        _ => said.contains("Correct the inventory").then_some(":quit"),
     });
     assert_eq!(code, Some(0), "{said}");
     before.assert_has_the_backup(&rig);
     before.assert_flags_restored();
+    assert!(said.contains("you have changed log_file from"));
     assert!(rig.report().contains("go through ssh"));
 }
 

@@ -494,3 +494,34 @@ fn tls_members_in_static_pods_are_restored_and_replaced() {
     );
     members.rig.run(&["doctor", &inventory]).expect(0);
 }
+
+#[test]
+#[ignore = "long"]
+fn one_host_name_leads_to_the_diagnosis() {
+    let Some(members) = Members::up(Deployment::Service) else {
+        return;
+    };
+    members.wipe(&["s2", "s3"], "systemctl stop etcd", "true");
+    let mut command = Command::new(crate::binary());
+    command
+        .args(["start", "--plain", "--host", "root@s1", "--ssh-config"])
+        .arg(members.site.ssh());
+    command
+        .env("XDG_STATE_HOME", members.rig.state())
+        .env("XDG_CONFIG_HOME", members.rig.path("config"));
+    let (_, said) =
+        crate::driver::plain::answered_seeing(&mut command, |said| match said.lines().last()? {
+            line if line.starts_with("hosts [") => Some("s2 s3"),
+            "snapshots?" => Some("/var/backups"),
+            line => (line.ends_with('?')
+                || said.contains("(recommended)")
+                || line.ends_with("Choose a number"))
+            .then_some(":quit"),
+        });
+    assert!(
+        said.contains("etcd: 3 members")
+            && said.to_lowercase().contains("quorum")
+            && said.contains("1 of 3"),
+        "{said}"
+    );
+}

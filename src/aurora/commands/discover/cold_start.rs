@@ -117,7 +117,17 @@ fn cluster_names(site: &mut SiteSearch) -> Result<Option<BTreeSet<String>>> {
         None,
     );
     search.connections.clone_from(&site.connections);
-    search.search_only(&driver::runtime()?, known.named)?;
+    let runtime = driver::runtime()?;
+    for place in known.named {
+        // Each dead host costs many seconds.
+        if search
+            .candidates
+            .iter()
+            .all(|candidate| candidate.scheduler.cluster_name.is_none())
+        {
+            search.search_only(&runtime, vec![place])?;
+        }
+    }
     site.connections = search.connections;
     let (mut names, mut is_installed) = (BTreeSet::new(), false);
     for found in search

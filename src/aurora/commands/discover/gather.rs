@@ -161,9 +161,25 @@ async fn choose_address(
         // The name may exist only in the engineer's ssh configuration.
         && let PortState::Unknown(_) = machine.probe_port(&format!("{login_host}:{port}"), HTTP_TIMEOUT).await
         && let Ok(identity) = machine.identity().await
-        && is_safe_host_name(&identity.host_name)
     {
-        candidate.place.host = identity.host_name;
+        let addresses = crate::discover::connect::command_stdout(&*machine, &["hostname", "-I"])
+            .await
+            .unwrap_or_default();
+        for name in [identity.host_name.as_str()]
+            .into_iter()
+            .chain(addresses.split_whitespace().take(1))
+        {
+            if is_safe_host_name(name)
+                && !matches!(
+                    machine
+                        .probe_port(&format!("{name}:{port}"), HTTP_TIMEOUT)
+                        .await,
+                    PortState::Unknown(_)
+                )
+            {
+                return name.clone_into(&mut candidate.place.host);
+            }
+        }
     }
 }
 
