@@ -314,6 +314,12 @@ pub(crate) fn ids_in_backups(context: &Context<'_>, register: &str) -> Vec<Strin
         .collect()
 }
 
+/// A standby can still register while the schedulers are being stopped.
+fn stopped_after(registered: i64, stops: &[(i64, i64)]) -> Option<i64> {
+    let later = stops.iter().filter(|(_, until)| *until >= registered);
+    later.map(|(from, _)| registered.max(*from)).min()
+}
+
 impl Frameworks {
     /// When the leader that registered last has ended, by its log, or else by this session's stop.
     fn lost_ms(
@@ -344,10 +350,7 @@ impl Frameworks {
                         )
                     )
             });
-        let stop = own_stops(context)
-            .into_iter()
-            .map(|(from, _)| from)
-            .min()
+        let stop = stopped_after(registered, &own_stops(context))
             .filter(|_| earlier.listed.get(&framework.id) == Some(&true));
         terms
             .filter_map(|term| term.ended_ms)
@@ -430,4 +433,16 @@ pub(crate) fn describe_left_orphaned(tasks: u64) -> String {
 /// The same for the costs of a plan.
 pub(crate) fn describe_orphans(tasks: u64) -> String {
     text_if(tasks > 0, format!("; leaves {tasks} ORPHANED"))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_registration_during_the_stop_ends_with_it() {
+        let stops = [(10, 12), (11, 20)];
+        assert_eq!(
+            [5, 15, 25].map(|at| super::stopped_after(at, &stops)),
+            [Some(10), Some(15), None]
+        );
+    }
 }

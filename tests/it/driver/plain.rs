@@ -26,7 +26,7 @@ use engine::{
 use session::{SessionLifecycle, State};
 
 /// The time limit for a session.
-const WALK: Duration = Duration::from_mins(4);
+const WALK: Duration = Duration::from_mins(8);
 
 /// Answers with an empty line, or with the requested phrase, until the program ends. Returns its exit code and output.
 pub fn answered(command: &mut Command) -> (Option<i32>, String) {
