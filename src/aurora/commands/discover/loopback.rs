@@ -21,6 +21,16 @@ pub(super) fn addresses_in(value: &str) -> Vec<HostPort> {
     addresses
 }
 
+/// An address from `--zookeeper` means this machine, where the engineer may have opened a tunnel.
+pub(super) fn addresses_in_except(value: &str, option: Option<&str>) -> Vec<HostPort> {
+    let (mut addresses, local) = (
+        addresses_in(value),
+        addresses_in(option.unwrap_or_default()),
+    );
+    addresses.retain(|address| !local.contains(address));
+    addresses
+}
+
 /// Adds addresses, unless an earlier inventory has them with their old meaning: this machine.
 pub(super) fn add(survey: &mut ClusterSurvey, connections: &[Hosts], addresses: Vec<HostPort>) {
     let earlier = runbook::inventory::inventory_yaml(&survey.earlier);
@@ -34,5 +44,17 @@ pub(super) fn add(survey: &mut ClusterSurvey, connections: &[Hosts], addresses: 
     }
     for hosts in connections {
         hosts.set_loopback(&survey.ssh.loopback);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_address_from_the_command_line_keeps_meaning_this_machine() {
+        for flag in ["127.0.0.1:2181,zk2:2181", "zk://127.0.0.1:2181/mesos"] {
+            let counts = [None, Some("127.0.0.1:2182"), Some("127.0.0.1:2181/root")]
+                .map(|option| super::addresses_in_except(flag, option).len());
+            assert_eq!(counts, [1, 1, 0], "{flag}");
+        }
     }
 }

@@ -167,7 +167,9 @@ impl SchedulerSearch {
         });
         let addresses = values
             .flatten()
-            .flat_map(|value| super::loopback::addresses_in(&value))
+            .flat_map(|value| {
+                super::loopback::addresses_in_except(&value, self.args.zookeeper.as_deref())
+            })
             .collect();
         super::loopback::add(&mut self.survey, &self.connections, addresses);
     }
