@@ -1,6 +1,6 @@
 //! Reaches hosts that have no inventory yet.
 
-use std::{collections::BTreeMap, net::IpAddr, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use super::DiscoverArgs;
 use driver::locate;
@@ -33,12 +33,7 @@ pub async fn command_stdout(host: &dyn Host, argv: &[&str]) -> Result<String, St
 
 /// Returns how to log in to a host.
 pub fn reach(args: &DiscoverArgs, host: &str) -> Reach {
-    if host
-        .parse::<IpAddr>()
-        .is_ok_and(|address| address.is_loopback())
-        || host.eq_ignore_ascii_case("localhost")
-        || host.eq_ignore_ascii_case(&locate::machine())
-    {
+    if host::is_loopback(host) || host.eq_ignore_ascii_case(&locate::machine()) {
         return Reach::Local;
     }
     let to = args
