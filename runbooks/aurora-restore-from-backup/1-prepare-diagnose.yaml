@@ -166,7 +166,7 @@
 - id: judge
   title: Diagnose the log
   why: >-
-    Firstlight judges the log by the evidence, and changes nothing. You may leave the three questions at “unsure”.
+    Firstlight judges the log by the evidence, and changes nothing.
   expect: A verdict with its reasons. It warns you if reinitializing the log would destroy the only good copy.
   by_hand: >-
     Answer the three questions. After one “yes” or “unsure”, the log has to be reinitialized, unless a replica has
