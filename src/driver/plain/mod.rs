@@ -43,7 +43,7 @@ const DECLINED_HINT: &str = "Nothing was done. To decide otherwise: :back return
 pub type TypedLines = UnboundedReceiver<(String, Instant)>;
 
 /// Reads the standard input on its own thread.
-pub fn spawn_line_reader() -> std::io::Result<TypedLines> {
+fn spawn_line_reader() -> std::io::Result<TypedLines> {
     let (sender, lines) = unbounded_channel();
     std::thread::Builder::new()
         .name("lines".to_owned())
@@ -73,7 +73,7 @@ pub struct Terminal {
 /// Runs until the session is over, the engineer leaves, or the input ends. Secrets never become part of the session.
 pub async fn run(
     handle: EngineHandle,
-    mut lines: TypedLines,
+    lines: &mut TypedLines,
     secrets: Secrets,
     terminal: Terminal,
 ) -> Exit {

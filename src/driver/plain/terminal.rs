@@ -7,7 +7,7 @@ use std::{
 
 use anyhow::Context as _;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
-use tokio::task::JoinHandle;
+use tokio::{sync::Mutex, task::JoinHandle};
 
 use crate::{
     exit::Exit,
@@ -18,6 +18,9 @@ use crate::{
 
 /// Whether `--plain` was given.
 static REQUESTED: AtomicBool = AtomicBool::new(false);
+
+/// One reader serves all sessions of this process: a second one would lose a line to the first.
+static LINES: Mutex<Option<plain::TypedLines>> = Mutex::const_new(None);
 
 pub fn set_requested(plain: bool) {
     REQUESTED.store(plain, Ordering::Relaxed);
@@ -63,7 +66,11 @@ pub async fn run(running: &RunningSession) -> anyhow::Result<Exit> {
     if let Some(warning) = &running.warning {
         print_line(&format!("! {warning}"));
     }
-    let lines = plain::spawn_line_reader().context("reading the terminal")?;
+    let mut reader = LINES.lock().await;
+    let lines = match &mut *reader {
+        Some(lines) => lines,
+        none => none.insert(plain::spawn_line_reader().context("reading the terminal")?),
+    };
     let watching = (running.hooks.watch_cluster)(running);
     let terminal = plain::Terminal {
         print: print_line,

@@ -122,7 +122,7 @@ async fn an_immediate_answer_is_accepted() {
         on_activity: None,
     };
     let snapshots = handle.snapshots.clone();
-    plain::run(handle, lines, Secrets::default(), terminal).await;
+    plain::run(handle, &mut { lines }, Secrets::default(), terminal).await;
     assert_eq!(
         snapshots.borrow().state.lifecycle,
         SessionLifecycle::Running
@@ -221,4 +221,28 @@ fn plain_mode_resumes_a_session_that_the_wizard_started() {
     // On a capable terminal, the same command opens the wizard again.
     let mut terminal = Terminal::run(program(&["resume", "last"], &home.state()), (24, 80));
     terminal.wait("is over");
+}
+
+#[test]
+fn the_session_that_follows_gets_every_line() {
+    let rig = crate::e2e::rig::Rig::bare();
+    let runbook = |id: &str, ends: &str| {
+        format!(
+            "format: 1\nid: {id}\ntitle: T\nphases: [{{ title: P, steps: [{{ title: Step {id}, danger: reads, confirm: key{ends} }}] }}]"
+        )
+    };
+    let second = rig.file("two.yaml", &runbook("two", ""));
+    let first = rig.file(
+        "one.yaml",
+        &runbook(
+            "one",
+            &format!(", ends: {{ when: {{ mode: recovery }}, outcome: over, then: {second} }}"),
+        ),
+    );
+    let mut command = Command::new(crate::binary());
+    command
+        .args(["start", "--plain", &first])
+        .env("XDG_STATE_HOME", rig.state());
+    let (code, said) = answered_seeing(&mut command, |_| None);
+    assert!(code == Some(0) && said.contains("Step two"), "{said}");
 }
