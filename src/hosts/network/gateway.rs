@@ -227,10 +227,13 @@ pub(super) async fn tunnel_again(
     let gateway = gateways
         .iter()
         .find(|gateway| lock(&gateway.in_use).remove(&text))?;
-    let stream = timeout(NEXT_GATEWAY_DELAY, gateway.master.forward(address))
-        .await
-        .ok()?
-        .ok()?;
+    let stream = timeout(
+        NEXT_GATEWAY_DELAY,
+        gateway.master.forward(&gateway.own_view(address)),
+    )
+    .await
+    .ok()?
+    .ok()?;
     lock(&gateway.in_use).insert(text);
     Some(stream)
 }

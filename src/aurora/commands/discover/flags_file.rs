@@ -81,7 +81,15 @@ impl FlagsFileSearch<'_> {
                 Err(why) => rejected.push((file.path.clone(), why)),
             }
         }
-        let Some((_, path, form, flags)) = accepted.into_iter().min_by_key(|(rank, ..)| *rank)
+        // A start script can add the address to listen on to the settings that it reads.
+        let of_scripts = accepted
+            .iter()
+            .filter(|((_, is_unused, ..), ..)| !is_unused);
+        let ip = of_scripts
+            .flat_map(|(.., flags)| &flags.flags)
+            .find(|flag| flag.name == "ip")
+            .cloned();
+        let Some((_, path, form, mut flags)) = accepted.into_iter().min_by_key(|(rank, ..)| *rank)
         else {
             return Err(rejected
                 .iter()
@@ -93,6 +101,7 @@ impl FlagsFileSearch<'_> {
                 })
                 .collect());
         };
+        flags.flags.extend(ip.filter(|_| !flags.has("ip")));
         let facts = &mut scheduler.facts;
         facts.observe(
             "flags_file",

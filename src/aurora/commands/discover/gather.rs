@@ -152,8 +152,15 @@ async fn choose_address(
         return;
     }
     if at.is_on_loopback || is_called_localhost {
-        at.host
+        let other = at
+            .host
             .take_if(|name| !(is_called_localhost && is_alone || host::is_same(name, login_host)));
+        if let Some(name) = other.filter(|_| !is_called_localhost) {
+            candidate
+                .scheduler
+                .facts
+                .observe("advertised", name.as_str(), "-hostname");
+        }
         let host = at.host.clone().unwrap_or(login_host.clone());
         super::loopback::add(survey, connections, vec![HostPort { host, port }]);
     } else if at.host.is_none()

@@ -36,7 +36,10 @@ pub(super) fn add(survey: &mut ClusterSurvey, connections: &[Hosts], addresses: 
     let earlier = runbook::inventory::inventory_yaml(&survey.earlier);
     for address in addresses.iter().map(ToString::to_string) {
         if survey.is_remote
-            && !earlier.contains(&address)
+            && !earlier
+                .split(&address)
+                .skip(1)
+                .any(|rest| !rest.starts_with(|next: char| next.is_ascii_digit()))
             && !survey.ssh.loopback.contains(&address)
         {
             survey.ssh.loopback.push(address);

@@ -44,7 +44,7 @@ pub const CLUSTER_VARIABLES: [Variable; 10] = [
 ];
 
 /// The variables of each host.
-pub const HOST_VARIABLES: [Variable; 10] = [
+pub const HOST_VARIABLES: [Variable; 11] = [
     (
         "http_at",
         "host:port of the scheduler, as it is advertised in ZooKeeper",
@@ -72,10 +72,14 @@ pub const HOST_VARIABLES: [Variable; 10] = [
         "mesos_log",
         "the path of mesos-log; none if it is not installed",
     ),
+    (
+        "advertised",
+        "its name in ZooKeeper, if the addresses above have another",
+    ),
     ("timezone", "the time zone of its logs"),
 ];
 
 /// Returns whether the runbooks need this variable.
 pub fn is_needed(name: &str) -> bool {
-    !matches!(name, "speed" | "flags_form" | "timezone")
+    !matches!(name, "speed" | "flags_form" | "advertised" | "timezone")
 }

@@ -131,7 +131,11 @@ async fn open_ports(core: &Rc<Core>) -> Result<[AbortOnDrop; 2]> {
     let port = core.flags.int("http_port");
     // On a separate machine no other scheduler needs the port, and a firewall controls it.
     let shared = core.plan.machines.is_none();
-    let address = if shared { &core.own.address } else { "0.0.0.0" };
+    let address = match core.flags.text("ip") {
+        _ if shared => &core.own.address,
+        ip @ "127.0.0.1" => ip,
+        _ => "0.0.0.0",
+    };
     let inside = listen(core, address, port).await?;
     log_info(
         "HttpServerLauncher STARTING",
