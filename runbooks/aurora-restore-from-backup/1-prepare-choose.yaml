@@ -197,6 +197,22 @@
     when: { text: "{{ inputs.course }}", is: [simulate] }
     outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
 
+- id: backup-accepted
+  title: Check that the master accepts a backup
+  why: >-
+    The Mesos master refuses a scheduler whose framework it has removed. A restore would then leave the cluster down.
+    No scheduler has been stopped yet.
+  expect: >-
+    The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
+    step if you will bring a backup from somewhere else.
+  by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
+  when: { text: "{{ outputs.accepted.problem }}", known: true }
+  danger: reads
+  may_skip: true
+  timeout: 120s
+  do:
+    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+
 - id: other-backup
   title: Choose another backup
   why: The cluster goes back to this backup as it is, without the log's later changes.

@@ -262,7 +262,7 @@
             backup_dir: "{{ host.backup_dir }}"
       may_fail: true
       register: file_fits
-    - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
+    - flags: { file: { version: "{{ cluster.version }}", has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
       may_fail: true
       register: master_fits
     - { port: { reachable: {} }, may_fail: true, register: port }
@@ -275,16 +275,19 @@
   expect: Both routes pass their checks.
   by_hand: Take the official route, unless the flags cannot be edited or the API refuses you.
   danger: reads
-  timeout: 30s
+  timeout: 120s
   do:
     - { config_management: {}, register: tools }
+    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+      may_fail: true
+      register: accepted
     - restore_routes:
         official: official_steps
         direct: direct_steps
         login: login
         dirs: dirs
         inventory: [running_fits, file_fits]
-        shared: [master_fits, port, access]
+        shared: [accepted, master_fits, port, access]
         management: tools
         backups: early
         service: scheduler
@@ -337,21 +340,6 @@
   do:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
       register: newest
-
-- id: backup-accepted
-  title: Check that the master accepts a backup
-  why: >-
-    The Mesos master refuses a scheduler whose framework it has removed. A restore would then leave the cluster down.
-    No scheduler has been stopped yet.
-  expect: >-
-    The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
-    step if you will bring a backup from somewhere else.
-  by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
-  danger: reads
-  may_skip: true
-  timeout: 120s
-  do:
-    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
 
 - id: memory
   title: Check this machine's memory

@@ -263,6 +263,18 @@ async fn check_reachable(context: &Context<'_>, url: &Text, at: &Text) -> CheckR
                 Report::unknown(format!("the host cannot try its own address {at}: {why}"))
             }
             (_, Ok(Way::Direct)) => Report::passes(format!("{address} needs no tunnel")),
+            (_, Ok(Way::Unproven(why))) => Report::passes(format!(
+                "{address} refuses; whether a firewall does that is unknown"
+            ))
+            .with_outputs(
+                session::shared_outputs::Tolerated {
+                    problem: Some(format!(
+                        "if a firewall rejects this machine at {address}, no way leads there: {why}"
+                    )),
+                    no_result: Some(true),
+                }
+                .into(),
+            ),
             (_, Ok(Way::Ssh)) => Report::passes(format!("calls to {address} go through ssh")),
             (_, Err(why)) => Report::fails(format!(
                 "this machine cannot reach {address}: {why}. Correct that or the inventory, and run `firstlight resume`. Or abort, \

@@ -35,19 +35,23 @@ fn own_uid() -> u32 {
 
 /// Returns a Unix socket for one connection to this address; none if the library can connect directly.
 pub async fn socket_for(address: &HostPort) -> io::Result<Option<String>> {
-    let Some(mut tunnel) = tunnel_if_needed(address).await? else {
-        return Ok(None);
-    };
+    tunnel_if_needed(address)
+        .await?
+        .map(|tunnel| listen_once(tunnel, own_uid()))
+        .transpose()
+}
+
+fn listen_once(mut tunnel: UnixStream, uid: u32) -> io::Result<String> {
     let name = format!("\0firstlight-{:032x}", fastrand::u128(..));
     let listener = UnixListener::bind(&name)?;
     tokio::spawn(async move {
         while let Ok(Ok((mut client, _))) = timeout(IDLE_MAX, listener.accept()).await {
-            if client.peer_cred().is_ok_and(|peer| peer.uid() == own_uid()) {
+            if client.peer_cred().is_ok_and(|peer| peer.uid() == uid) {
                 return drop(copy_bidirectional(&mut client, &mut tunnel).await);
             }
         }
     });
-    Ok(Some(name))
+    Ok(name)
 }
 
 /// Returns the address itself, or one on this machine that leads there, for one connection at a time.
@@ -114,6 +118,21 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
+
+    #[tokio::test]
+    async fn only_the_owner_gets_through_a_unix_socket() {
+        for (owner, expected) in [(own_uid(), "hello"), (own_uid() + 1, "")] {
+            let (tunnel, mut server) = UnixStream::pair().unwrap();
+            server.write_all(b"hello").await.unwrap();
+            drop(server);
+            let mut client = UnixStream::connect(listen_once(tunnel, owner).unwrap())
+                .await
+                .unwrap();
+            let mut answer = String::new();
+            client.read_to_string(&mut answer).await.unwrap();
+            assert_eq!(answer, expected);
+        }
+    }
 
     #[tokio::test]
     async fn only_the_owner_gets_through() {

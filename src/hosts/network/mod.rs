@@ -135,6 +135,8 @@ pub async fn probe(address: &str, limit: Duration) -> PortState {
 pub enum Way {
     Direct,
     Ssh,
+    /// The port refuses, as a firewall can, too. No tunnel could replace the direct way, for this reason.
+    Unproven(String),
 }
 
 /// Finds the way to a port, also if nothing listens there now.
@@ -150,7 +152,15 @@ pub async fn find_way(address: &HostPort, limit: Duration) -> Result<Way, String
         (Some(Ok(_)), _) => return Ok(Way::Direct),
         (_, PortState::Open) => return Ok(Way::Ssh),
         (_, PortState::Unknown(why)) => return Err(why),
-        (Some(Err(error)), _) if is_refusal(&error) => return Ok(Way::Direct),
+        (Some(Err(error)), _) if is_refusal(&error) => {
+            let Some(gateway) = gateways.first() else {
+                return Ok(Way::Direct);
+            };
+            return Ok(gateway
+                .check_forwarding()
+                .await
+                .map_or_else(Way::Unproven, |()| Way::Direct));
+        }
         // Silence on every way can be a program that hangs, and whose queue of connections is full.
         (_, PortState::Refused | PortState::NoResponse(_)) => {}
     }

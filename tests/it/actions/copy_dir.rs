@@ -190,3 +190,17 @@ async fn links_holes_attributes_and_read_only_directories_are_kept() {
         Path::new("other")
     );
 }
+
+#[tokio::test]
+async fn a_copied_file_gets_its_owner() {
+    if !testing::needs::root() {
+        return;
+    }
+    let bench = Bench::new();
+    fs::write(bench.path("from"), "content").unwrap();
+    let copy = serde_json::json!({ "files": { "copy": { "from": bench.path("from"), "to": bench.path("to"), "owner": "daemon" } } });
+    bench
+        .done(serde_json::from_value::<Kind>(copy).unwrap())
+        .await;
+    assert_ne!(fs::metadata(bench.path("to")).unwrap().uid(), 0);
+}

@@ -206,3 +206,22 @@ async fn the_time_of_the_first_reconciliation_comes_from_the_flags_file() {
         assert!(when.contains(words), "{flags}: {when}");
     }
 }
+
+#[tokio::test]
+async fn a_gc_executor_kills_at_an_unknown_time() {
+    let scheduler = scheduler_state(None);
+    scheduler.lock().unwrap().vars =
+        "jvm_prop_sun.java.command Main -gc_executor_path=/x\n".to_owned();
+    let report = Site::new()
+        .check(
+            "sweep",
+            json!({ "url": server(&scheduler) }),
+            &EarlierOutputs::new(),
+        )
+        .await;
+    assert_eq!(
+        (report.finding, &report.outputs["at_ms"]),
+        (Finding::Holds, &json!("unknown"))
+    );
+    assert!(report.seen.contains("by default an hour"), "{report:?}");
+}

@@ -400,3 +400,36 @@ fn the_page_keeps_typed_answers_and_another_inventory() {
             .contains("version: 0.16.0")
     );
 }
+
+#[test]
+#[ignore = "long"]
+fn a_stopped_container_is_named_before_any_question() {
+    if !needs::mounts() {
+        return;
+    }
+    let docker = (
+        "/opt/bin/docker",
+        r#"#!/bin/sh
+[ $1 != ps ] || exec echo 4f2a
+echo '[{ "Name": "/planner", "Config": { "Image": "site/aurora-scheduler" } }]'
+"#,
+    );
+    let rig = Rig::bare();
+    let ran = on_machine(
+        &rig,
+        &[docker],
+        [NOBODY; 2],
+        "start --plain --host localhost 2>&1",
+    )
+    .output()
+    .unwrap();
+    let said = String::from_utf8(ran.stdout)
+        .unwrap()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    assert!(
+        said.contains("stopped container planner. Do NOT remove it") && said.contains("NO VOLUME"),
+        "{said}"
+    );
+}

@@ -1,6 +1,6 @@
 //! Sites with a problem that blocks a later step, with an old release, or with containers.
 
-use std::{fs, os::unix::fs::PermissionsExt as _, process::Command};
+use std::{fs, io::Write as _, os::unix::fs::PermissionsExt as _, process::Command};
 
 use serde_json::{Value, json};
 
@@ -176,4 +176,94 @@ fn the_scheduler_s_user_gets_new_directories_and_must_read_the_backup() {
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
     std::os::unix::fs::chown(&backups, Some(0), Some(0)).unwrap();
     assert_eq!(run("usable"), format!("{backups}\n{file}\n"));
+}
+
+#[test]
+#[ignore = "long"]
+fn a_removed_framework_comes_with_the_diagnosis_and_blocks_the_stop() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let master = format!("127.0.0.1:{}", rig.cluster().plan().master_port);
+    let state: Value =
+        serde_json::from_slice(&super::rig::get(&master, "/state").unwrap().1).unwrap();
+    let body = format!(
+        "frameworkId={}",
+        state["frameworks"][0]["id"].as_str().unwrap()
+    );
+    let mut stream = std::net::TcpStream::connect(master).unwrap();
+    write!(stream, "POST /teardown HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
+    assert!(std::io::read_to_string(stream).unwrap().contains(" 200 "));
+    let mut command = Command::new(crate::binary());
+    command
+        .args(["start", "--plain", "--cluster", &rig.inventory()])
+        .env("XDG_STATE_HOME", rig.state());
+    let (_, said) = answered_seeing(&mut command, |said| {
+        // After one more try, the question comes again.
+        (said.matches("  Abort").count() > 1).then_some(":quit")
+    });
+    let (_, rest) = said
+        .split_once("To repair before the stop: no backup can be restored")
+        .expect(&said);
+    assert!(
+        rest.contains("master accepts a backup") && !said.contains("Type: stop"),
+        "{said}"
+    );
+}
+
+#[test]
+#[ignore = "long"]
+fn a_sudo_that_wants_a_password_is_named() {
+    if !testing::needs::root() {
+        return;
+    }
+    let login = "ForceCommand setpriv --reuid daemon --regid daemon --clear-groups sh -c \"$SSH_ORIGINAL_COMMAND\"";
+    let Some(ssh) = crate::hosts::ssh::rig::Rig::start(1, login) else {
+        return;
+    };
+    fs::set_permissions(&ssh.dir, fs::Permissions::from_mode(0o755)).unwrap();
+    script(
+        &ssh.hosts[0].bin.join("sudo"),
+        "#!/bin/sh\necho sudo: a password is required >&2; exit 1\n",
+    );
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    edit_inventory(&rig, |inventory| {
+        inventory["ssh"] = json!({ "config": ssh.config });
+        inventory["groups"]["schedulers"]["hosts"][0]["reach"] = json!({ "ssh": { "to": "a" } });
+    });
+    let ran = rig.run(&[
+        "run",
+        "aurora-restore-from-backup",
+        "--cluster",
+        &rig.inventory(),
+        "--dry-run",
+        "--answers",
+        &super::rig::answers(Scenario::WipedLog),
+    ]);
+    assert!(
+        ran.out.contains("sudo wants a password from daemon"),
+        "{}",
+        ran.tail()
+    );
+}
+
+#[test]
+#[ignore = "long"]
+fn a_flag_that_is_given_twice_blocks_both_routes() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let file = rig.cluster().layout().home("s1").flags_file();
+    fs::write(
+        &file,
+        fs::read_to_string(&file).unwrap() + "EXTRA_SCHEDULER_ARGS=-ip=127.0.0.1\n",
+    )
+    .unwrap();
+    let mut command = Command::new(crate::binary());
+    command
+        .args(["start", "--plain", "--cluster", &rig.inventory()])
+        .env("XDG_STATE_HOME", rig.state());
+    let (_, said) = answered_seeing(&mut command, |said| {
+        (said.contains("Repair the host") || said.contains("Type: stop")).then_some(":quit")
+    });
+    assert!(
+        said.contains("To repair before the stop") && !said.contains("Type: stop"),
+        "{said}"
+    );
 }

@@ -9,11 +9,11 @@ fields! {
     /// Compares the routes by the results of checks with `may_fail`. It always passes.
     ///
     /// Outputs, each only if it applies:
-    /// - `only_direct`: why the official route fails, if the direct one passes its checks
-    /// - `recommended`: the same, unless configuration management is active and no start block holds
-    /// - `direct_fails`: why the direct route fails. `too_large` is there if the newest backup is the reason
+    /// - `recommended`: why the official route fails, if the direct one passes its checks. It is missing if
+    ///   configuration management is active and no start block holds
+    /// - `too_large`: the newest backup is too large for the direct route
     /// - `no_login`: why Firstlight cannot make an administrator's calls
-/// - `obstacle`: a problem that blocks both routes, in a sentence
+    /// - `obstacle`: a problem that blocks both routes, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     ///
@@ -51,9 +51,7 @@ outputs! {
         obstacle: Option<String>,
         inventory_differs: Option<bool>,
         new_hosts: Option<String>,
-        only_direct: Option<String>,
         recommended: Option<String>,
-        direct_fails: Option<String>,
         too_large: Option<bool>,
         no_login: Option<String>,
         official: String,
@@ -71,6 +69,8 @@ pub struct RouteFacts {
     pub no_login: Option<String>,
     pub inventory_differs: bool,
     pub both_fail: Option<String>,
+    /// True if `both_fail` is only a check without a result.
+    pub is_doubt: bool,
     pub new_hosts: Vec<NewDirs>,
     pub backup_bytes: u64,
     /// Also true if that is unknown.
@@ -129,21 +129,37 @@ impl Probe for RestoreRoutes {
                     !(context.is_excluded(host)
                         || needs_dirs && new_hosts.iter().any(|new| new.host == **host))
                 })
-                .find_map(|(host, found)| Some(format!("on {host}, {}", found.problem?)))
+                .find_map(|(host, found)| {
+                    Some(
+                        text_if(
+                            host.as_str() != runbook::model::LOCAL,
+                            &format!("on {host}, "),
+                        ) + &found.problem?,
+                    )
+                })
         };
         let newest = listed_backups(context, &self.backups)
             .into_iter()
             .min_by_key(|entry| entry.rank);
+        let has_failed = |register: &String| {
+            context
+                .results::<Tolerated>(register)
+                .any(|(_, found)| found.problem.is_some() && found.no_result.is_none())
+        };
+        let known = self
+            .shared
+            .iter()
+            .filter(|register| has_failed(register))
+            .find_map(problem);
         let facts = RouteFacts {
             official_fails: problem(&self.official),
             direct_fails: problem(&self.direct),
             no_login: problem(&self.login),
-            inventory_differs: self
-                .inventory
-                .iter()
-                .flat_map(|register| context.results::<Tolerated>(register))
-                .any(|(_, found)| found.problem.is_some() && found.no_result.is_none()),
-            both_fail: self.shared.iter().find_map(problem),
+            inventory_differs: self.inventory.iter().any(has_failed),
+            both_fail: known
+                .clone()
+                .or_else(|| self.shared.iter().find_map(problem)),
+            is_doubt: known.is_none(),
             new_hosts: new_hosts.clone(),
             backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
             is_managed: context
@@ -174,9 +190,13 @@ impl RouteFacts {
             (_, Some(_)) => "the official one fails its checks",
             _ => "one start, no changed flags",
         };
-        let obstacle = self
+        let known = self
             .both_fail
+            .clone()
+            .filter(|_| !self.is_doubt)
             .or(official_fails.clone().filter(|_| direct_fails.is_some()));
+        let verb = if known.is_some() { "repair" } else { "check" };
+        let obstacle = known.or(self.both_fail);
         let new_hosts = self
             .new_hosts
             .first()
@@ -199,7 +219,7 @@ impl RouteFacts {
             new_hosts,
             obstacle: obstacle.map(|why| {
                 format!(
-                    "To repair before the stop: {}",
+                    "To {verb} before the stop: {}",
                     text::truncate(&why, OBSTACLE_WIDTH, '…')
                 )
             }),
@@ -214,11 +234,8 @@ impl RouteFacts {
                     super::risks::is_untried(self.release.as_deref()),
                     "; never run with this release",
                 ),
-            recommended: only_direct.clone().filter(|_| !is_exposed),
-
+            recommended: only_direct.filter(|_| !is_exposed),
             no_login: self.no_login,
-            only_direct,
-            direct_fails,
             too_large,
         };
         Report::passes(seen).with_outputs(outputs.into())
@@ -228,6 +245,27 @@ impl RouteFacts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_doubt_hides_no_failure() {
+        let obstacles = [None, Some("full".to_owned())].map(|fails| {
+            let facts = RouteFacts {
+                both_fail: Some("a firewall".to_owned()),
+                is_doubt: true,
+                official_fails: fails.clone(),
+                direct_fails: fails,
+                ..RouteFacts::default()
+            };
+            Outputs::read(&facts.report().outputs).obstacle.unwrap()
+        });
+        assert_eq!(
+            obstacles,
+            [
+                "To check before the stop: a firewall",
+                "To repair before the stop: full"
+            ]
+        );
+    }
 
     #[test]
     fn the_direct_route_is_recommended_only_as_a_safe_way_out() {

@@ -21,6 +21,7 @@ use self::{
 };
 use crate::inventory_values::RELEASE;
 use actions::prelude::*;
+use aurora::flag_rules::{self, BadFlag};
 use aurora::flags::Flags as Given;
 use hosts::Precondition;
 
@@ -527,6 +528,14 @@ async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
             }
             .into(),
         );
+    }
+    if requested.version.is_some()
+        && report.finding == Finding::Holds
+        && let Some(twice) = flag_rules::check(&resolved.version, &given)
+            .into_iter()
+            .find(|bad| matches!(bad, BadFlag::Duplicate(_)))
+    {
+        return Ok(Report::fails(format!("{path}: {twice}")));
     }
     // Only the flags of the next start matter, not who manages the file.
     if has_requirements

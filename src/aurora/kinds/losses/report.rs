@@ -198,7 +198,7 @@ pub(super) fn prediction_lines(prediction: &ImpactOutputs) -> Vec<LossLine> {
         ]
         .map(or_unknown);
         lines.push(plain(format!(
-            "running tasks: {running}; killed at the first implicit reconciliation: {kills}; killed later: {later}; kept: {kept}; \
+            "running tasks: {running}; killed because Aurora does not know them: {kills}; killed later: {later}; kept: {kept}; \
              others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; out of reach or without data: {unknown}"
         )));
     }
