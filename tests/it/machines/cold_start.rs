@@ -126,7 +126,11 @@ fn schedulers_that_listen_only_on_loopback_are_reached() {
         "--ssh-config",
         site.ssh().to_str().unwrap(),
     ]);
-    assert!(found.out.contains("loopback:"), "{}", found.tail());
+    assert!(
+        found.out.contains("loopback:") && found.out.contains("advertised: 10."),
+        "{}",
+        found.tail()
+    );
     assert!(recover_from_one_name(&site, &rig).contains("is UP"));
     let log = fs::read_to_string(rig.cluster().layout().home("s1").log_file()).unwrap();
     assert!(log.contains("{127.0.0.1:"));

@@ -155,11 +155,21 @@ async fn choose_address(
         let other = at
             .host
             .take_if(|name| !(is_called_localhost && is_alone || host::is_same(name, login_host)));
-        if let Some(name) = other.filter(|_| !is_called_localhost) {
-            candidate
-                .scheduler
-                .facts
-                .observe("advertised", name.as_str(), "-hostname");
+        // ZooKeeper then has another name than the inventory. Without -hostname, it is the machine's own.
+        let advertised = match (
+            other,
+            connections.iter().find_map(|hosts| hosts.get(&machine)),
+        ) {
+            _ if is_called_localhost || at.host.is_some() => None,
+            (None, Some(machine)) => first_address(&*machine).await,
+            (other, _) => other,
+        };
+        if let Some(name) = advertised {
+            candidate.scheduler.facts.observe(
+                "advertised",
+                name.as_str(),
+                "-hostname, or the machine's address",
+            );
         }
         let host = at.host.clone().unwrap_or(login_host.clone());
         super::loopback::add(survey, connections, vec![HostPort { host, port }]);
@@ -169,12 +179,10 @@ async fn choose_address(
         && let PortState::Unknown(_) = machine.probe_port(&format!("{login_host}:{port}"), HTTP_TIMEOUT).await
         && let Ok(identity) = machine.identity().await
     {
-        let addresses = crate::discover::connect::command_stdout(&*machine, &["hostname", "-I"])
-            .await
-            .unwrap_or_default();
+        let address = first_address(&*machine).await;
         for name in [identity.host_name.as_str()]
             .into_iter()
-            .chain(addresses.split_whitespace().take(1))
+            .chain(address.as_deref())
         {
             if is_safe_host_name(name)
                 && !matches!(
@@ -188,6 +196,17 @@ async fn choose_address(
             }
         }
     }
+}
+
+async fn first_address(machine: &dyn hosts::Host) -> Option<String> {
+    let addresses = crate::discover::connect::command_stdout(machine, &["hostname", "-I"])
+        .await
+        .unwrap_or_default();
+    addresses
+        .split_whitespace()
+        .next()
+        .filter(|address| is_safe_host_name(address))
+        .map(str::to_owned)
 }
 
 /// Returns the name that a scheduler already has, or else the first part of its host's name.
