@@ -142,11 +142,17 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
             text::clean::line(line)
         )
     });
+    let left_out = imported.left_out.iter().map(|name| {
+        format!(
+            "LEFT OUT, so check whether you need it: {}\n",
+            text::clean::line(name)
+        )
+    });
     let advice = format!(
         "The wizard shows these sections in order:\n{}\
          Is one an alternative or a rollback? In the wizard, S skips it.\n\
          `--section HEADING` imports a single one.\n  firstlight plan {name}\n  firstlight start {name}",
-        sections.chain(includes).collect::<String>()
+        sections.chain(left_out).chain(includes).collect::<String>()
     );
     Ok((yaml, advice))
 }

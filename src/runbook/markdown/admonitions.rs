@@ -13,11 +13,13 @@ static INDENTED: LazyLock<Regex> =
 /// `:::note[Title]`, `{% hint style="info" %}`, `{{< note >}}` and `<TabItem label="Tab">`. Their text ends at [`CLOSING`].
 static OPENING: LazyLock<Regex> = LazyLock::new(|| {
     regex(
-        r#"^(?::{3,} *\{?(?<kind>\w+)\}?(?<title>.*)|\{% *hint style="(?<hint>\w+)" *%\}$|\{\{[<%] *(?<short>note|caution|warning) *[>%]\}\}$|<TabItem\b.*(?:value|label)=["'](?<tab>[^"']*)[^<]*>$)"#,
+        r#"^(?::{3,} *\{?(?<kind>\w+)\}?(?<title>.*)|\{% *hint style="(?<hint>\w+)" *%\}$|\{\{[<%] *(?<short>note|caution|warning) *[>%]\}\}$|<TabItem\b.*(?:value|label)=["'](?<tab>[^"']*)[^<]*>$|\{\{?[<%] *tab +(?:\w+=)?"(?<named>[^"]*)" *[>%]\}\}?$)"#,
     )
 });
 static CLOSING: LazyLock<Regex> = LazyLock::new(|| {
-    regex(r"^(:{3,}|</TabItem>|\{% *endhint *%\}|\{\{[<%] */ *(note|caution|warning) *[>%]\}\})$")
+    regex(
+        r"^(:{3,}|</TabItem>|\{% *end(hint|tab) *%\}|\{\{[<%] */ *(note|caution|warning|tab) *[>%]\}\})$",
+    )
 });
 
 pub(super) fn as_quotes(source: &str) -> String {
@@ -82,6 +84,7 @@ fn rewrite(source: &str, depth: usize) -> String {
         let title = found
             .name("title")
             .or(found.name("tab"))
+            .or(found.name("named"))
             .map_or("", |title| title.as_str().trim());
         let bare = title
             .strip_prefix('[')

@@ -23,6 +23,8 @@ pub struct ImportedPage {
     pub yaml: String,
     /// The title of each phase, and its number of steps.
     pub sections: Vec<(String, usize)>,
+    /// The sections that `only` leaves out, without their subsections.
+    pub left_out: Vec<String>,
     /// The lines that a site generator replaces with another file.
     pub includes: Vec<String>,
 }
@@ -47,11 +49,24 @@ pub fn runbook_from_page(
         .map_or_else(|| id.to_owned(), |title| as_title(&title));
     let paths = paths(&sections);
     let chosen = only.map(|name| find(&paths, name)).transpose()?;
-    let (mut phases, mut listed) = (Vec::new(), Vec::new());
+    let (mut phases, mut listed, mut left_out) = (Vec::new(), Vec::new(), Vec::new());
     for (index, (mut section, path)) in sections.into_iter().zip(&paths).enumerate() {
         match chosen.filter(|chosen| !path.starts_with(chosen)) {
-            Some(chosen) if chosen.starts_with(path) => section.keep_only_text(),
-            Some(_) => continue,
+            Some(chosen) if chosen.starts_with(path) => {
+                left_out.extend(
+                    section
+                        .keep_only_text()
+                        .then(|| format!("the commands of {}", path.last().unwrap_or(&title))),
+                );
+            }
+            Some(chosen) => {
+                left_out.extend(
+                    path.split_last()
+                        .filter(|(_, outer)| chosen.starts_with(outer))
+                        .map(|_| path.join(" > ")),
+                );
+                continue;
+            }
             None => {}
         }
         // Any other heading without text is itself the instruction.
@@ -63,23 +78,20 @@ pub fn runbook_from_page(
         {
             continue;
         }
-        let (lists, heading) = (section.lists(), path.last().unwrap_or(&title));
-        let name = if path.is_empty() {
-            title.clone()
+        let path = if path.is_empty() {
+            std::slice::from_ref(&title)
         } else {
-            path.join(SUBSECTION_MARK)
+            path
         };
-        for (number, parts) in (1..).zip(&lists) {
-            // They may be alternatives, so skipping one must not skip the next.
-            let (name, heading) = match lists.len() {
-                1 => (name.clone(), heading.clone()),
-                _ => (
-                    format!("{name}{SUBSECTION_MARK}List {number}"),
-                    format!("List {number}"),
-                ),
-            };
+        // They may be alternatives, so skipping one must not skip the next.
+        for (inner, parts) in &section.alternatives() {
+            let inner: Vec<_> = inner.iter().map(|name| as_title(name)).collect();
+            let (name, heading) = (
+                [path, &inner].concat().join(SUBSECTION_MARK),
+                inner.last().or(path.last()).unwrap_or(&title),
+            );
             let steps = (1..).zip(parts).map(|(position, part)| match parts.len() {
-                1 => step(&heading, part),
+                1 => step(heading, part),
                 all => step(&format!("{heading} ({position} of {all})"), part),
             });
             phases.push(json!({ "title": name, "steps": steps.collect::<Vec<_>>() }));
@@ -95,6 +107,7 @@ pub fn runbook_from_page(
     Ok(ImportedPage {
         yaml: to_yaml(&json!({ "format": FORMAT, "id": id, "title": title, "phases": phases })),
         sections: listed,
+        left_out,
         includes: regex(r"--8<--.*|\{(%-?|\{[<%#]) *include\b.*")
             .find_iter(body)
             .map(|found| found.as_str().to_owned())

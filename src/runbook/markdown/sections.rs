@@ -1,6 +1,6 @@
 //! Cuts a page at its headings, and a section at its numbered items. The pieces stay Markdown as their author wrote it.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::LazyLock};
 
 use pulldown_cmark::{Event, HeadingLevel, Tag};
 
@@ -9,6 +9,9 @@ use super::{Block, code_blocks, parse, parser, plain_text};
 /// Of a longer text above a list, later items repeat only the last paragraph and the admonitions.
 const REPEATED_BYTES_MAX: usize = 400;
 
+/// With more text above a list, an item would not be on the first screen of its step.
+const ABOVE_ITEM_LINES_MAX: usize = 9;
+
 pub(super) struct Section {
     /// `None` for the text above the first heading.
     pub level: Option<HeadingLevel>,
@@ -16,6 +19,7 @@ pub(super) struct Section {
     pieces: Vec<Piece>,
 }
 
+#[derive(Clone)]
 struct Piece {
     kind: PieceKind,
     source: String,
@@ -96,7 +100,7 @@ fn pieces(page: &str) -> Vec<Piece> {
         next_number = next_number.filter(|_| depth > 1);
         let kind = match (depth, tag) {
             (1, Tag::Heading { level, .. }) => PieceKind::Heading(level),
-            (1, Tag::Paragraph) if source().lines().all(is_mdx_import) => continue,
+            (1, Tag::Paragraph) if source().lines().all(is_markup) => continue,
             (1, Tag::Paragraph) => PieceKind::Paragraph,
             (1, Tag::BlockQuote(_)) => PieceKind::Quote,
             (1, Tag::List(first @ Some(_))) if !is_table_of_contents(&source()) => {
@@ -144,8 +148,13 @@ fn footnotes(page: &str) -> BTreeMap<String, &str> {
         .collect()
 }
 
-fn is_mdx_import(line: &str) -> bool {
+/// True for a line that only a site generator needs.
+fn is_markup(line: &str) -> bool {
+    let tag = line
+        .trim_start_matches(['{', '<', '%', '/', ' '])
+        .trim_start_matches("end");
     line.starts_with("import ") && line.contains("@theme/")
+        || line.starts_with('{') && tag.starts_with("tabs")
 }
 
 fn is_table_of_contents(list: &str) -> bool {
@@ -184,6 +193,23 @@ impl Piece {
                 && !self.source.trim_end_matches('*').ends_with(':')
     }
 
+    /// The name and the contents of a tab.
+    fn as_tab(&self) -> Option<(&str, Vec<Self>)> {
+        let (name, quoted) = self
+            .source
+            .trim_start()
+            .strip_prefix("> [!TAB] ")?
+            .split_once('\n')?;
+        let lines = quoted
+            .lines()
+            .map(|line| line.trim_start().get(2..).unwrap_or_default());
+        let mut inner = pieces(&(lines.collect::<Vec<_>>().join("\n") + &self.definitions));
+        for piece in &mut inner {
+            piece.has_code = code_blocks(&parse(&piece.source)).next().is_some();
+        }
+        Some((name, inner))
+    }
+
     fn is_sentence(&self) -> bool {
         self.kind == PieceKind::Paragraph && !self.has_code
     }
@@ -217,25 +243,69 @@ impl Section {
     }
 
     /// Keeps what a reader knows on the way to a subsection: the text before the first command, and all admonitions.
-    pub fn keep_only_text(&mut self) {
+    /// Returns whether it had commands.
+    pub fn keep_only_text(&mut self) -> bool {
         let mut has_begun = false;
         self.pieces.retain(|piece| {
             has_begun |= piece.has_code || piece.is_numbered();
             !has_begun || piece.stands_out()
         });
+        has_begun
     }
 
-    /// For each numbered list, a part for each item, with everything up to the next one. Or else the whole section.
-    pub fn lists(&self) -> Vec<Vec<Part>> {
-        let lead_len = self
+    /// The parts that can be skipped by themselves, each with its names below the section's: tabs and numbered lists.
+    pub fn alternatives(&self) -> Vec<(Vec<String>, Vec<Part>)> {
+        let is_text = |piece: &Piece| piece.as_tab().is_none();
+        // A warning outside the tabs applies to each of them.
+        let warnings = self
             .pieces
             .iter()
-            .take_while(|piece| !piece.is_numbered())
-            .count();
-        let (lead, rest) = self.pieces.split_at(lead_len);
+            .filter(|piece| is_text(piece) && piece.stands_out());
+        let mut all = Vec::new();
+        let mut add = |name: Option<&str>, pieces: &[Piece]| {
+            let lists = Self::lists(pieces);
+            let are_several = lists.len() > 1;
+            for (number, parts) in (1..).zip(lists) {
+                all.push((
+                    name.map(str::to_owned)
+                        .into_iter()
+                        .chain(are_several.then(|| format!("List {number}")))
+                        .collect(),
+                    parts,
+                ));
+            }
+        };
+        if self.pieces.iter().all(is_text) {
+            add(None, &self.pieces);
+            return all;
+        }
+        for (index, run) in self
+            .pieces
+            .chunk_by(|one, next| is_text(one) && is_text(next))
+            .enumerate()
+        {
+            match run.first().and_then(Piece::as_tab) {
+                Some((name, mut inner)) => {
+                    inner.extend(warnings.clone().cloned());
+                    add(Some(name), &inner);
+                }
+                None => add((index > 0).then_some("After the tabs"), run),
+            }
+        }
+        all
+    }
+
+    /// For each numbered list, a part for each item, with everything up to the next one. Or else one part.
+    fn lists(whole: &[Piece]) -> Vec<Vec<Part>> {
+        let (lead, rest) = whole.split_at(
+            whole
+                .iter()
+                .take_while(|piece| !piece.is_numbered())
+                .count(),
+        );
         let items: Vec<_> = rest.chunk_by(|_, next| !next.is_numbered()).collect();
         if items.len() < 2 {
-            return vec![vec![Part::new(&self.pieces)]];
+            return vec![vec![Part::new(whole)]];
         }
         let (mut all, mut above) = (Vec::new(), lead);
         let mut lists = items
@@ -255,16 +325,33 @@ impl Section {
                 .collect::<Vec<_>>();
             let mut parts = Vec::new();
             for (position, item) in (1..).zip(list) {
-                let mut pieces = if all.is_empty() && position == 1 {
+                let is_first = all.is_empty() && position == 1;
+                let mut pieces = if is_first {
                     lead.iter().collect()
                 } else {
                     introduction(above)
                 };
+                // Commands above the list come before its first item, so they get a step of their own.
+                if is_first
+                    && hides_item(&pieces)
+                    && lead
+                        .iter()
+                        .any(|piece| piece.has_code && !piece.stands_out())
+                {
+                    parts.push(Part::new(std::mem::replace(
+                        &mut pieces,
+                        introduction(above),
+                    )));
+                }
+                let notes = take_notes(&mut pieces);
                 pieces.extend(*item);
                 if position < list.len() {
                     pieces.extend(&warnings);
                 } else if lists.peek().is_some() {
                     pieces.pop_if(|last| only_introduces(last));
+                }
+                if !notes.is_empty() {
+                    pieces.extend([&*ABOVE_THE_LIST].into_iter().chain(notes));
                 }
                 parts.push(Part::new(pieces));
             }
@@ -273,6 +360,40 @@ impl Section {
         }
         all
     }
+}
+
+static ABOVE_THE_LIST: LazyLock<Piece> = LazyLock::new(|| Piece {
+    kind: PieceKind::Paragraph,
+    source: "**The page says this above the list:**".to_owned(),
+    definitions: String::new(),
+    has_code: false,
+});
+
+fn hides_item(above: &[&Piece]) -> bool {
+    let lines = above.iter().flat_map(|piece| piece.source.lines());
+    lines.map(|line| line.len().div_ceil(76)).sum::<usize>() + above.len() > ABOVE_ITEM_LINES_MAX
+}
+
+/// Of a long text above an item, only the list's condition stays: the last plain paragraph. Returns the rest.
+fn take_notes<'a>(above: &mut Vec<&'a Piece>) -> Vec<&'a Piece> {
+    if !hides_item(above) {
+        return Vec::new();
+    }
+    let mut notes = std::mem::take(above);
+    if let Some(at) = notes
+        .iter()
+        .rposition(|piece| piece.is_sentence() && !piece.stands_out())
+    {
+        // It may lead to code or to a list of symptoms.
+        let end = at
+            + notes
+                .iter()
+                .skip(at)
+                .take_while(|piece| !piece.stands_out())
+                .count();
+        above.extend(notes.drain(at..end));
+    }
+    notes
 }
 
 /// True for one sentence that ends with a colon. It says nothing about the command above it.

@@ -47,7 +47,23 @@ fn each_item_has_the_text_that_concerns_it() {
         ("1. [a][r]\n2. b\n\n[r]: url", "a r r url | b"),
         (
             "<Tabs>\n<TabItem value='a' label='Old'>\n\n1. b\n2. c\n\n</TabItem>\n</Tabs>",
-            "TAB Old b c",
+            "b | c",
+        ),
+        (
+            "> warn\n\n=== \"A\"\n\n    1. a\n    2. b\n\n=== \"B\"\n\n    c\n\nlast",
+            "warn | a warn | b warn | c warn | last",
+        ),
+        (
+            "{{< tabs >}}\n{{% tab name=\"A\" %}}\na\n{{% /tab %}}\n{{% tab name=\"B\" %}}\nb\n{{% /tab %}}\n{{< /tabs >}}",
+            "a | b",
+        ),
+        (
+            "> u\n\n> v\n\n> w\n\nIf:\n\n> x\n\n1. a\n2. b",
+            "If a The page says this above the list u v w x | If b The page says this above the list u v w x",
+        ),
+        (
+            "Run\n```\nv\nw\nx\ny\n```\nIf:\n1. a\n2. b",
+            "Run v w x y If | If a | If b",
         ),
         (
             "1. a\n2. b\n\nafter\n\n**Stop:** warn",
@@ -81,6 +97,12 @@ fn one_section_comes_with_the_text_above_it() {
             .collect::<Vec<_>>(),
         [false, false, true, false]
     );
+    assert_eq!(
+        runbook_from_page("own", page, Some("undo > check"))
+            .unwrap()
+            .left_out,
+        ["Do", "the commands of Undo"]
+    );
     for unclear in ["Check", "None"] {
         assert!(
             matches!(runbook_from_page("own", page, Some(unclear)), Err(ImportError::UnclearSection(all)) if all.len() == 5)
@@ -111,4 +133,23 @@ fn a_list_in_a_tab_may_change_something() {
 fn the_import_names_included_files() {
     let page = runbook_from_page("own", "a\n\n--8<-- \"warn.md\"\n", None).unwrap();
     assert_eq!(page.includes, ["--8<-- \"warn.md\""]);
+}
+
+#[test]
+fn each_tab_is_a_section_with_its_name() {
+    let page = "# T\n## Stop\nChoose:\n\n=== \"Debian\"\n\n    a\n\n=== \"Docker\"\n\n    b\n\nc";
+    let titles: Vec<_> = import(page, None)
+        .phases
+        .into_iter()
+        .map(|phase| phase.title)
+        .collect();
+    assert_eq!(
+        titles,
+        [
+            "Stop",
+            "Stop › Debian",
+            "Stop › Docker",
+            "Stop › After the tabs"
+        ]
+    );
 }
