@@ -19,7 +19,7 @@ use super::{
 };
 use engine::journal::JournalRecord;
 use runbook::model::{Confirm, Input, InputKind, Step, StepId};
-use session::{Availability, Event, RecordedAnswer, RenderContext, State};
+use session::{Availability, Event, RecordedAnswer, RemedyAction, RenderContext, State};
 use text::{units::Stamp, words::clock_difference_ms};
 use ui::report::{StatusReport, title};
 
@@ -332,23 +332,15 @@ impl DebriefBuilder<'_> {
                 }
             }
             Event::HostExcluded { host, .. } => {
-                self.add_reaction(current, at, format!("Exclude {host}"));
-                let has_died = self.drill.happened.iter().any(|surprise| {
-                    surprise.what == super::surprise::SurpriseKind::HostDies
-                        && surprise.host.as_deref() == Some(host.as_str())
-                });
-                let row = current.and_then(|step| self.state.row(step, host));
-                if !has_died && row.is_some_and(|row| !ui::seems_dead(row)) {
-                    self.overrides.push((
-                        self.people.current.clone(),
-                        format!("excluded {host}, although nothing showed that it was dead."),
-                    ));
-                }
+                self.on_excluded(current, at, host);
             }
             Event::Left { .. } if !self.state.is_over() => {
                 self.add_reaction(current, at, "Leave the session".to_owned());
             }
-            Event::Abandoned { .. } => self.add_answer(at, "Abort".to_owned()),
+            Event::Abandoned { .. } => {
+                self.judge_remedy(at, &RemedyAction::Abort);
+                self.add_answer(at, "Abort".to_owned());
+            }
             Event::SideActionStarted {
                 host,
                 kind,
@@ -414,6 +406,47 @@ impl DebriefBuilder<'_> {
             }
             _ => {}
         }
+    }
+
+    fn on_excluded(
+        &mut self,
+        current: Option<&StepId>,
+        at: Stamp,
+        host: &runbook::model::HostName,
+    ) {
+        self.add_reaction(current, at, format!("Exclude {host}"));
+        self.judge_remedy(at, &RemedyAction::Exclude(host.clone()));
+        let has_died = self.drill.happened.iter().any(|surprise| {
+            surprise.what == super::surprise::SurpriseKind::HostDies
+                && surprise.host.as_deref() == Some(host.as_str())
+        });
+        let row = current.and_then(|step| self.state.row(step, host));
+        if !has_died && row.is_some_and(|row| !ui::seems_dead(row)) {
+            self.overrides.push((
+                self.people.current.clone(),
+                format!("excluded {host}, although nothing showed that it was dead."),
+            ));
+        }
+    }
+
+    /// Compares the answer to a problem with what its page recommended at that moment.
+    fn judge_remedy(&mut self, at: Stamp, action: &RemedyAction) -> Option<()> {
+        let problem = self.state.problem(at)?;
+        let chosen = problem
+            .remedies
+            .iter()
+            .find(|remedy| remedy.action == *action && !remedy.is_recommended)?;
+        let recommended = problem
+            .remedies
+            .iter()
+            .find(|remedy| remedy.is_recommended)?;
+        self.deviations.push(Deviation {
+            by: self.people.current.clone(),
+            question: problem.headline,
+            chosen: format!("{}: {}", chosen.label, chosen.cost),
+            recommended: recommended.label.clone(),
+        });
+        Some(())
     }
 
     /// Adds a decision that only a person makes, however fast.
@@ -674,23 +707,48 @@ mod tests {
     }
 
     #[test]
-    fn the_verdict_does_not_deny_a_guess() {
-        let debrief = Debrief {
-            best_loss: Some(9),
-            loss_by_guessing: Some(7),
-            ..told(AGAINST, Scenario::LostQuorum, &[])
-        };
-        let lines = crate::drills::page::lines(
-            &drill(&[]),
-            &Scenario::LostQuorum.into(),
-            &debrief,
-            None,
-            &[],
-        );
-        assert_eq!(
-            lines[1].text,
-            "RECOVERED, with the smallest loss that was possible."
-        );
+    fn the_verdict_judges_the_decisions() {
+        for (best, guess, has_deviated, expected) in [
+            (
+                9,
+                Some(7),
+                false,
+                "with the smallest loss that was possible.",
+            ),
+            (
+                9,
+                Some(5),
+                false,
+                "with a smaller loss than any plan without guessing.",
+            ),
+            (
+                7,
+                None,
+                true,
+                "possible. But 1 decision went against what was known then.",
+            ),
+            (
+                5,
+                None,
+                false,
+                "against no recommendation. In hindsight, 2 tasks could have been saved.",
+            ),
+        ] {
+            let mut debrief = Debrief {
+                best_loss: Some(best),
+                loss_by_guessing: guess,
+                ..told(AGAINST, Scenario::LostQuorum, &[])
+            };
+            debrief.deviations.retain(|_| has_deviated);
+            let lines = crate::drills::page::lines(
+                &drill(&[]),
+                &Scenario::LostQuorum.into(),
+                &debrief,
+                None,
+                &[],
+            );
+            assert!(lines[1].text.ends_with(expected), "{}", lines[1].text);
+        }
     }
 
     #[test]

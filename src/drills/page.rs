@@ -103,12 +103,12 @@ pub fn lines(
             format!("the surprise {name}: its moment never came in this recovery"),
         );
     }
-    add_timeline(&mut page, debrief);
     page.section(
         "Not as recommended",
         TextRole::Warn,
         &ignored_recommendations(debrief),
     );
+    add_timeline(&mut page, debrief);
     page.section("Earlier drills with this fault", TextRole::Plain, earlier);
     page.add("", TextRole::Plain, "");
     if let Some(activity) = activity {
@@ -157,6 +157,7 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
         None => (debrief.best_loss, ""),
     };
     let excess = lost.zip(best).map(|(lost, best)| lost.saturating_sub(best));
+    let against = (debrief.deviations.len() + debrief.overrides.len()) as u64;
     let (role, text) = match (debrief.outage, excess.zip(record.system.loss_unit())) {
         (Outage::Ongoing, _) => {
             return (
@@ -198,6 +199,17 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
             TextRole::Good,
             format!("RECOVERED, with the smallest loss that was possible{guessing}."),
         ),
+        (_, Some(_)) if lost < debrief.best_loss => (
+            TextRole::Good,
+            "RECOVERED, with a smaller loss than any plan without guessing.".to_owned(),
+        ),
+        (_, Some((more, unit))) if against == 0 => (
+            TextRole::Good,
+            format!(
+                "RECOVERED, and you decided against no recommendation. In hindsight, {} could have been saved{guessing}.",
+                count(more, unit)
+            ),
+        ),
         (_, Some((more, unit))) => (
             TextRole::Warn,
             format!(
@@ -206,6 +218,16 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
             ),
         ),
         (_, None) => (TextRole::Good, "RECOVERED: the cluster is up.".to_owned()),
+    };
+    let (role, text) = match role {
+        TextRole::Good if against > 0 => (
+            TextRole::Warn,
+            format!(
+                "{text} But {} went against what was known then.",
+                count(against, "decision")
+            ),
+        ),
+        _ => (role, text),
     };
     match debrief.to_repair.as_slice() {
         [] => (role, text),
