@@ -111,7 +111,7 @@ fn choose_session(sessions: &SessionStore, args: &ResumeArgs) -> anyhow::Result<
     if let [only] = open.as_slice() {
         return Ok(only.id.clone());
     }
-    match choose_unfinished(sessions, &open)? {
+    match choose_unfinished(sessions, &open, None)? {
         Some(id) => Ok(id),
         None if open.is_empty() => {
             bail!("there is no unfinished session; `firstlight sessions` lists all of them")

@@ -111,7 +111,7 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
             "--backup counts only for a new session: answer n for that. An unfinished one keeps its own files."
         );
     }
-    if let Some(id) = choose_unfinished(&sessions, &same)? {
+    if let Some(id) = choose_unfinished(&sessions, &same, Some(args.mode))? {
         drop(connections);
         return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
@@ -137,7 +137,7 @@ pub fn offer_unfinished() -> Result<Exit> {
     let sessions = locate::sessions()?;
     let open_sessions = list_unfinished(&sessions)?;
     if has_terminal()
-        && let Some(id) = choose_unfinished(&sessions, &open_sessions)?
+        && let Some(id) = choose_unfinished(&sessions, &open_sessions, None)?
     {
         return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
@@ -195,6 +195,7 @@ pub fn list_unfinished(sessions: &SessionStore) -> Result<Vec<UnfinishedSession>
 pub fn choose_unfinished(
     sessions: &SessionStore,
     open_sessions: &[UnfinishedSession],
+    mode: Option<Mode>,
 ) -> Result<Option<String>> {
     // Damaged sessions cannot be continued.
     let listed = open_sessions
@@ -231,11 +232,25 @@ pub fn choose_unfinished(
             "There are more: `firstlight sessions` lists them, and `firstlight resume ID` continues one."
         )?;
     }
+    let other = offered
+        .first()
+        .map(|(first, _)| first.opened.mode)
+        .zip(mode)
+        .filter(|(its, wanted)| its != wanted);
+    let question = match other {
+        Some((its, wanted)) => format!(
+            "The first one is a {}, but you have asked for a {1}.\nA number continues that session, and n starts a new {1}: ",
+            its.as_str().to_uppercase(),
+            wanted.as_str()
+        ),
+        None => "Continue which one? A number, [Enter] for the first, [n] for none: ".to_owned(),
+    };
     loop {
-        let line = prompt("Continue which one? A number, [Enter] for the first, [n] for none: ")?
+        let line = prompt(&question)?
             .context("no session was chosen; name it with `firstlight resume ID`")?;
         let chosen = match line.as_str() {
             "n" => return Ok(None),
+            "" if other.is_some() => continue,
             "" => Some(1),
             line => line.parse::<usize>().ok(),
         };
