@@ -5,7 +5,7 @@ use crate::{
     Command, EndReason, GivenAnswer, RecordedAnswer, RenderContext, State, StepState, StepStatus,
     block_reasons,
 };
-use runbook::model::{Confirm, ConfirmedWith, Step, StepId};
+use runbook::model::{Confirm, ConfirmedWith, Danger, Step, StepId, Target};
 use text::units::Stamp;
 
 /// The confirmations since a view of the session was opened.
@@ -35,6 +35,15 @@ impl Confirmations {
     /// True if a step was confirmed with an earlier step or command that is complete.
     pub fn covers(&self, state: &State, model: &Step) -> bool {
         self.covering_confirmation(state, model).is_some()
+    }
+
+    /// As [`Self::covers`]. A step that runs again needs a new confirmation: its own, or that of the step before it.
+    pub fn runs_unasked(&self, state: &State, step: &StepState, model: &Step) -> bool {
+        let is_renewed = || {
+            matches!(self.0.last(), Some(with @ ConfirmedWith::Step(last))
+            if is_complete(state, with) && state.repeats_with(last, model))
+        };
+        (step.reopen_reason.is_none() || is_renewed()) && self.covers(state, model)
     }
 
     fn covering_confirmation<'m>(
@@ -80,8 +89,10 @@ impl Confirmations {
     pub fn next_command(&self, state: &State, now: Stamp) -> Option<Command> {
         let step = state
             .current_step()
-            .filter(|step| step.status == StepStatus::Ready && step.reopen_reason.is_none())?;
-        let model = state.runbook_step(&step.id)?;
+            .filter(|step| step.status == StepStatus::Ready)?;
+        let model = state
+            .runbook_step(&step.id)
+            .filter(|model| self.runs_unasked(state, step, model))?;
         let with = self.covering_confirmation(state, model)?;
         let mut open = state
             .questions_of(model)
@@ -112,6 +123,19 @@ impl Confirmations {
             seen_seq: state.seq,
             unattended: false,
         })
+    }
+}
+
+impl State {
+    /// True if both steps are one piece of work on one host, such as the leader, and the later one can safely run twice.
+    pub(crate) fn repeats_with(&self, earlier: &StepId, later: &Step) -> bool {
+        later.idempotent
+            && later.danger <= Danger::Changes
+            && matches!(later.on, Target::Host(_))
+            && self.position(earlier) < self.position(&later.id)
+            && self.runbook_step(earlier).is_some_and(|earlier| {
+                earlier.on == later.on && !later.with.is_empty() && earlier.with == later.with
+            })
     }
 }
 

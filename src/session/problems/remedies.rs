@@ -290,11 +290,7 @@ impl State {
             ProblemKind::Outdated => vec![remedy(
                 Do::Rerun,
                 format!("{} again", model.title.trim_end_matches(" again")),
-                if matches!(model.confirm, Confirm::Phrase(_)) || model.decision.is_some() {
-                    "you confirm it first"
-                } else {
-                    "runs it now"
-                },
+                self.rerun_cost(model),
             )],
             ProblemKind::ServiceRuns { host, service } => vec![
                 stop_service(host, service),
@@ -616,5 +612,21 @@ impl State {
                 "shows the list again",
             )
         }))
+    }
+}
+
+impl State {
+    fn rerun_cost(&self, model: &Step) -> &'static str {
+        if matches!(model.confirm, Confirm::Phrase(_)) || model.decision.is_some() {
+            "you confirm it first"
+        } else if self
+            .runbook()
+            .all_steps()
+            .any(|later| self.repeats_with(&model.id, later))
+        {
+            "runs it now, and the steps that were confirmed with it"
+        } else {
+            "runs it now"
+        }
     }
 }

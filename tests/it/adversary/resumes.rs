@@ -69,7 +69,7 @@ fn every_prefix_of_a_recovery_resumes_on_a_page_of_the_wizard() {
             // Before and after the checks of the resume have answered.
             for _ in 0..2 {
                 let screen = wizard.screen(&mut sim);
-                let border = screen.lines().nth(1).unwrap();
+                let border = screen.lines().find(|line| line.starts_with('╭')).unwrap();
                 assert!(
                     ["Before you start", "Now", "Decision", "Problem", "Result"]
                         .iter()
@@ -261,7 +261,7 @@ fn a_block_whose_result_was_lost_is_not_taken_for_enforced() {
 }
 
 #[test]
-fn a_second_repeated_step_is_not_explained_by_what_the_first_has_repaired() {
+fn one_question_repeats_the_staging_for_a_new_leader() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
         walk.reach(&text, "commit");
@@ -270,17 +270,10 @@ fn a_second_repeated_step_is_not_explained_by_what_the_first_has_repaired() {
         walk.sim.world.start(leader);
         walk.resume();
         let mut wizard = ScriptedWizard::resumed();
-        for _ in 0..4 {
-            let page = walk.wait_for(&mut wizard, "What do you want to do?");
-            wizard.press(walk, &[KeyCode::Enter]);
-            if page.contains("1  Finalize") {
-                assert!(!page.contains("Also to repeat"), "{page}");
-                break;
-            }
-            if page.contains("1  Stage") {
-                assert!(page.contains("after this step: “Finalize"), "{page}");
-            }
-        }
+        let page = walk.wait_for(&mut wizard, "What do you want to do?");
+        assert!(page.contains("Also to repeat"), "{page}");
+        wizard.press(walk, &[KeyCode::Enter]);
+        walk.wait_for(&mut wizard, "type to confirm: overwrite");
         let report = walk.report_text();
         assert!(
             report.contains("it was outdated, as was “Stage the backup"),
