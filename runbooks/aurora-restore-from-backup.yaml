@@ -125,6 +125,9 @@ conditions:
   has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
   never_reconciles: { say: Aurora is older than 0.9, text: "{{ cluster.version }}", is: ["0.5.0", "0.5.1", "0.6.0", "0.6.1", "0.7.0", "0.7.1", "0.8.0", "0.8.1"] }
   blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
+  has_good_quorum: { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
+  master_may_refuse: { say: the master may refuse every backup, text: "{{ outputs.accepted.problem }}", known: true }
+  is_practice: { text: "{{ session.practice }}", is: ["yes"] }
   simulates: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
   no_host_is_back: { text: "{{ session.back }}", is: [none] }
   seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }
@@ -134,7 +137,7 @@ conditions:
   log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
   wants_earlier_state:
     say: you recover although a quorum is good
-    all: [{ mode: recovery }, { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }]
+    all: [{ mode: recovery }, has_good_quorum]
   trains_on_healthy_log: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
   many_are_orphaned: { text: "{{ outputs.frameworks.orphaned }}", is: [many, most] }
   plan_saves_orphans:
@@ -295,29 +298,126 @@ abandon: >-
 outline:
   - title: Prepare
     items:
-      - { title: Look at the cluster, from: running-tasks }
-      - { title: Choose how to recover, from: decide }
-      - { title: Stop the schedulers, from: stop-schedulers }
+      - title: Look at the cluster
+        from: running-tasks
+        main: [running-tasks, replicas]
+        why: >-
+          Aurora keeps every job in a replicated log, with a copy on each scheduler host. Tasks keep running without it,
+          so there is time to look.
+        without: You could restore a cluster that only needs a restart, and kill tasks for nothing.
+      - title: Choose how to recover
+        from: decide
+        main: [find-management]
+        why: >-
+          Aurora kills each running task that the restored state does not know. The newer that state is, the fewer tasks
+          die.
+        without: >-
+          You would learn what the restore kills only after it. Puppet or a similar tool could also revert your changes,
+          so pause it now.
+      - title: Stop the schedulers
+        from: stop-schedulers
+        main: [stop-schedulers]
+        why: A running scheduler holds its log open, and writes to it. A stop kills no task.
+        without: A scheduler could win an election with a half-replaced log.
   - title: Assess log damage
     items:
-      - { title: Check every replica, from: replicas-stopped }
-      - { title: Give up the log, from: copies-fail, when: { text: "{{ inputs.survivor }}", is: [restore] } }
-      - { title: Isolate from Mesos, from: block-traffic, unless: plans_whole_log }
-      - { title: Reinitialize the log, from: move-aside, unless: plans_whole_log }
+      - title: Check every replica
+        from: replicas-stopped
+        main: [replicas-stopped]
+        why: Only a stopped log stays as it was read. One good replica is enough to recover without a backup.
+        without: You could throw away the last good copy of the log.
+      - title: Give up the log
+        from: copies-fail
+        when: { text: "{{ inputs.survivor }}", is: [restore] }
+        why: A backup is older than a log that can still be read.
+        without: Nobody would notice that a better state is given up.
+      - title: Isolate from Mesos
+        from: block-traffic
+        unless: plans_whole_log
+        main: [set-flags]
+        why: >-
+          The schedulers will start with an empty log, and know no task. A false master address keeps them away from
+          Mesos until the backup is in.
+        without: An empty scheduler would reach Mesos, and every running task could be killed or orphaned.
+      - title: Reinitialize the log
+        from: move-aside
+        unless: plans_whole_log
+        main: [move-aside, prove-isolation, initialize]
+        why: >-
+          Aurora can load a backup only if it has a working log. The old logs are renamed, so an abort can still put
+          them back.
+        without: No scheduler could lead. If one old replica stayed, it could conflict with the new ones.
   - title: Restore
     items:
-      - { title: Elect a leader, from: start-initialized, unless: plans_whole_log }
-      - { title: Prepare the backup, from: list-backups, unless: plans_with_log }
-      - { title: Stage it on the leader, from: copy-backup, unless: plans_whole_log }
-      - { title: Commit it, from: commit, unless: plans_whole_log }
-      - { title: Write the new log, from: direct-kills, when: plans_whole_log }
-      - { title: Check the copies, from: copies, when: plans_whole_log }
-      - { title: Allow the start, from: start-kills, when: takes_direct_route, unless: plans_with_log }
+      - title: Elect a leader
+        from: start-initialized
+        unless: plans_whole_log
+        main: [start-initialized, leader, leader-ready]
+        why: >-
+          Only the leader can write a backup into the log. While it is isolated, only its metrics and its log show that
+          it leads.
+        without: You could stage the backup on a scheduler that cannot commit it.
+      - title: Prepare the backup
+        from: list-backups
+        unless: plans_with_log
+        main: [list-backups, owners]
+        why: >-
+          The backup becomes all that Aurora knows. Each later change that Firstlight adds from the old log can save a
+          task.
+        without: Aurora accepts an empty or old backup without a warning.
+      - title: Stage it on the leader
+        from: copy-backup
+        unless: plans_whole_log
+        main: [copy-backup, stage, inspect]
+        why: Staging loads the backup into the leader's memory. You can check it there, and the log does not change yet.
+        without: There would be nothing to commit, and no last look at the tasks.
+      - title: Commit it
+        from: commit
+        unless: plans_whole_log
+        main: [commit, restart-committed, verify-tasks]
+        why: >-
+          The commit writes the backup into the log. The undo ends here: an abort no longer puts the old logs back.
+        without: The staged backup would vanish at the next restart, and leave an empty log.
+      - title: Write the new log
+        from: direct-kills
+        when: plans_whole_log
+        main: [stage-log, set-lost-aside, set-old-aside, copy-log]
+        why: Every host gets the same finished log, so no scheduler has to run with an empty one.
+        without: Replicas with different logs could overrule the good one.
+      - title: Check the copies
+        from: copies
+        when: plans_whole_log
+        main: [copies]
+        why: Aurora needs a quorum of good replicas.
+        without: A bad copy would show only after the start.
+      - title: Allow the start
+        from: start-kills
+        when: takes_direct_route
+        unless: plans_with_log
+        main: [allow-start]
+        why: Once a scheduler registers, Aurora acts on the new log. The undo ends here.
+        without: The schedulers would stay blocked.
   - title: Clean up
     items:
-      - { title: Undo temporary changes, from: stop-for-cleanup }
-      - { title: Start the schedulers, from: start-normal }
-      - { title: Check the result, from: sweep-time }
+      - title: Undo temporary changes
+        from: stop-for-cleanup
+        main: [stop-for-cleanup, flags-are-back]
+        why: The schedulers need their own flags again to reach Mesos. Restored data stays.
+        without: Aurora would look alive, but never run a task.
+      - title: Start the schedulers
+        from: start-normal
+        main: [start-normal, registered]
+        why: >-
+          The leader registers with Mesos. Later it asks for all running tasks, and kills those that it does not know:
+          the implicit reconciliation.
+        without: Nobody could change a job, and no failed task would be replaced.
+      - title: Check the result
+        from: sweep-time
+        main: [fresh-backup, reconciled]
+        why: >-
+          Tasks that started after the restored state die at the first implicit reconciliation. Only then can the loss
+          be counted.
+        without: You would report success before the tasks are killed, and have no backup of the new state.
 
 # Words for the conditions without a name, for `firstlight plan`.
 branches:

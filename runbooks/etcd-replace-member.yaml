@@ -32,17 +32,40 @@ defaults:
 outline:
   - title: Prepare
     items:
-      - { title: Look at the cluster, from: members }
-      - { title: Choose the member, from: choose }
+      - title: Look at the cluster
+        from: members
+        why: >-
+          A cluster with a quorum repairs a member without any loss. Only one without it, or with wrong data, needs a
+          restore.
+        without: You could restore a snapshot, and lose writes for nothing.
+      - title: Choose the member
+        from: choose
+        why: The other members must keep their quorum without it.
+        without: Removing a healthy member could stop the cluster.
   - title: Replace
     items:
-      - { title: Stop it, from: stop }
-      - { title: Rename its data, from: aside }
-      - { title: Add it again, from: file }
-      - { title: Start it, from: start }
+      - title: Stop it
+        from: stop
+        why: A running member holds its data open.
+        without: It would keep writing to the renamed files.
+      - title: Rename its data
+        from: aside
+        why: A member copies the data of the others only if it has none. The old data is kept.
+        without: It would start with its damaged data again.
+      - title: Add it again
+        from: file
+        why: The cluster remembers what the old member has confirmed, so an empty one needs a new id.
+        without: The cluster would refuse the member.
+      - title: Start it
+        from: start
+        why: It copies the data from the leader.
+        without: The cluster would survive one failure less.
   - title: Clean up
     items:
-      - { title: Check the result, from: serves }
+      - title: Check the result
+        from: serves
+        why: A running process does not prove that the cluster serves.
+        without: You could leave a cluster that takes no writes.
 
 # The conditions in words, for `firstlight plan`.
 branches:
@@ -161,6 +184,7 @@ phases:
         timeout: 3min
         guard:
           - etcd_replace: { possible: { among: members, host: "{{ inputs.lost }}" } }
+            say: the other members keep their quorum
         do:
           - service: { stop: etcd }
         gates:
@@ -179,6 +203,7 @@ phases:
         with: stop
         guard:
           - process: { absent: etcd }
+            say: etcd does not run
         do:
           - files: { move_aside: { path: "{{ outputs.lost.old }}" } }
             when: { text: "{{ outputs.lost.there }}", is: "yes" }

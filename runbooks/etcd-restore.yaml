@@ -80,23 +80,61 @@ defaults:
 outline:
   - title: Prepare
     items:
-      - { title: Look at the cluster, from: members }
-      - { title: Choose how to recover, from: decide }
-      - { title: Stop the members, from: stop }
+      - title: Look at the cluster
+        from: members
+        why: >-
+          A cluster with a quorum repairs a member without any loss. Only one without it, or with wrong data, needs a
+          restore.
+        without: You could restore a snapshot, and lose writes for nothing.
+      - title: Choose how to recover
+        from: decide
+        why: A restore loses every write after its file. A member's own data is usually newer than a snapshot.
+        without: You would learn what is lost only after the stop.
+      - title: Stop the members
+        from: stop
+        why: The restored members form a new cluster, so the old one has to end first.
+        without: Two clusters could serve different data.
   - title: Assess the damage
     items:
-      - { title: Read what is left, from: survivors }
-      - { title: Check the chosen file, from: found }
+      - title: Read what is left
+        from: survivors
+        why: The data of a stopped member may have writes that no snapshot has.
+        without: The newest data would stay unused.
+      - title: Check the chosen file
+        from: found
+        why: The members may have taken writes until the stop.
+        without: You could lose more than you have agreed to.
   - title: Restore
     items:
-      - { title: Copy it to each member, from: copy }
-      - { title: Replace the data, from: aside }
-      - { title: Start the members, from: start }
+      - title: Copy it to each member
+        from: copy
+        why: Every member has to restore the same file.
+        without: The members would serve different data, and not notice it.
+      - title: Replace the data
+        from: aside
+        why: A restore needs an empty directory. The old data is renamed, so an abort can still put it back.
+        without: A member would start with its old data.
+      - title: Start the members
+        from: start
+        why: The members elect a leader once most of them run. From then on, clients write to the restored data.
+        without: The cluster would stay down.
   - title: Clean up
     items:
-      - { title: Restart the clients, from: watchers, when: { text: "{{ inputs.source.what }}", is: snapshot } }
-      - { title: Undo temporary changes, from: put-back }
-      - { title: Check the result, from: serves }
+      - title: Restart the clients
+        from: watchers
+        when: { text: "{{ inputs.source.what }}", is: snapshot }
+        main: [watchers]
+        why: Clients remember data from after the snapshot.
+        without: They would act on objects that no longer exist.
+      - title: Undo temporary changes
+        from: put-back
+        why: The session has left copies of your data on the hosts.
+        without: They would use disk space, and may contain secrets.
+      - title: Check the result
+        from: serves
+        main: [serves]
+        why: A running process does not prove that the cluster serves.
+        without: You could leave a cluster that takes no writes.
 
 # The conditions in words, for `firstlight plan`.
 branches:
@@ -443,6 +481,7 @@ phases:
         timeout: 30min
         guard:
           - process: { absent: etcd }
+            say: etcd does not run
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
         do:
@@ -542,6 +581,7 @@ phases:
         with: choose
         guard:
           - process: { absent_everywhere: { service: etcd, group: members } }
+            say: etcd runs on no member
         do:
           - files: { move_aside: { path: "{{ outputs.survivor.old }}" } }
             register: aside
@@ -582,7 +622,9 @@ phases:
         timeout: 30min
         guard:
           - process: { absent_everywhere: { service: etcd, group: members } }
+            say: etcd runs on no member
           - files: { exists: { path: "{{ outputs.aside.to }}" } }
+            say: the old data is kept
         undo: { unneeded: "the old data is put back in its place" }
         do:
           - etcd_restore:
@@ -682,9 +724,12 @@ phases:
         guard:
           - etcd_plan:
               nothing_newer: { since: returned, revision: "{{ inputs.source.revision }}", installation: "{{ inputs.source.installation }}" }
+            say: no member has come back with newer data
           - etcd_unlisted: { none_runs: true }
+            say: no member outside the inventory runs
           # Without data, a member would begin an empty cluster.
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
+            say: the restored data is there
         do:
           - service: { start: etcd }
         gates:

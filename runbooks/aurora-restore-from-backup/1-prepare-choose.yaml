@@ -72,10 +72,12 @@
       title: What do you want to do?
       help: If an excluded host comes back while this question is open, Firstlight offers “look again”.
       type: choice
+      columns: [backup, kills, also]
       choices:
         - choice: restore
           shown: "{{ outputs.plans.first.name }}"
           means: "{{ outputs.plans.first.what }}: {{ outputs.plans.first.costs }}"
+          cells: ["{{ outputs.plans.first.row.backup }}", "{{ outputs.plans.first.row.kills }}", "{{ outputs.plans.first.row.also }}"]
           details: "{{ outputs.plans.first.details }}"
           # A dead host may still have what the others lost: only the engineer can weigh that.
           advised:
@@ -88,20 +90,24 @@
                   - plan_saves_orphans
                   - seems_recoverable
                   - seems_lost
-                  - all: [trains_on_healthy_log, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
+                  - all: [trains_on_healthy_log, is_practice, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
         - choice: adopt
           shown: restore and adopt
           means: "{{ outputs.plans.adopt.costs }}; risk: guesses the config of new tasks"
+          cells: ["{{ outputs.plans.adopt.row.backup }}", "{{ outputs.plans.adopt.row.kills }}", "{{ outputs.plans.adopt.row.also }}"]
           details: "{{ outputs.plans.adopt.details }}"
           when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
         - choice: log
           shown: the log as it is
           means: "{{ outputs.plans.log.costs }}"
+          cells: ["{{ outputs.plans.log.row.backup }}", "{{ outputs.plans.log.row.kills }}", "{{ outputs.plans.log.row.also }}"]
+          details: "{{ outputs.plans.log.details }}"
           when: { any: [{ text: "{{ outputs.plans.log.costs }}", known: true }, log_is_first] }
           hidden: log_is_first
         - choice: backup
           shown: the backup alone
           means: "{{ outputs.plans.backup.costs }}"
+          cells: ["{{ outputs.plans.backup.row.backup }}", "{{ outputs.plans.backup.row.kills }}", "{{ outputs.plans.backup.row.also }}"]
           details: "{{ outputs.plans.backup.details }}"
           when: { any: [{ text: "{{ outputs.plans.backup.costs }}", known: true }, backup_is_first] }
           hidden: backup_is_first
@@ -119,6 +125,7 @@
           shown: simulate a lost log
           means: an exercise; changes nothing
           when: { mode: training }
+          advised: { all: [has_good_quorum, { not: is_practice }, no_host_is_back] }
         # For a person it is the first plan, or one that the log itself makes needless.
         - { choice: replay, shown: the backup with later changes, when: has_replay, hidden: has_replay }
         # It comes last, so that the other answers keep their numbers when a host returns.
@@ -129,7 +136,7 @@
           takes_in: true
       default: restore
     - id: route
-      title: a backup's route
+      title: the route
       help: How a backup is restored. A recovered log is always written directly.
       type: choice
       switch: true
@@ -206,7 +213,7 @@
     The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
     step if you will bring a backup from somewhere else.
   by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
-  when: { text: "{{ outputs.accepted.problem }}", known: true }
+  when: master_may_refuse
   danger: reads
   may_skip: true
   timeout: 120s
@@ -344,7 +351,7 @@
             native_log_zk_group_path: "{{ cluster.log_group_path }}"
             serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
-      say: the flags file matches the inventory, and has its mesos_master_address
+      say: the flags file has the inventory's values
       needs_repair: host
       every: 5s
       within: 30s
@@ -366,12 +373,12 @@
       every: 5s
       within: 30s
     - port: { reachable: {} }
-      say: this machine has a way to the scheduler's port
+      say: nothing is known to block the way to its port
       needs_repair: host
       every: 5s
       within: 30s
     - scheduler_dirs: { usable: { listed: early } }
-      say: no problem with the scheduler's access to its backups is known
+      say: nothing is known to keep it from its backups
       needs_repair: host
       every: 5s
       within: 30s

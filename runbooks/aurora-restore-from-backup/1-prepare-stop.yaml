@@ -43,6 +43,7 @@
             native_log_file_path: "{{ host.log_dir }}"
             native_log_quorum_size: "{{ cluster.quorum }}"
             backup_dir: "{{ host.backup_dir }}"
+      say: the flags file matches the inventory
   do:
     - files: { save_deleted: { path: "{{ host.log_dir }}" } }
       register: deleted
@@ -89,6 +90,7 @@
   undo: inverse
   guard:
     - process: { absent: scheduler }
+      say: the scheduler does not run
   do:
     - service:
         hold:

@@ -11,6 +11,7 @@
   by_hand: |-
     sudo cp -a {{ host.log_dir }} /tmp/log-stopped   # work on a copy
     sudo mesos-log read --path=/tmp/log-stopped
+    # If any replica is complete, recover that log: a backup loses more.
   on: schedulers
   danger: reads
   timeout: 300s

@@ -73,8 +73,11 @@
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
+      say: the flags file matches the inventory
     - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
+      say: nothing answers at the new master address
   do:
     - flags:
         edit:
@@ -118,8 +121,11 @@
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+      say: the flags file matches the inventory
     - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
+      say: the log is unlocked, and as it was checked
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
       register: aside
@@ -275,8 +281,10 @@
   undo: { unneeded: "restoring the old log moves the new one away" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     # The action checks its status: another program may have initialized the log correctly in the meantime.
     - replica: { unlocked: true }
+      say: the log's lock is free
   in_doubt:
     happened: { replica: { status: VOTING, blank: true, begins: "{{ outputs.begin.at }}" } }
     did_not: { replica: { status: EMPTY } }
@@ -314,6 +322,7 @@
   undo: { unneeded: "the next step starts the schedulers" }
   guard:
     - replica: { status: VOTING, blank: true }
+      say: the replica votes, and is blank
   do:
     - service: { release: {} }
   gates:

@@ -22,13 +22,16 @@
   undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
   guard:
     - service: { free: {} }
+      say: its start is not blocked
     - flags:
         file:
           version: "{{ cluster.version }}"
           has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
           where_known: { reconciliation_initial_delay: 365days }
           has_not: [gc_executor_path]
+      say: the flags file isolates it from Mesos
     - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
+      say: nothing answers at the new master address
   do:
     # If this step runs again, a former leader still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }

@@ -131,7 +131,7 @@
       register: other
   gates:
     - other_restore: { earlier: other, known: "{{ outputs.other.id }}", may_be_unknown: true }
-      say: no other restore has appeared
+      say: no other restore was seen
       within: 10s
 
 - id: other-stays
@@ -307,7 +307,7 @@
     - backup: { path: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}" }
       say: the file is complete and can be restored
     - other_restore: { earlier: other, known: "{{ outputs.other.id }}", may_be_unknown: true }
-      say: no other restore has appeared
+      say: no other restore was seen
       when: { not: takes_direct_route }
       within: 10s
 
@@ -399,7 +399,9 @@
   undo: inverse
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }
+      say: it still leads, isolated from Mesos
     - files: { same: { path: "{{ host.backup_dir }}/{{ inputs.backup.name }}", sha256: "{{ inputs.backup.sha256 }}" } }
+      say: the file is still the chosen one
   in_doubt:
     happened:
       aurora: { staged: { tasks: "{{ outputs.chosen.tasks }}", active: "{{ outputs.chosen.active }}" } }
@@ -457,6 +459,7 @@
       optional: true
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }
+      say: it still leads, isolated from Mesos
   do:
     - aurora: { delete_staged: { tasks: "{{ inputs.delete_tasks }}" } }
       when: { not: { text: "{{ inputs.delete_tasks }}", is: [""] } }
@@ -511,6 +514,7 @@
   decision:
     headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
     means: >-
+      Backup: {{ inputs.backup.name }}.
       {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.orphans_text }}
       {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
     costs: >-
@@ -534,16 +538,22 @@
   outcome: restored from {{ inputs.backup.name }}
   guard:
     - leader: { prepared: true, is: "{{ host.name }}" }
+      say: it still leads, isolated from Mesos
     - aurora: { ready: {} }
+      say: its storage answers
     - master: { registered: false, brief: true, frameworks: frameworks }
+      say: no scheduler is registered with the master
     - other_restore: { earlier: other, known: "{{ outputs.other.id }}" }
+      say: nobody else has restored a backup
     - impact:
         backup: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
         sha256: "{{ inputs.backup.sha256 }}"
         staged: "{{ host.api_url }}"
         cluster: "{{ cluster.name }}"
         kills_at_most: "{{ outputs.doomed.kills }}"
+      say: it kills no more tasks than you confirm
     - aurora: { staged: { tasks: "{{ outputs.staged.tasks }}", digest: "{{ outputs.staged.digest }}" } }
+      say: the staged tasks have not changed
   in_doubt:
     happened:
       aurora:
@@ -584,13 +594,16 @@
   undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
   guard:
     - service: { free: {} }
+      say: its start is not blocked
     - flags:
         file:
           version: "{{ cluster.version }}"
           has: { mesos_master_address: "{{ cluster.prepared_master_address }}", max_registration_delay: 360mins }
           where_known: { reconciliation_initial_delay: 365days }
           has_not: [gc_executor_path]
+      say: the flags file isolates it from Mesos
     - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
+      say: nothing answers at the new master address
   do:
     - service: { stop_unwatched: scheduler }
     - service: { start: scheduler }

@@ -82,9 +82,13 @@
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+      say: the flags file matches the inventory
     - logs_unchanged: { since: stopped, among: schedulers }
+      say: no log has changed since the stop
     - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
+      say: the log is unlocked, and as it was checked
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
   gates:
@@ -114,6 +118,7 @@
   decision:
     headline: Replace the logs. {{ outputs.doomed.kills_text }}.
     means: >-
+      Backup: {{ inputs.backup.name }}.
       {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.orphans_text }}
       {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }} You can abort until the start.
     costs: >-
@@ -133,9 +138,13 @@
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
+      say: the flags file matches the inventory
     - logs_unchanged: { since: stopped, among: schedulers }
+      say: no log has changed since the stop
     - replica: { unlocked: true, unchanged: "{{ outputs.stopped.state }}" }
+      say: the log is unlocked, and as it was checked
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
       register: aside
@@ -177,6 +186,7 @@
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
   do:
     - new_log: { install: {} }
   gates:
@@ -305,6 +315,7 @@
   outcome: restored directly from {{ inputs.backup.name }}
   guard:
     - new_log: { installed_everywhere: {} }
+      say: every host has the new log
   do:
     - service: { release: {} }
   gates:

@@ -238,8 +238,11 @@
   undo: { unneeded: "you chose not to keep them, and the cluster is up" }
   guard:
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}" } } }
+      say: the flags file matches the inventory
     - files: { exists: { path: "{{ host.log_dir }}" } }
+      say: the new log is there
     - master: { registered: true, frameworks: frameworks }
+      say: a scheduler is registered
   do:
     - files: { remove: { path: "{{ outputs.aside.to }}" } }
     - files: { remove: { path: "{{ outputs.aside.to }}.manifest" } }

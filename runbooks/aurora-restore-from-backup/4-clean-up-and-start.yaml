@@ -53,6 +53,7 @@
   undo: { unneeded: "this step is the undo" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
   do:
     - undo: everything
 
@@ -130,7 +131,9 @@
   undo: { unneeded: "a scheduler that starts with the old log would delete part of it" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     - replica: { unlocked: true, unchanged: "{{ outputs.last.state }}" }
+      say: the log is unlocked, and as it was checked
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
       when: { text: "{{ outputs.last.start_loses }}", is: ["yes"] }
@@ -158,7 +161,9 @@
   undo: { unneeded: "the old log could replace the state of the others" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
     - replica: { unlocked: true, unchanged: "{{ outputs.last.state }}" }
+      say: the log is unlocked, and as it was checked
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
   gates:
@@ -244,6 +249,7 @@
   undo: { unneeded: "a copy does no harm" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
   do:
     - files: { copy_dir: { from: "{{ host.log_dir }}", to: "{{ host.log_dir }}.copy-{{ session.id }}" } }
       when: log_needs_copy
@@ -300,9 +306,13 @@
     {{ service.scheduler.start }}
   guard:
     - service: { free: {} }
+      say: its start is not blocked
     - flags: { file: { has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
+      say: the flags file has the real master address
     - port: { master_at: "{{ cluster.mesos_master_address }}" }
+      say: the real master address answers
     - unlisted_schedulers: { starting: true }
+      say: no scheduler outside the inventory interferes
     - log_fits:
         service: scheduler
         among: schedulers
@@ -311,6 +321,7 @@
         judged: last
         running: before
         brought_back: final
+      say: the logs have the state that was checked
   do:
     # If this step runs again, a scheduler that gave up still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }

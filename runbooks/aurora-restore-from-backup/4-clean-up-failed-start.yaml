@@ -91,6 +91,7 @@
   undo: { unneeded: "this step is the undo" }
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
+      say: no scheduler runs on any host
   do:
     - undo: everything
   ends:

@@ -114,7 +114,7 @@ pub fn find_invalid_values(
         let kinds = actions
             .chain(gates)
             .filter(|(_, when)| row.applies(when.as_ref(), mode));
-        for kind in kinds.map(|(kind, _)| kind).chain(&step.guard) {
+        for kind in kinds.map(|(kind, _)| kind).chain(step.guards()) {
             let mut rendered = kind.clone();
             template::render_known_kind(&mut rendered, &row.lookup());
             problems.extend(find_unidentifiable_process(&rendered, inventory, step));

@@ -6,7 +6,7 @@ use super::args::{DEFAULT_RUNBOOK, parse_mode};
 use driver::{headless::answers_template, locate, output::print, run::SessionSetup};
 use runbook::{
     Mode,
-    plan::{KnownValues, make_plan, outline, plan_digest},
+    plan::{KnownValues, make_plan, outline, plan_digest, short},
 };
 
 #[derive(clap::Args)]
@@ -24,6 +24,9 @@ pub struct PlanArgs {
     /// Print one page: the phases, decisions, changes and branches.
     #[arg(long, conflicts_with_all = ["markdown", "digest", "answers"])]
     outline: bool,
+    /// Print only the usual route, with its commands and checks. For Aurora, that is the official restore of a lost log.
+    #[arg(long, conflicts_with_all = ["outline", "markdown", "digest", "answers"])]
+    short: bool,
     /// Print Markdown.
     #[arg(long, conflicts_with = "digest")]
     markdown: bool,
@@ -80,6 +83,9 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
         mode: args.mode,
         ..KnownValues::default()
     };
+    if args.short {
+        return print(&short(&runbook, inventory.as_ref(), &known));
+    }
     if args.outline {
         return print(&outline(&runbook, inventory.as_ref(), &known));
     }

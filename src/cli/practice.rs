@@ -19,7 +19,14 @@ use driver::{exit::Exit, plain::terminal as plain};
 pub use default_cluster::PracticeArgs;
 
 /// Options that `practice DIR` has, too, and that have no value.
-const OWN_SYSTEM_OPTIONS: [&str; 5] = ["--list", "--headless", "--json", "--verbose", "--fresh"];
+const OWN_SYSTEM_OPTIONS: [&str; 6] = [
+    "--list",
+    "--learn",
+    "--headless",
+    "--json",
+    "--verbose",
+    "--fresh",
+];
 /// The end of the help of `practice`.
 pub const OWN_SYSTEM_HELP: &str = "\
 Your own procedure:
@@ -41,7 +48,12 @@ pub enum PracticeCommand {
 /// Returns the exit code.
 pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> {
     match command {
-        None => default_cluster::run(args, None),
+        None => {
+            if args.learn {
+                driver::run::learn()?;
+            }
+            default_cluster::run(args, None)
+        }
         Some(PracticeCommand::Default(command)) => default_cluster::run(args, Some(command)),
         Some(PracticeCommand::Scripted(command)) => {
             let (system, own) = command.parts();

@@ -3,7 +3,10 @@
 use std::{
     io::{IsTerminal as _, stdin, stdout},
     string::FromUtf8Error,
-    sync::{Arc, OnceLock},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -46,6 +49,18 @@ const FINISH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest wait for actions that were ended.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// Whether `--learn` was given.
+static LEARNS: AtomicBool = AtomicBool::new(false);
+
+/// Lets the sessions of this process pause before each item of their checklist.
+pub fn learn() -> Result<()> {
+    if !plain::has_person() {
+        return Err(Exit::Usage.error("--learn needs a terminal, or --plain"));
+    }
+    LEARNS.store(true, Ordering::Relaxed);
+    Ok(())
+}
 
 /// Everything that a new session is made of.
 pub struct SessionSetup {
@@ -162,10 +177,7 @@ pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
             (Ok(journal), records)
         }
         Err(JournalError::Locked { by: holder, .. }) => {
-            let why = format!(
-                "{} has this session open on {} (process {}); here you can only read it",
-                holder.operator, holder.machine, holder.pid
-            );
+            let why = describe_holder(&holder);
             (Err(why), sessions.open_read_only(id)?.0)
         }
         Err(error) => return Err(intact_copy::suggest_copy(sessions, id, error)),
@@ -426,6 +438,9 @@ async fn run_engine(
         };
         running.handle.send(resume).await?;
     }
+    if is_driver && LEARNS.load(Ordering::Relaxed) && !running.state().is_over() {
+        running.handle.send(Command::Learn).await?;
+    }
     let report = is_driver.then(|| ReportWriter::new(sessions, &id, &running.dir, hooks));
     let following = report
         .as_ref()
@@ -559,16 +574,36 @@ async fn confirm_warning() -> bool {
     }
 }
 
+fn describe_holder(holder: &engine::journal::JournalHolder) -> String {
+    format!(
+        "{} has this session open on {} (process {}); here you can only read it",
+        holder.operator, holder.machine, holder.pid
+    )
+}
+
 fn journal_reader(sessions: &SessionStore, id: &str) -> engine::RereadState {
     let (sessions, id) = (sessions.clone(), id.to_owned());
     let mut record_count = 0;
-    Box::new(move || {
-        let (records, _) = sessions.open_read_only(&id).ok()?;
-        if records.len() == record_count {
-            return None;
+    Box::new(move |snapshot| {
+        let before = (record_count, snapshot.access.clone());
+        let holder = sessions.holder(&id);
+        if let Ok((records, _)) = sessions.open_read_only(&id)
+            && std::mem::replace(&mut record_count, records.len()) != records.len()
+            && let Ok(state) = replay(records)
+        {
+            snapshot.state = Arc::new(state);
         }
-        record_count = records.len();
-        replay(records).ok()
+        snapshot.access = match holder {
+            Ok(Some(holder)) => WriteAccess::ReadOnly(describe_holder(&holder)),
+            Ok(None) if snapshot.state.is_over() => {
+                WriteAccess::ReadOnly("the session is over".to_owned())
+            }
+            Ok(None) => WriteAccess::Vacant,
+            Err(error) => {
+                WriteAccess::ReadOnly(format!("it is unknown who drives this session: {error}"))
+            }
+        };
+        before != (record_count, snapshot.access.clone())
     })
 }
 

@@ -1,6 +1,6 @@
 //! Runs the wizard for a session: in its own thread, until it is left, the session is over, or a signal arrives.
 
-use std::sync::Arc;
+use std::{os::unix::process::CommandExt as _, sync::Arc};
 
 use anyhow::Context as _;
 use rustix::process::Signal;
@@ -57,6 +57,14 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
             Some(final_exit(&state))
         }
         TuiExit::InventoryChanged => None,
+        // A watcher holds no lock and no connection, and `resume` also starts a practice cluster again.
+        TuiExit::TakeOver => {
+            let id = &state.session.opened.session;
+            let error = std::process::Command::new(std::env::current_exe()?)
+                .args(["resume", id])
+                .exec();
+            return Err(error).context(format!("taking over; run `firstlight resume {id}`"));
+        }
         TuiExit::SecureAndLeave => {
             drop(
                 running

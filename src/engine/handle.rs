@@ -14,6 +14,18 @@ pub enum WriteAccess {
     Writable,
     /// It can only be watched, for this reason: another process drives it, or its journal cannot be written.
     ReadOnly(String),
+    /// It was watched, and the process that drove it has ended.
+    Vacant,
+}
+
+impl WriteAccess {
+    pub fn why_read_only(&self) -> Option<&str> {
+        match self {
+            Self::Writable => None,
+            Self::ReadOnly(why) => Some(why),
+            Self::Vacant => Some("NOBODY DRIVES this session any more"),
+        }
+    }
 }
 
 /// The session at one moment.

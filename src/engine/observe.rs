@@ -10,15 +10,14 @@ use session::{Command, OutputStore, Refusal, State};
 /// How often the journal is read again.
 const READ_EVERY: Duration = Duration::from_secs(2);
 
-/// Reads the journal again; `None` if it has not changed or cannot be read now.
-pub type RereadState = Box<dyn FnMut() -> Option<State> + Send>;
+/// Reads the journal and its lock again, and updates the snapshot. Returns whether it has changed.
+pub type RereadState = Box<dyn FnMut(&mut SessionSnapshot) -> bool + Send>;
 
 /// Follows a session.
 pub struct Observer {
     published: watch::Sender<SessionSnapshot>,
     requests: mpsc::Receiver<CommandRequest>,
     reread: RereadState,
-    why: String,
 }
 
 impl Observer {
@@ -27,7 +26,7 @@ impl Observer {
         let (sender, requests) = mpsc::channel(16);
         let snapshot = SessionSnapshot {
             state: Arc::new(state),
-            access: WriteAccess::ReadOnly(why.clone()),
+            access: WriteAccess::ReadOnly(why),
         };
         let (published, snapshots) = watch::channel(snapshot);
         let handle = EngineHandle {
@@ -42,7 +41,6 @@ impl Observer {
                 published,
                 requests,
                 reread,
-                why,
             },
             handle,
         )
@@ -57,17 +55,18 @@ impl Observer {
                     let Some(request) = request else { return };
                     let has_left = matches!(request.command, Command::Leave { .. });
                     if let Some(reply) = request.reply {
+                        let why = self.published.borrow().access.why_read_only().unwrap_or_default().to_owned();
                         // The view may be gone.
-                        drop(reply.send(Err(Refusal::NotYet(self.why.clone()))));
+                        drop(reply.send(Err(Refusal::NotYet(why))));
                     }
                     if has_left {
                         return;
                     }
                 }
                 _ = ticks.tick() => {
-                    if let Some(state) = (self.reread)() {
-                        let health = WriteAccess::ReadOnly(self.why.clone());
-                        self.published.send_replace(SessionSnapshot { state: Arc::new(state), access: health });
+                    let mut snapshot = self.published.borrow().clone();
+                    if (self.reread)(&mut snapshot) {
+                        self.published.send_replace(snapshot);
                     }
                 }
             }

@@ -148,7 +148,9 @@ impl Engine {
     fn handle_request(&mut self, request: CommandRequest) {
         let answer = match &self.access {
             WriteAccess::Writable => self.execute(std::slice::from_ref(&request.command)),
-            WriteAccess::ReadOnly(why) => Err(Refusal::NotYet(why.clone())),
+            other @ (WriteAccess::ReadOnly(_) | WriteAccess::Vacant) => Err(Refusal::NotYet(
+                other.why_read_only().unwrap_or_default().to_owned(),
+            )),
         };
         if matches!(request.command, Command::Leave { .. }) {
             // The engineer can always leave, even if that cannot be recorded.

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 
 use driver::run::RunningSession;
-use engine::{Executor, LeaderDisplay, LeaderPhase, RunningMembers};
+use engine::{Executor, LeaderDisplay, LeaderPhase, RunningMembers, system_clock};
 use etcd_kinds::EtcdMember;
 use runbook::model::HostName;
 use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding};
@@ -44,13 +44,14 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
             let watch = async {
                 if state.describe_downtime().is_some() {
                     show("in recovery");
+                    board.set_serving(Some(false), system_clock());
                     return std::future::pending().await;
                 }
                 show("checking the members");
                 loop {
-                    board.set_running_members(describe(
-                        &join_all(hosts.iter().map(|host| serves(&*executor, host))).await,
-                    ));
+                    let members = join_all(hosts.iter().map(|host| serves(&*executor, host))).await;
+                    board.set_running_members(describe(&members));
+                    board.set_serving(is_up(&members), system_clock());
                     tokio::time::sleep(INTERVAL).await;
                 }
             };
@@ -78,6 +79,18 @@ async fn serves<'h>(executor: &dyn Executor, host: &'h HostName) -> (&'h str, Fi
         timeout_ms: TIMEOUT_MS,
     };
     (host.as_str(), executor.check(request).await.finding)
+}
+
+/// A member serves only with a quorum.
+fn is_up(members: &[(&str, Finding)]) -> Option<bool> {
+    let count = |wanted| {
+        members
+            .iter()
+            .filter(|(_, finding)| *finding == wanted)
+            .count()
+    };
+    let is_up = count(Finding::Holds) > 0;
+    (is_up || 2 * count(Finding::Fails) >= members.len()).then_some(is_up)
 }
 
 fn describe(members: &[(&str, Finding)]) -> RunningMembers {

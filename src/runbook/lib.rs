@@ -25,6 +25,7 @@ mod pasted;
 pub mod plan;
 mod plan_digest;
 mod plan_outline;
+mod plan_short;
 pub mod problem;
 pub mod raw;
 pub mod released;

@@ -84,7 +84,7 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         lint_confirmation(&mut checker, step, &path);
         lint_gates(&mut checker, step, &path);
         lint_unknown_results(&mut checker, step, &path);
-        let mut kinds = path.list("guard", &step.guard);
+        let mut kinds = path.list("guard", step.guards());
         kinds.extend(path.list("do", step.action_kinds()));
         kinds.extend(path.list("gates", step.gates.iter().map(|gate| &gate.kind)));
         for (path, kind) in &kinds {

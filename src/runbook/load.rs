@@ -513,7 +513,7 @@ impl Checker<'_> {
         }
         self.check_items(&path.list("checklist", &step.checklist));
         self.check_inputs(&step.inputs, path);
-        for (path, kind) in path.list("guard", &step.guard) {
+        for (path, kind) in path.list("guard", step.guards()) {
             self.require_read_only(kind, &path, "a guard");
         }
         self.check_confirm(step, path);

@@ -246,7 +246,7 @@ pub struct Step {
     pub inputs: Vec<Input>,
     /// Checks right before each action. If one does not pass, the action is refused.
     #[serde(default)]
-    pub guard: Vec<Kind>,
+    pub guard: Vec<Guard>,
     /// How the engineer confirms the step. Needed if an action changes something. A step that a person does has `key`.
     #[serde(default)]
     pub confirm: Confirm,
@@ -469,6 +469,17 @@ pub struct Action {
     pub may_fail: bool,
 }
 
+/// One check right before an action: exactly one kind.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
+pub struct Guard {
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub kind: Kind,
+    /// The meaning of a passed check, in words.
+    pub say: Option<Text>,
+}
+
 /// One check that must pass: exactly one kind, with the keys that the step adds to it.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
@@ -633,6 +644,9 @@ pub struct Input {
     #[serde(flatten)]
     #[schemars(with = "raw::InputKeys")]
     pub kind: InputKind,
+    /// For a `choice`: the headings of a table that compares the answers with `cells`.
+    #[serde(default)]
+    pub columns: Vec<String>,
     /// The answer that is filled in at first.
     pub default: Option<Text>,
     /// The answer that follows from an earlier decision.
@@ -735,7 +749,10 @@ pub struct Choice {
     pub shown: Option<Text>,
     /// Its consequences and costs, in a few words.
     pub means: Option<Text>,
-    /// More about it, shown while it is selected if the window has room.
+    /// A text for each of the question's `columns`. They replace `means` if all are known, and the window is wide enough.
+    #[serde(default)]
+    pub cells: Vec<Text>,
+    /// What it affects. The pane of details shows this while it is selected.
     pub details: Option<Text>,
     /// Not offered unless this is true.
     pub when: Option<Condition>,

@@ -160,6 +160,9 @@ impl<'a> NameChecker<'a, '_> {
         for (path, section) in root.list("outline", &runbook.outline) {
             for (path, item) in path.list("items", &section.items) {
                 self.find_step(&item.from.0, &path.key("from"));
+                for (path, step) in path.list("main", &item.main) {
+                    self.find_step(&step.0, &path);
+                }
                 self.check_condition(&item.unless, &path.key("unless"), &scope);
                 self.check_condition(&item.when, &path.key("when"), &scope);
             }
@@ -219,6 +222,11 @@ impl<'a> NameChecker<'a, '_> {
                 InputKind::Choice(choices) => {
                     for (path, choice) in path.list("choices", choices) {
                         self.check_texts(&choice.shown, &path.key("shown"), &scope);
+                        self.check_texts(&choice.cells, &path.key("cells"), &scope);
+                        if ![0, input.columns.len()].contains(&choice.cells.len()) {
+                            let why = "`cells` needs one text for each of the question's `columns`";
+                            self.checker.error(&path.key("cells"), why);
+                        }
                         self.check_texts(&choice.means, &path.key("means"), &scope);
                         self.check_texts(&choice.details, &path.key("details"), &scope);
                         self.check_condition_texts(&choice.when, &path.key("when"), &scope);
@@ -295,8 +303,9 @@ impl<'a> NameChecker<'a, '_> {
                 HostScope::One
             }
         };
-        for (path, kind) in path.list("guard", &step.guard) {
-            self.check_kind(kind, &path, &scope);
+        for (path, guard) in path.list("guard", &step.guard) {
+            self.check_kind(&guard.kind, &path, &scope);
+            self.check_texts(&guard.say, &path.key("say"), &scope);
         }
         if let Some(offer) = &step.offer {
             let path = path.key("offer");

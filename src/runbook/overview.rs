@@ -44,6 +44,15 @@ pub struct OutlineItem {
     pub title: String,
     /// The id of its first step.
     pub from: StepId,
+    /// The reason for the item, in a sentence or two, without placeholders.
+    #[serde(default)]
+    pub why: String,
+    /// What would go wrong without it.
+    #[serde(default)]
+    pub without: String,
+    /// The ids of the steps that `plan --short` and `practice --learn` show. Without it, all its steps without `when`.
+    #[serde(default)]
+    pub main: Vec<StepId>,
     /// For a branch: until the session gets there, it is listed only if this is true. If one of its steps `ends` the
     /// procedure, it hides the items that would then not run.
     pub when: Option<Condition>,
@@ -109,12 +118,69 @@ impl Runbook {
         shown
     }
 
+    /// Returns the items of the checklist in the order in which they run. Without an outline, each step is one.
+    pub fn items(&self) -> Vec<ItemSteps<'_>> {
+        let mut items: Vec<ItemSteps<'_>> = Vec::new();
+        for step in self.all_steps() {
+            let outline = self
+                .outline
+                .iter()
+                .flat_map(|section| &section.items)
+                .find(|item| item.from == step.id);
+            match items.last_mut() {
+                Some(last) if outline.is_none() && !self.outline.is_empty() => {
+                    last.steps.push(step);
+                }
+                _ => items.push(ItemSteps {
+                    outline,
+                    first: step,
+                    steps: vec![step],
+                }),
+            }
+        }
+        items
+    }
+
+    /// Returns the item that has this step.
+    pub fn item_of(&self, id: &StepId) -> Option<ItemSteps<'_>> {
+        self.items().into_iter().find(|item| item.has(id))
+    }
+
     /// Returns each step with its number, such as `2.1`, and the title of its shown phase.
     pub fn numbered_steps(&self) -> impl Iterator<Item = (String, &str, &Step)> {
         (1..).zip(self.shown_phases()).flat_map(|(major, phase)| {
             let steps = (1..).zip(phase.steps);
             steps.map(move |(minor, (_, step))| (format!("{major}.{minor}"), phase.title, step))
         })
+    }
+}
+
+/// An item of the checklist, with its steps.
+pub struct ItemSteps<'a> {
+    pub outline: Option<&'a OutlineItem>,
+    pub first: &'a Step,
+    pub steps: Vec<&'a Step>,
+}
+
+impl<'a> ItemSteps<'a> {
+    pub fn title(&self) -> &'a str {
+        self.outline.map_or(&self.first.title, |item| &item.title)
+    }
+
+    pub fn has(&self, id: &StepId) -> bool {
+        self.steps.iter().any(|step| step.id == *id)
+    }
+
+    /// The steps that a person needs to do the item by hand.
+    pub fn main_steps(&self) -> impl Iterator<Item = &'a Step> {
+        self.steps
+            .iter()
+            .copied()
+            .filter(|step| match self.outline {
+                Some(item) if item.main.is_empty() => step.when.is_none(),
+                Some(item) => item.main.contains(&step.id),
+                None => true,
+            })
     }
 }
 
@@ -187,6 +253,19 @@ impl Checker<'_> {
                 .iter()
                 .map(|(path, item)| (path.key("from"), item.from.as_str())),
         );
+        for (path, item) in &items {
+            let own = runbook.item_of(&item.from);
+            for (path, id) in path.list("main", &item.main) {
+                if own.as_ref().is_some_and(|own| !own.has(id)) && runbook.step(id).is_some() {
+                    self.error(&path, format!("`{id}` belongs to another item"));
+                }
+            }
+            for (key, text) in [("why", &item.why), ("without", &item.without)] {
+                if !text.is_empty() {
+                    self.require_literal(text, &path.key(key));
+                }
+            }
+        }
         if let Some(first) = runbook.all_steps().next()
             && !sections.is_empty()
             && items.iter().all(|(_, item)| item.from != first.id)

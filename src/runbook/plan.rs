@@ -27,6 +27,7 @@ use text::{clean, words};
 pub use super::describe::{HostLookup, describe, describe_on};
 pub use super::plan_digest::plan_digest;
 pub use super::plan_outline::outline;
+pub use super::plan_short::short;
 
 /// The values that are known when a plan is made.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -345,10 +346,7 @@ impl<'a> Planner<'a> {
                 .collect()
         });
         self.push_for_each_row("refused unless", &rows, Block::List, &|row| {
-            step.guard
-                .iter()
-                .map(|kind| row.describe_kind(kind))
-                .collect()
+            step.guards().map(|kind| row.describe_kind(kind)).collect()
         });
         self.push_for_each_row("do", &rows, Block::Commands, &|row| {
             let actions = step.actions.iter();
@@ -500,7 +498,7 @@ pub(crate) struct RowContext<'a> {
     inventory: Option<&'a Inventory>,
     known: &'a KnownValues,
     /// `None` for a text about a whole step, or if the hosts are not known yet.
-    host: Option<&'a HostName>,
+    pub host: Option<&'a HostName>,
     /// True if the reader may work without a session, and so has none of its files.
     is_on_paper: bool,
 }
@@ -557,7 +555,7 @@ impl<'a> RowContext<'a> {
         }
     }
 
-    fn display(&self, text: &Text) -> String {
+    pub(crate) fn display(&self, text: &Text) -> String {
         template::render_known(text, self)
     }
 
@@ -633,7 +631,7 @@ impl<'a> RowContext<'a> {
 
     /// Returns the rows of a step, each with the end of its labels. If the hosts are not known yet, there is one row
     /// without a host.
-    fn rows(self, target: &Target) -> Vec<(Self, String)> {
+    pub(crate) fn rows(self, target: &Target) -> Vec<(Self, String)> {
         static OWN_MACHINE: LazyLock<HostName> = LazyLock::new(|| LOCAL.into());
         let on = |host| Self { host, ..self };
         match target {
@@ -656,7 +654,7 @@ impl<'a> RowContext<'a> {
         }
     }
 
-    fn describe_kind(&self, kind: &Kind) -> String {
+    pub(crate) fn describe_kind(&self, kind: &Kind) -> String {
         let mut shown = match kind.get::<Possible>() {
             Some(possible) => possible
                 .with_titles(|id| Some(self.runbook.step(&StepId::from(id))?.title.as_str()))
@@ -676,7 +674,7 @@ impl<'a> RowContext<'a> {
         }
     }
 
-    fn describe_gate(&self, gate: &Gate) -> String {
+    pub(crate) fn describe_gate(&self, gate: &Gate) -> String {
         let mut line = self.describe_kind(&gate.kind);
         if gate.stable_for_ms > 0 {
             line.extend([", for ", &words::duration(gate.stable_for_ms)]);
@@ -715,7 +713,7 @@ impl<'a> RowContext<'a> {
     }
 
     /// Returns the commands to type, or `None` if there is nothing to do on this host.
-    fn by_hand_commands(&self, step: &Step, explains: bool) -> Option<String> {
+    pub(crate) fn by_hand_commands(&self, step: &Step, explains: bool) -> Option<String> {
         let markdown = step
             .instructions
             .as_ref()

@@ -20,11 +20,10 @@ use crate::{
 const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches reword host_columns consequences/*/text checks/*/*/say phases/*/title";
 /// The same for a step.
 const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_hand_when decision on_return abandon outcome ends/outcome \
-                             checklist/*/text gates/*/say meanwhile offer/say undo/none undo/unneeded \
+                             checklist/*/text gates/*/say guard/*/say meanwhile offer/say undo/none undo/unneeded \
                              watch/on_leave/risk warning reminder if_reverted";
 /// The same for a question.
-const SHOWN_IN_INPUT: &str =
-    "title help show preview_from choices/*/shown choices/*/means choices/*/details";
+const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means choices/*/details columns choices/*/cells";
 
 /// Returns the digest of a runbook, in lower-case hex. `runbook` was loaded from `source`.
 pub fn plan_digest(
@@ -75,7 +74,7 @@ fn used_values(written: &Value, runbook: &Runbook, inventory: &Inventory) -> Val
         .collect();
     let mut kinds = runbook
         .all_steps()
-        .flat_map(|step| step.kinds().chain(&step.guard));
+        .flat_map(|step| step.kinds().chain(step.guards()));
     let firewall = kinds.any(|kind| kind.name() == "firewall").then(|| {
         inventory
             .firewall
@@ -88,7 +87,7 @@ fn used_values(written: &Value, runbook: &Runbook, inventory: &Inventory) -> Val
     }
     let kinds = runbook
         .all_steps()
-        .flat_map(|step| step.kinds().chain(&step.guard));
+        .flat_map(|step| step.kinds().chain(step.guards()));
     names.of_hosts.extend(
         kinds
             .flat_map(|kind| kind.host_vars())

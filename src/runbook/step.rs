@@ -83,6 +83,10 @@ impl Step {
         self.action_kinds().filter(|kind| !kind.is_read_only())
     }
 
+    pub fn guards(&self) -> impl Iterator<Item = &Kind> {
+        self.guard.iter().map(|guard| &guard.kind)
+    }
+
     pub fn action_kinds(&self) -> impl Iterator<Item = &Kind> {
         self.actions.iter().map(|action| &action.kind)
     }

@@ -31,7 +31,8 @@ pub(crate) const ROOTS: [&str; 7] = [
     "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
 ];
 /// The names below `session`.
-pub(crate) const SESSION_NAMES: [&str; 13] = [
+pub(crate) const SESSION_NAMES: [&str; 14] = [
+    "practice",
     "local_backups",
     "id",
     "operator",

@@ -64,6 +64,7 @@ pub use progress::gate::{GateView, gate_view};
 pub use progress::output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
 };
+pub use progress::proofs::{Proof, ProofResult};
 pub use progress::recovered_results::RecoveredResult;
 pub use progress::step_status::{
     Countdown, StepDisplayStatus, active_countdowns, awaits_recheck, block_reasons,

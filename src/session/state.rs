@@ -67,6 +67,8 @@ pub struct State {
     pub drift: Vec<DriftedGate>,
     /// Checks of earlier steps that run again now: step, host, number.
     pub rechecking: BTreeSet<(StepId, HostName, usize)>,
+    /// When such a check last passed again.
+    pub(crate) repassed_at: Arc<BTreeMap<(StepId, HostName, usize), Stamp>>,
     /// Services that this session started or stopped, oldest first.
     pub service_changes: Arc<Vec<ServiceChange>>,
     /// In the order of their exclusion.
@@ -109,6 +111,8 @@ pub struct State {
     /// True while the events come from a release that left some facts to its sentences.
     pub has_old_writer: bool,
     pub is_paused: bool,
+    /// `None` unless the engineer has asked for them since the last resume.
+    pub(crate) lessons: Option<crate::progress::lessons::Lessons>,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,
     /// Number of the newest event.

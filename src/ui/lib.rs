@@ -13,6 +13,7 @@ mod drawing;
 mod flows;
 mod form;
 mod keys;
+mod pane;
 pub mod report;
 mod runtime;
 mod ui_state;
@@ -22,7 +23,7 @@ mod view;
 mod tests;
 
 pub use content::checklist::checklist_text;
-pub use content::messages::mode_sentence;
+pub use content::messages::{NO_REASON_NEEDED, mode_sentence};
 pub use content::pending_decision::{Offer, decision_question, offers, proposed_answer};
 pub use content::story::Story;
 pub use content::switch::switches;
@@ -47,5 +48,6 @@ pub use runtime::wakeup::{UiWaker, Wakeups, wakeup_channel};
 pub use view::DebriefLine;
 pub use view::{
     RECORD_WIDTH, awaited_check, cluster_text, evidence_text, instructions_text, last_page_text,
-    meanwhile_text, offers_text, page_text, question_text, table_hosts, tables_text,
+    lesson_text, meanwhile_text, offers_text, page_text, proof_text, question_text, table_hosts,
+    tables_text,
 };

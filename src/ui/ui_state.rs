@@ -12,8 +12,9 @@ use crate::{
         pending_decision::ConfirmationTracker,
     },
     dialog::{Dialog, DialogKind},
-    flows::table_viewer::TableViewer,
+    flows::{held_page::HeldPage, table_viewer::TableViewer},
     keys::{handlers::UiRequest, keymap::KeyContext, mouse::ClickTarget, secret::SecretQueue},
+    pane::Tab,
 };
 use ratatui::layout::Rect;
 use runbook::model::{HostName, InputId, Step, StepId};
@@ -46,6 +47,16 @@ pub struct UiState {
     pub shows_details: bool,
     /// The question that was last visible to its end, and since when. Keys pressed before that were not meant for it.
     pub visible_question: Option<(QuestionId, Duration)>,
+    /// When the page of `read_step` was first visible to its end.
+    pub read_since: Duration,
+    /// When the newest frame was on the screen.
+    pub drawn_at: Duration,
+    /// The decision that the engineer is reading.
+    pub held: Option<HeldPage>,
+    /// The last command, until the engine has replied.
+    pub awaited_reply: Option<u64>,
+    /// The tab that the engineer has chosen for the pane. Without one, it depends on the page.
+    pub tab: Option<Tab>,
     /// The selected item of the page.
     pub selected: Option<PageItem>,
     /// First visible line of the page.
@@ -107,7 +118,14 @@ pub const PLAN_QUESTION: QuestionId = (usize::MAX, 0);
 
 /// Sizes and positions in a frame. The next key needs them, for example to scroll by a page.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct FrameLayout {
+    /// The tab that the pane shows, or would show.
+    pub tab: Tab,
+    /// True if the page has left room for the pane.
+    pub has_pane: bool,
+    /// False if the page needs the key Tab for its own items.
+    pub pane_takes_tab: bool,
     /// The step whose page shows the end of its instructions.
     pub read_step: Option<StepId>,
     /// Areas that react to a click.
@@ -157,6 +175,10 @@ impl UiState {
             (.., Some(_)) => KeyContext::Output,
             _ => page_context(state),
         }
+    }
+
+    pub fn outdated_page(&self) -> Option<&HeldPage> {
+        self.held.as_ref().filter(|held| held.news.is_some())
     }
 
     pub fn open_table(&self) -> Option<&TableViewer> {
@@ -228,6 +250,9 @@ impl UiState {
     /// Sends a command to the engine.
     pub fn send(&mut self, command: Command) {
         let request_id = self.new_request_id();
+        // What follows from the engineer's own command is no news.
+        self.held.take_if(|held| held.news.is_none());
+        self.awaited_reply = Some(request_id);
         self.confirmations.record_command(request_id, &command);
         self.requests.push(UiRequest::Send(request_id, command));
     }
@@ -243,6 +268,17 @@ impl UiState {
 
     /// Stores the layout of a frame. `at` is when it was on the screen.
     pub fn record_frame(&mut self, layout: FrameLayout, at: Duration) {
+        self.drawn_at = at;
+        if layout.read_step.is_some() && layout.read_step != self.read_step {
+            self.read_since = at;
+        }
+        if let Some(held) = self
+            .held
+            .as_mut()
+            .filter(|held| held.news.is_some() && self.dialog.is_none())
+        {
+            held.banner_at.get_or_insert(at);
+        }
         self.read_step = layout.read_step.clone().or(self.read_step.take());
         self.scroll = layout.page_scroll;
         if let Some(question) = layout.visible_question.filter(|question| {

@@ -16,6 +16,7 @@ const WAIT: Duration = Duration::from_secs(90);
 const SESSION_TIMEOUT: Duration = Duration::from_mins(5);
 /// Pause between two reads of the screen. Keys at this interval do not count as a key that is held down.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const READING_TIME: Duration = Duration::from_millis(550);
 /// Longest wait for a typed phrase to appear on the screen.
 const PHRASE: Duration = Duration::from_secs(2);
 /// The wizard's messages for a confirmation that came too soon after another key, or before its question was drawn.
@@ -179,6 +180,12 @@ impl Terminal {
         writer.write_all(keys.as_bytes()).unwrap();
         writer.flush().unwrap();
         std::thread::sleep(POLL_INTERVAL);
+        // A test reads a new question faster than a person.
+        if keys == "\r" && self.text().contains("Enter came too soon") {
+            std::thread::sleep(READING_TIME);
+            self.writer.as_mut().unwrap().write_all(b"\r").unwrap();
+            std::thread::sleep(POLL_INTERVAL);
+        }
     }
 
     /// Closes the field for a phrase, so that letters are commands.
@@ -212,9 +219,10 @@ impl Terminal {
             let phrase = text
                 .lines()
                 .find_map(|line| line.split_once("type to confirm: "));
-            if text.contains("[Enter] tick the box") {
+            if text.contains("This question is outdated") {
                 self.press("\r");
-                self.wait_until_gone("[Enter] tick the box");
+            } else if text.contains("[Enter] tick the box") {
+                self.enter_until_gone("[Enter] tick the box");
             } else if let Some((_, phrase)) = phrase {
                 let phrase = in_page(phrase);
                 // Keys that arrive before the dialog is drawn are refused. So clear the input, type the phrase, and
@@ -244,16 +252,19 @@ impl Terminal {
                 .iter()
                 .find(|words| text.contains(**words))
             {
-                self.press("\r");
-                self.wait_until_gone(offered);
+                self.enter_until_gone(offered);
             } else if let Some(offered) = decision_hint(&text) {
-                self.press("\r");
-                self.wait_until_gone(offered);
+                self.enter_until_gone(offered);
             } else if text.contains("r shows what will run") || text.contains("r runs it") {
                 self.press("r");
             }
             std::thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    fn enter_until_gone(&mut self, words: &str) {
+        self.press("\r");
+        self.wait_until_gone(words);
     }
 
     /// Waits briefly for a text to disappear, because the same key would mean something else on the next screen. If the

@@ -31,6 +31,9 @@ pub struct PracticeArgs {
     /// List the scenarios.
     #[arg(long)]
     pub list: bool,
+    /// Pause before each item of the checklist, and explain it: its reason, its commands, and what it prevents.
+    #[arg(long, conflicts_with_all = ["headless", "list"])]
+    pub learn: bool,
     /// Recover without a terminal, with the answers file of the scenario.
     #[arg(long)]
     pub headless: bool,
@@ -144,6 +147,7 @@ impl PracticeArgs {
         let cluster = &self.cluster;
         let all = [
             (self.list, "--list"),
+            (self.learn, "--learn"),
             (self.headless, "--headless"),
             (self.json, "--json"),
             (self.verbose, "--verbose"),

@@ -14,6 +14,8 @@ use text::clean;
 /// Shortest time between two counts of schedulers and tasks.
 const RECOUNT_INTERVAL_MIN: Duration = Duration::from_millis(500);
 
+const ASK_INTERVAL: Duration = Duration::from_secs(2);
+
 /// Keeps the leader and the number of running tasks up to date for the wizard. The leader needs a ZooKeeper in the
 /// inventory.
 pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
@@ -55,6 +57,10 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
                 String::new(),
                 LeaderPhase::Unwatched,
             ));
+            loop {
+                board.set_serving(ClusterWatch::serves(env).await, system_clock());
+                tokio::time::sleep(ASK_INTERVAL).await;
+            }
         }
         None => {}
         Some(Ok(watch)) => {
@@ -66,6 +72,7 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
                     {
                         changed.notify_one();
                     }
+                    board.set_serving(serves(history, board), status.last_checked);
                     board.set(status);
                 }
             };
@@ -77,6 +84,21 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
                 LeaderPhase::Unknown,
             ));
         }
+    }
+}
+
+fn serves(history: &LeaderHistory, board: &SharedLeader) -> Option<bool> {
+    match &history.current()?.status {
+        // ZooKeeper advertises a dead leader for some seconds.
+        LeaderStatus::Advertised(host) => board
+            .get()?
+            .running_members?
+            .open_ports
+            .get(host)
+            .copied()
+            .filter(|is_open| *is_open),
+        LeaderStatus::Elected(_) | LeaderStatus::Nobody => Some(false),
+        LeaderStatus::Several(_) | LeaderStatus::Unclear(_) | LeaderStatus::Unknown(_) => None,
     }
 }
 
@@ -108,5 +130,6 @@ fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
         last_leader: before.map(|span| clean::line(span.status.summary())),
         elections: history.elections(),
         running_members: None,
+        serving: None,
     })
 }

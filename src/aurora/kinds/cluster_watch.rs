@@ -4,6 +4,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use crate::client::SchedulerClient;
 use futures_util::future::join_all;
 use tokio::{sync::Notify, time::timeout};
 
@@ -13,6 +14,7 @@ use actions::{Environment, prelude::*};
 
 /// Host variable with the address of a scheduler's port.
 const PORT_VAR: &str = "http_at";
+const URL_VAR: &str = "api_url";
 /// Cluster variable with the base URLs of the masters.
 const MASTER_VAR: &str = "master_url";
 /// Time between two counts.
@@ -72,21 +74,44 @@ impl ClusterWatch {
             .map(|(host, port)| host_if_down(host, port));
         let (down, tasks) = tokio::join!(join_all(checks), self.task_count_text());
         let down: Vec<&str> = down.into_iter().flatten().collect();
-        let (total, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, their names are not useful.
-        let down_names = text_if(
-            !down.is_empty() && up > down.len(),
-            format!(", {} DOWN", down.join(", ")),
-        );
-        let schedulers = (total > 0).then(|| format!("{up} of {total} up{down_names}"));
+        let names = (!down.is_empty() && self.ports.len() > 2 * down.len())
+            .then(|| format!("{} down", down.join(", ")));
         let open_ports = self
             .ports
             .iter()
             .map(|(host, _)| (host.clone(), !down.contains(&host.as_str())));
         (
-            schedulers.into_iter().chain(tasks).joined(", "),
+            tasks.into_iter().chain(names).joined(", "),
             open_ports.collect(),
         )
+    }
+
+    /// Asks the schedulers whether one of them serves, for an inventory without a ZooKeeper to watch.
+    pub async fn serves(env: &Environment) -> Option<bool> {
+        let answers = env
+            .host_names()
+            .filter_map(|host| {
+                rendered_var(env, host, PORT_VAR).zip(rendered_var(env, host, URL_VAR))
+            })
+            .map(async |(port, url)| {
+                if hosts::network::probe(&port, ANSWER_TIMEOUT).await == hosts::PortState::Refused {
+                    return Some(false);
+                }
+                let client = SchedulerClient::new(
+                    &url,
+                    crate::client_options(&env.inventory.api, &env.hosts).ok()?,
+                )
+                .ok()?;
+                let vars = timeout(ANSWER_TIMEOUT, client.vars()).await.ok()?.ok()?;
+                Some(vars.int("scheduler_lifecycle_ACTIVE")? == 1)
+            });
+        let answers = join_all(answers).await;
+        if answers.contains(&Some(true)) {
+            Some(true)
+        } else {
+            answers.into_iter().min()?
+        }
     }
 
     async fn task_count_text(&self) -> Option<String> {

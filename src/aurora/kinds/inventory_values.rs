@@ -68,8 +68,7 @@ fn find_real_master_addresses(rows: &[StepOnHost<'_>]) -> Vec<InvalidValue> {
     for row in rows {
         for kind in row
             .step
-            .guard
-            .iter()
+            .guards()
             .chain(row.step.gates.iter().map(|gate| &gate.kind))
         {
             if let Some(Port::NoMasterAt(at)) = kind.get() {

@@ -12,7 +12,7 @@ use super::{
     validate::{is_different, recorded_answer},
 };
 use crate::exit::Exit;
-use engine::{EngineHandle, WriteAccess, system_clock};
+use engine::{EngineHandle, system_clock};
 use runbook::model::{
     ChecklistItem, Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target,
 };
@@ -156,7 +156,7 @@ pub async fn drive(
             on_event(&entry, &state);
         }
         let snapshot = handle.snapshots.borrow_and_update().clone();
-        if let WriteAccess::ReadOnly(why) = snapshot.access {
+        if let Some(why) = snapshot.access.why_read_only().map(str::to_owned) {
             return (Exit::Journal, why);
         }
         match driver.next_move(&snapshot.state, system_clock()) {

@@ -121,7 +121,9 @@ pub fn parse_line(
             on: true,
         }),
         ExpectedAnswer::Confirmation if agrees => run_step(state, step, None),
+        ExpectedAnswer::Lesson if agrees => send(Command::Continue),
         ExpectedAnswer::Begin
+        | ExpectedAnswer::Lesson
         | ExpectedAnswer::Tick(_)
         | ExpectedAnswer::Confirmation
         | ExpectedAnswer::Secret(..) => ParsedInput::Declined,
@@ -244,6 +246,11 @@ fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
         "n" | "note" => send(Command::Note { text: reason }),
         "p" | "pause" | "hold" => send(Command::Pause),
         "go" => send(Command::Continue),
+        "abort" | "abandon" | "A" if reason.is_empty() && state.is_untouched() => {
+            send(Command::Abandon {
+                reason: ui::NO_REASON_NEEDED.to_owned(),
+            })
+        }
         "abort" | "abandon" | "A" if reason.is_empty() => ParsedInput::Prompt(format!(
             "{}\nType: :abort WHY",
             abandon_text(state, question::WIDTH)

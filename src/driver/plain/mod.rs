@@ -19,7 +19,7 @@ use crate::{
     live_output::LiveOutput,
 };
 use actions::Secrets;
-use engine::{EngineHandle, WriteAccess, system_clock};
+use engine::{EngineHandle, system_clock};
 use question::{ExpectedAnswer, LineQuestion, secret_question};
 use runbook::model::{InputId, StepId};
 use session::{
@@ -111,7 +111,7 @@ pub async fn run(
                     .print(&wrap_hanging("", "  ", &line, usize::from(question::WIDTH)).join("\n"));
             }
         }
-        if let WriteAccess::ReadOnly(why) = &snapshot.access {
+        if let Some(why) = snapshot.access.why_read_only() {
             dialogue.print(&format!("read-only: {why}"));
             return Exit::Left;
         }
@@ -237,10 +237,16 @@ impl Dialogue {
         {
             self.print_cluster_status();
             if let Some(step) = &question.step
-                && question.expects != ExpectedAnswer::Remedy
+                && !matches!(
+                    question.expects,
+                    ExpectedAnswer::Remedy | ExpectedAnswer::Lesson
+                )
                 && self.printed_step != question.step
             {
                 self.print(&question_text(state, step, question::WIDTH));
+                if let Some(proof) = ui::proof_text(state, step, system_clock(), question::WIDTH) {
+                    self.print(&proof);
+                }
                 self.printed_step = Some(step.clone());
             }
             since = Instant::now();

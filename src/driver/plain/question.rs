@@ -18,6 +18,8 @@ const LISTED_MAX: usize = 12;
 pub enum ExpectedAnswer {
     /// Accept the consequences and start.
     Begin,
+    /// An empty line ends the pause before an item.
+    Lesson,
     /// Tick an item.
     Tick(ItemId),
     /// One of these values, by its number or its text.
@@ -63,6 +65,13 @@ impl LineQuestion {
 
 /// The current question; `None` while steps are running.
 pub fn current_question(state: &State, now: Stamp) -> Option<LineQuestion> {
+    if let Some(item) = state.lesson() {
+        return step_question(
+            &item.first.id,
+            ExpectedAnswer::Lesson,
+            ui::lesson_text(state, WIDTH) + "\nContinue? [yes]",
+        );
+    }
     if let Some((step, problem)) = state.current_step().zip(state.problem(now)) {
         let text = ui::problem_text(&problem, WIDTH);
         let text =

@@ -142,6 +142,12 @@ impl SessionStore {
         Self { root: root.into() }
     }
 
+    /// The process that drives a session now.
+    pub fn holder(&self, id: &str) -> Result<Option<JournalHolder>, JournalError> {
+        let path = self.dir(id)?.lock_file();
+        lock::current_holder(&path).map_err(io_error("reading", &path))
+    }
+
     pub fn root(&self) -> &Path {
         &self.root
     }

@@ -51,6 +51,9 @@ pub struct SystemArgs {
     /// The directory for the running cluster. Without it, one below `$XDG_STATE_HOME/firstlight`.
     #[arg(long)]
     dir: Option<PathBuf>,
+    /// Pause before each item of the checklist, and explain it: its reason, its commands, and what it prevents.
+    #[arg(long, conflicts_with_all = ["headless", "list", "only"])]
+    learn: bool,
     /// Recover without a terminal, with the answers file of the scenario.
     #[arg(long)]
     headless: bool,
@@ -79,6 +82,9 @@ enum SystemCommand {
 
 /// Runs `practice` with a system.
 pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
+    if args.learn {
+        driver::run::learn()?;
+    }
     // Scripts give the same options to `up` and `down`, and released versions accepted that.
     let is_down = args.only == Some(SystemCommand::Down);
     for (has_no_effect, option) in [

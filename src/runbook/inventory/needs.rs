@@ -97,7 +97,7 @@ fn check_service_vars(checker: &mut Checker<'_>, runbook: &Runbook, inventory: &
     let mut used = BTreeSet::new();
     for step in runbook.all_steps() {
         if let Target::Group(group) = &step.on {
-            let services = step.kinds().chain(&step.guard).flat_map(Kind::services);
+            let services = step.kinds().chain(step.guards()).flat_map(Kind::services);
             used.extend(services.map(|service| (group, service)));
         }
     }

@@ -60,7 +60,7 @@ impl LaterCheck {
                 when.all(|when| template::evaluate(when, mode, lookup) == Ok(true))
             })
             .map(|gate| &gate.kind);
-        let checks = step.guard.iter().chain(gates).filter_map(|kind| {
+        let checks = step.guards().chain(gates).filter_map(|kind| {
             let mut kind = kind.clone();
             template::render_kind(&mut kind, lookup).ok()?;
             Some(Self {

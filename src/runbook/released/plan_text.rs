@@ -233,7 +233,7 @@ impl<'a> PlanRow<'a> {
         );
         let rows = self.rows(&step.on);
         for (row, place) in &rows {
-            let guards = step.guard.iter().map(|kind| row.kind(kind));
+            let guards = step.guards().map(|kind| row.kind(kind));
             page.list(&format!("refused unless{place}"), guards);
         }
         for (row, place) in &rows {

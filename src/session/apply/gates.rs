@@ -112,11 +112,13 @@ impl State {
         gate: usize,
         finding: Finding,
         seen: &str,
+        at: Stamp,
     ) -> ApplyResult {
         self.rechecking.remove(&(step.clone(), host.clone(), gate));
         self.drift
             .retain(|drift| &drift.step != step || &drift.host != host || drift.gate != gate);
         if finding == Finding::Holds {
+            Arc::make_mut(&mut self.repassed_at).insert((step.clone(), host.clone(), gate), at);
             return Ok(());
         }
         let description = self.gate_mut(step, host, gate)?.rendered.say.clone();

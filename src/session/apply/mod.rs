@@ -132,7 +132,10 @@ impl State {
                     step.ticked.remove(item);
                 }
             }
-            Event::StepReady { step } => self.step_ready(step, at)?,
+            Event::StepReady { step } => {
+                self.step_ready(step, at)?;
+                self.begin_lesson(step);
+            }
             Event::StepNotNeeded { step, why } => {
                 let is_cut_off = self.end_reason().is_some()
                     && self
@@ -292,7 +295,7 @@ impl State {
                 finding,
                 seen,
             } => {
-                self.gate_rechecked(step, host, *gate, *finding, seen)?;
+                self.gate_rechecked(step, host, *gate, *finding, seen, at)?;
             }
             Event::ForecastExpected => self.forecast = crate::Forecast::Expected,
             Event::Forecast { warnings } => self.forecast = crate::Forecast::Made(warnings.clone()),
@@ -364,7 +367,13 @@ impl State {
                 seen,
             } => self.side_action_finished(host, *succeeded, seen),
             Event::Paused => self.is_paused = true,
-            Event::Continued => self.is_paused = false,
+            Event::Continued => {
+                self.is_paused = false;
+                if let Some(lessons) = &mut self.lessons {
+                    lessons.is_open = false;
+                }
+            }
+            Event::Learning => self.lessons = Some(crate::progress::lessons::Lessons::default()),
             Event::Left { why: _ } => {}
             Event::Resumed {
                 operator,
@@ -374,7 +383,7 @@ impl State {
             } => {
                 self.has_old_writer = crate::protocol::old_journals::is_old(version);
                 self.driver = format!("{operator} on {machine}");
-                self.is_paused = false;
+                (self.is_paused, self.lessons) = (false, None);
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
                 self.attempts.values_mut().for_each(|attempt| {

@@ -78,6 +78,8 @@ impl State {
             outcome_parts: None,
 
             is_paused: false,
+            lessons: None,
+            repassed_at: Arc::default(),
             side_actions: Vec::new(),
             watch_stops: Vec::new(),
             foresight: None,

@@ -162,7 +162,7 @@ impl State {
             .flat_map(|rule| std::iter::once(&rule.happened).chain(&rule.did_not));
         model
             .kinds()
-            .chain(&model.guard)
+            .chain(model.guards())
             .chain(in_doubt_checks)
             .chain(model.undo.actions().iter().map(|action| &action.kind))
             .chain(pending_undo)

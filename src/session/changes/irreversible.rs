@@ -74,6 +74,15 @@ impl State {
         self.has_run_a_change() || self.was_changed_by_hand()
     }
 
+    /// True if nothing was changed, and no change is running or in doubt.
+    pub fn is_untouched(&self) -> bool {
+        !self.has_changed_anything()
+            && self
+                .attempts
+                .values()
+                .all(|attempt| attempt.kind.is_read_only())
+    }
+
     /// True once an action of this session may have changed the cluster.
     pub(crate) fn has_run_a_change(&self) -> bool {
         self.steps.iter().any(|step| step.has_acted()) || self.changes_by_watches().next().is_some()

@@ -182,7 +182,7 @@ impl DecisionDraft<'_> {
             .assign_attempt_names(&format!("{session}-{}", request.attempt));
         if !request.kind.is_read_only() {
             request.guards.extend(self.programs_guard(step, host));
-            for guard in &model.guard {
+            for guard in model.guards() {
                 if !self.state.guard_applies(model, host, guard, &request.kind) {
                     continue;
                 }
@@ -224,7 +224,7 @@ impl DecisionDraft<'_> {
         entry: UndoEntry,
     ) -> DecideResult {
         let mut request = self.new_request(model, &entry.host, entry.kind);
-        for guard in &model.guard {
+        for guard in model.guards() {
             request
                 .guards
                 .push(self.render_kind(&model.id, &entry.host, guard)?);

@@ -211,6 +211,7 @@ impl<'a> DecisionDraft<'a> {
             Command::TakeOffer { step } => self.take_offer(step),
             Command::Skip { step, reason } => self.skip(step, reason),
             Command::SkipSection { step, outwards } => self.skip_section(step, *outwards),
+            Command::Learn => self.emit(Event::Learning),
             Command::ExpectForecast => self.emit(Event::ForecastExpected),
             Command::Forecast { warnings } => self.emit(Event::Forecast {
                 warnings: warnings.clone(),

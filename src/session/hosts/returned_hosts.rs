@@ -139,8 +139,7 @@ impl State {
 
 fn requires_all_stopped(model: &Step) -> bool {
     model
-        .guard
-        .iter()
+        .guards()
         .any(|check| check.role() == Some(Role::ExpectsAllStopped))
 }
 

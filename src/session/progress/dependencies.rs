@@ -82,7 +82,7 @@ impl State {
     }
 
     /// True if the host takes part and nothing has undone or replaced what the step did there.
-    fn is_in_place(&self, step: &StepState, row: &StepRow) -> bool {
+    pub(crate) fn is_in_place(&self, step: &StepState, row: &StepRow) -> bool {
         let mut entries = self
             .undo
             .iter()

@@ -2,8 +2,10 @@
 
 pub mod dependencies;
 pub mod gate;
+pub mod lessons;
 pub mod outdated;
 pub mod output;
+pub mod proofs;
 pub mod recovered_results;
 pub mod routes;
 pub mod step_status;

@@ -95,6 +95,8 @@ pub enum Command {
     Note { text: String },
     /// Let the first change wait for [`Self::Forecast`].
     ExpectForecast,
+    /// Pause before each item of the checklist.
+    Learn,
     /// Record which later actions may fail.
     Forecast { warnings: Vec<String> },
     /// Record that no host has a lock that keeps other sessions out.

@@ -287,6 +287,8 @@ pub enum Event {
     },
     /// The actions will be predicted before the first change.
     ForecastExpected,
+    /// The session pauses before each item of the checklist, until it is resumed.
+    Learning,
     /// These later actions may fail.
     Forecast { warnings: Vec<String> },
     /// No host has a lock that keeps other sessions out.

@@ -293,7 +293,7 @@ impl<'a> RenderContext<'a> {
             return Some(answer.clone());
         }
         self.preset_answer(input)
-            .filter(|answer| !self.is_of_excluded_host(answer))
+            .filter(|answer| !self.is_of_excluded_host(answer) && !self.lacks_recommendation(input))
     }
 
     /// True if a person has to choose, because the entry that would be proposed belongs to an excluded host.
@@ -303,6 +303,23 @@ impl<'a> RenderContext<'a> {
             && self
                 .preset_answer(input)
                 .is_some_and(|answer| self.is_of_excluded_host(&answer))
+    }
+
+    /// True if no entry of a list is selected for a person, although the question is optional or has a default.
+    pub fn must_choose(&self, input: &Input) -> bool {
+        self.is_preset_excluded(input)
+            || !self.state.answers.contains_key(&input.id) && self.lacks_recommendation(input)
+    }
+
+    /// True if a list should have a recommended entry, and has none. After a file has failed, the next one is proposed.
+    fn lacks_recommendation(&self, input: &Input) -> bool {
+        input.agreed.is_some()
+            && self.state.failed_entries.is_empty()
+            && self.state.agreed_answer(input).is_none()
+            && {
+                let entries = self.pick_entries(input);
+                !entries.is_empty() && !entries.iter().any(is_advised)
+            }
     }
 
     fn is_of_excluded_host(&self, answer: &RecordedAnswer) -> bool {
@@ -561,6 +578,7 @@ impl<'a> RenderContext<'a> {
         let opened = &self.state.session.opened;
         Ok(Value::String(match name {
             "id" => opened.session.clone(),
+            "practice" => yes_or_no(opened.inventory.practice),
             "operator" => opened.operator.clone(),
             "mode" => opened.mode.as_str().to_owned(),
             "started" => jiff::Timestamp::from_millisecond(self.state.session.opened_at.utc_ms)

@@ -94,8 +94,7 @@ fn conditional_kinds(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &
         .iter()
         .map(|action| (action.when.as_ref(), &action.kind));
     actions.chain(gates).chain(undo).chain(
-        step.guard
-            .iter()
+        step.guards()
             .chain(in_doubt_checks)
             .map(|kind| (None, kind)),
     )

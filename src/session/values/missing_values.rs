@@ -92,7 +92,7 @@ impl State {
         let context = RenderContext::new(self, &row.host);
         match model.actions.get(row.next_action) {
             Some(action) if action.kind.is_read_only() => vec![&action.kind],
-            Some(action) => [&action.kind].into_iter().chain(&model.guard).collect(),
+            Some(action) => [&action.kind].into_iter().chain(model.guards()).collect(),
             None => {
                 let gates = model.gates.iter();
                 let needed =

@@ -8,6 +8,7 @@ use session::State;
 // Keys that confirm nothing.
 pub const NOT_DRAWN: &str =
     "that key came before this was on the screen; read it, then press it again";
+pub const TOO_SOON: &str = "Enter came too soon for this question; read it, then press it again";
 pub const MORE_BELOW: &str = "there is more below: PgDn shows it";
 pub const KEY_HELD: &str = "a key that is held down does not confirm";
 pub const NO_PASTE: &str = "type it: a paste does not confirm";
@@ -27,6 +28,9 @@ pub fn not_available(label: &str) -> String {
     format!("{label}: nothing to show or do here")
 }
 
+/// The record has this in place of a reason.
+pub const NO_REASON_NEEDED: &str = "nothing had been changed";
+pub const WORKING: &str = "Firstlight is working, and needs no answer now";
 pub const LEAVING: &str =
     "Firstlight leaves when the running actions have ended; it starts nothing new";
 /// The first message after a resume.

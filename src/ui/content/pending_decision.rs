@@ -123,8 +123,20 @@ impl PendingDecision<'_> {
 
 /// The current step, unless the engineer has chosen another page.
 fn followed_step<'a>(state: &'a State, ui: &UiState) -> Option<(&'a StepState, &'a Step)> {
-    model::current(state)
-        .filter(|_| !ui.shows_details && ui.viewing.is_none() && model::is_in_progress(state))
+    model::current(state).filter(|_| {
+        !ui.shows_details
+            && ui.viewing.is_none()
+            && model::is_in_progress(state)
+            && state.lesson().is_none()
+    })
+}
+
+/// Identifies the lesson on the screen.
+pub fn lesson_id(state: &State, ui: &UiState) -> Option<QuestionId> {
+    let item = state
+        .lesson()
+        .filter(|_| ui.viewing.is_none() && !ui.shows_details)?;
+    Some((state.position(&item.first.id)?, u64::MAX))
 }
 
 /// The decision on the screen. A step that is already confirmed asks only if it runs again.
@@ -141,7 +153,7 @@ pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<Pe
         return None;
     };
     let decision = decision_of(state, model)?;
-    if step.reopen_reason.is_none() && ui.confirmations.confirmed.covers(state, model)
+    if ui.confirmations.confirmed.runs_unasked(state, step, model)
         || model.decision.is_none() && session::awaits_recheck(state, model)
     {
         return None;
@@ -212,9 +224,8 @@ pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
             true
         }
         StepDisplayStatus::Ready => {
-            step.reopen_reason.is_none()
-                && block_reasons(state, &step.id, situation.now).is_empty()
-                && ui.confirmations.confirmed.covers(state, model)
+            block_reasons(state, &step.id, situation.now).is_empty()
+                && ui.confirmations.confirmed.runs_unasked(state, step, model)
         }
         _ => false,
     }
@@ -233,6 +244,7 @@ pub fn check_was_visible(
         _ if pressed.is_held => messages::KEY_HELD,
         None => messages::MORE_BELOW,
         Some((_, since)) if pressed.read_at < since => messages::NOT_DRAWN,
+        Some((_, since)) if pressed.is_too_soon_after(since) => messages::TOO_SOON,
         Some(_) => return true,
     };
     ui.show_message(why);
@@ -248,6 +260,8 @@ pub struct Offer {
     pub label: String,
     /// Its meaning and its consequences.
     pub meaning: Option<String>,
+    /// Its row in a table of the answers; empty if it has none.
+    pub cells: Vec<String>,
     /// True if it is recommended.
     pub is_recommended: bool,
 }
@@ -296,6 +310,12 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
                     value: choice.value.clone(),
                     label: context.choice_label(choice),
                     meaning: choice.means.as_ref().map(|means| context.display(means)),
+                    cells: choice
+                        .cells
+                        .iter()
+                        .map(|cell| context.render(cell))
+                        .collect::<Result<_, _>>()
+                        .unwrap_or_default(),
                     is_recommended: recommended == Some(&choice.value),
                 });
             return offers.collect();
@@ -327,6 +347,7 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
             label: value.clone(),
             value,
             meaning: None,
+            cells: Vec::new(),
             is_recommended: false,
         })
         .collect()
@@ -368,7 +389,7 @@ pub fn answers_to_send(state: &State, model: &Step) -> Vec<(InputId, Option<Stri
 
 /// False if the engineer may pass over a question.
 pub fn must_be_answered(state: &State, input: &Input) -> bool {
-    !input.optional || RenderContext::local(state).is_preset_excluded(input)
+    !input.optional || RenderContext::local(state).must_choose(input)
 }
 
 /// True if the engineer has to choose, because no answer is recommended.
@@ -376,9 +397,10 @@ pub fn is_undecided(situation: Situation<'_>, ui: &UiState) -> bool {
     let question = pending_decision(situation, ui)
         .and_then(|pending| decision_question(situation.state, pending.model));
     question.is_some_and(|input| {
-        matches!(input.kind, InputKind::Choice(_))
+        (matches!(input.kind, InputKind::Choice(_))
+            || matches!(input.kind, InputKind::Pick { .. }) && !input.optional)
             && proposed_answer(situation.state, input).is_none()
-            || RenderContext::local(situation.state).is_preset_excluded(input)
+            || RenderContext::local(situation.state).must_choose(input)
     })
 }
 

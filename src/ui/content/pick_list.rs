@@ -86,8 +86,8 @@ pub struct ListLayout {
     pub full_texts: Vec<Vec<(String, String)>>,
 }
 
-/// Lays out entries in at most `width` columns. Long texts are shortened first. If that is not enough, the last columns
-/// are dropped; the details of the selected entry still have them.
+/// Lays out entries in at most `width` columns. Long texts are shortened first. If that is not enough, later columns
+/// with names are dropped. Any other column can have a loss, so it stays, even if the line is then too long.
 pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -> ListLayout {
     let mut show = show.to_vec();
     show.retain(|name| entries.iter().any(|entry| !cell(entry, name).is_empty()));
@@ -104,7 +104,7 @@ pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -
         .iter()
         .map(|column| column.fit(theme, &column.heading));
     let mut layout = ListLayout {
-        heading: format!("  {}", theme.cut(headings.joined("  ").trim_end(), space)),
+        heading: format!("  {}", headings.joined("  ").trim_end()),
         lines: Vec::new(),
         shortened: Vec::new(),
         full_texts: vec![Vec::new(); entries.len()],
@@ -121,7 +121,7 @@ pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -
         layout.lines.push((
             format!(
                 "{mark}{}{}",
-                theme.cut(cells.joined("  ").trim_end(), space),
+                cells.joined("  ").trim_end(),
                 only_if(is_excluded(entry), EXCLUDED_MARK)
             ),
             is_usable(entry),
@@ -189,6 +189,19 @@ impl ListColumn {
         }
     }
 
+    /// The width at which each text still has its first number, and the mark that it was cut.
+    fn least_width(&self) -> usize {
+        let ends = self.cells.iter().filter_map(|cell| {
+            let from = cell.find(|char: char| char.is_ascii_digit())?;
+            Some(
+                cell.get(from..)?
+                    .find(' ')
+                    .map_or(cell.len(), |at| from + at + 2),
+            )
+        });
+        ends.fold(COLUMN_WIDTH_MIN / 2, usize::max)
+    }
+
     /// Cuts or fills a text to the width of the column.
     fn fit(&self, theme: Theme, text: &str) -> String {
         let text = if self.cuts_front {
@@ -233,12 +246,15 @@ fn fit_to(columns: &mut Vec<ListColumn>, space: usize) {
             widest.width -= 1;
             continue;
         }
-        let Some(dropped) = columns
-            .iter()
-            .skip(1)
-            .rposition(|column| column.natural_width > COLUMN_WIDTH_MIN)
-        else {
-            return;
+        let Some(dropped) = columns.iter().skip(1).rposition(|column| column.cuts_front) else {
+            let wide = columns
+                .iter_mut()
+                .filter(|column| column.width > column.least_width());
+            let Some(widest) = wide.max_by_key(|column| column.width) else {
+                return;
+            };
+            widest.width -= 1;
+            continue;
         };
         columns.remove(dropped + 1);
         for column in columns.iter_mut() {
@@ -315,7 +331,7 @@ fn label(name: &str) -> String {
     entry.map_or_else(|| name.replace('_', " "), |(_, label)| (*label).to_owned())
 }
 
-fn cell(entry: &Value, name: &str) -> String {
+pub fn cell(entry: &Value, name: &str) -> String {
     full_cell(entry, name)
         .chars()
         .take(DETAIL_CHARS_MAX)
@@ -396,7 +412,7 @@ mod tests {
         };
         let show = ["name", "age", "bytes", "tasks", "fit", "impact", "changes"].map(str::to_owned);
         let entries = [entry(18, "yes"), entry(17, "no")];
-        for width in [160, 78, 60, 38] {
+        for width in [160, 78, 66] {
             let layout = lay_out(theme, &entries, &show, width);
             let lines = layout
                 .lines
@@ -424,6 +440,21 @@ mod tests {
             assert!(layout.lines[1].0.starts_with("x ") && !layout.lines[1].1 && layout.lines[0].1);
         }
         assert_eq!(lay_out(theme, &entries, &show, 200).shortened, [""; 0]);
+    }
+
+    #[test]
+    fn no_width_hides_a_loss() {
+        let entries = [
+            json!({ "file": "snapshot-of-monday.db on m1", "age": "3h 5m", "brings_back": "0", "removes": "2100 objects (4 kinds)", "sets_back": "0" }),
+        ];
+        let show = ["file", "age", "brings_back", "removes", "sets_back"].map(str::to_owned);
+        for width in 0..120 {
+            let layout = lay_out(Theme::default(), &entries, &show, width);
+            assert!(
+                layout.heading.contains("remov") && layout.lines[0].0.contains("2100"),
+                "{layout:?}"
+            );
+        }
     }
 
     #[test]

@@ -31,10 +31,24 @@ pub struct Abandon {
     reason: Editor,
     /// True while the reason is typed, not the word.
     is_typing_reason: bool,
+    /// True if nothing had been changed when it was opened. Enter is enough then.
+    is_harmless: bool,
+}
+
+impl Abandon {
+    pub fn new(state: &State) -> Self {
+        Self {
+            is_harmless: state.is_untouched(),
+            ..Self::default()
+        }
+    }
 }
 
 impl DialogContent for Abandon {
     fn options(&self) -> DialogOptions {
+        if self.is_harmless {
+            return DialogOptions::confirm("abort");
+        }
         DialogOptions {
             has_fields: true,
             refuses_paste: !self.is_typing_reason,
@@ -53,7 +67,11 @@ impl DialogContent for Abandon {
         doc.text(
             TextRole::Plain,
             &format!(
-                "Type \u{201c}abort\u{201d} and a reason. {}",
+                "{}{}",
+                only_if(
+                    !self.is_harmless,
+                    "Type \u{201c}abort\u{201d} and a reason. "
+                ),
                 describe_next_steps(state)
             ),
         );
@@ -61,12 +79,15 @@ impl DialogContent for Abandon {
     }
 
     fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
+        if self.is_harmless {
+            return;
+        }
         footer.field("word   > ", &self.word, !self.is_typing_reason);
         footer.field("reason > ", &self.reason, self.is_typing_reason);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
-        Some(if self.is_typing_reason {
+        (!self.is_harmless).then_some(if self.is_typing_reason {
             &mut self.reason
         } else {
             &mut self.word
@@ -77,7 +98,16 @@ impl DialogContent for Abandon {
         self.is_typing_reason = !self.is_typing_reason;
     }
 
-    fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        match (self.is_harmless, situation.state.is_untouched()) {
+            (true, true) => {
+                return ui.send_and_wait(Command::Abandon {
+                    reason: crate::NO_REASON_NEEDED.to_owned(),
+                });
+            }
+            (true, false) => return ui.open_dialog(Self::default()),
+            (false, _) => {}
+        }
         let typed = self.word.text();
         let is_confirmed = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
         if is_confirmed && self.is_typing_reason {
@@ -121,11 +151,7 @@ fn describe_next_steps(state: &State) -> &'static str {
 fn show_consequences(state: &State, doc: &mut Doc) {
     let cluster = &state.inventory().cluster;
     if !state.has_changed_anything() {
-        let text = if state
-            .attempts
-            .values()
-            .all(|attempt| attempt.kind.is_read_only())
-        {
+        let text = if state.is_untouched() {
             format!("Nothing was changed. {cluster} stays as it is.")
         } else {
             "A change is still running, or its result is unknown. What can be undone depends on it."

@@ -15,6 +15,7 @@ use crate::{
     },
     flows::{correction, table_viewer},
     keys::{handlers::Situation, keymap::KeyContext, secret, step_keys},
+    pane::Tab,
     ui_state::UiState,
     view::Scene,
 };
@@ -363,6 +364,10 @@ impl Choose {
 }
 
 impl DialogContent for Choose {
+    fn tab(&self) -> Option<Tab> {
+        (self.choices == Choices::Changes).then_some(Tab::Commands)
+    }
+
     fn options(&self) -> DialogOptions {
         DialogOptions {
             context: KeyContext::Choose,

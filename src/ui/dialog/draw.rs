@@ -35,6 +35,7 @@ pub fn draw(scene: Scene<'_>, dialog: &Dialog, area: Rect, canvas: &mut Canvas<'
     let text_height =
         u16::try_from(doc.len() + footer.doc.len() + 1 + usize::from(!refused)).unwrap_or(u16::MAX);
     let height = match dialog.options().height {
+        _ if dialog.kind.content().tab().is_some() => area.height,
         DialogHeight::Text => text_height,
         DialogHeight::WithDetails => text_height
             .max(area.height * 2 / 3)

@@ -1,6 +1,5 @@
 //! Shows what was found on one host, for one check, or for a decision.
 
-use super::{DialogContent, DialogOptions};
 use crate::{
     content::model::{self, PageItem, ago},
     drawing::{doc::Doc, theme::TextRole},
@@ -12,32 +11,6 @@ use serde_json::Value;
 use session::RowStatus;
 use session::shared_outputs::EvidenceLines;
 use text::words::duration;
-
-#[derive(Clone)]
-pub struct Evidence {
-    pub step: StepId,
-    /// Without an item, it shows the findings behind the decision of the step.
-    pub item: Option<PageItem>,
-}
-
-impl DialogContent for Evidence {
-    fn options(&self) -> DialogOptions {
-        DialogOptions {
-            delays_steps: false,
-            ..DialogOptions::FULL_SCREEN
-        }
-    }
-
-    fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        match &self.item {
-            Some(item) => show_item_findings(scene, doc, &self.step, item),
-            None => {
-                show_findings(scene, doc, &self.step);
-                "Evidence".to_owned()
-            }
-        }
-    }
-}
 
 /// Adds the findings behind a decision.
 pub fn show_findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
@@ -56,13 +29,21 @@ pub fn show_findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
     let listed = decision.evidence.iter().map(|(_, id)| id);
     for id in source.map(|step| &step.id).into_iter().chain(listed) {
         for row in model::rows(state, id) {
-            let mut section = Doc::new(scene.theme, doc.width);
-            let title =
-                show_item_findings(scene, &mut section, id, &PageItem::Row(row.host.clone()));
-            doc.text(TextRole::Strong, &title);
-            doc.append(section, usize::MAX);
-            doc.gap();
+            show_titled_findings(scene, doc, id, &PageItem::Row(row.host.clone()));
         }
+    }
+}
+
+pub fn show_titled_findings(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &PageItem) {
+    if item
+        .host()
+        .is_some_and(|host| scene.state().row(id, host).is_some())
+    {
+        let mut section = Doc::new(scene.theme, doc.width);
+        let title = show_item_findings(scene, &mut section, id, item);
+        doc.text(TextRole::Strong, &title);
+        doc.append(section, usize::MAX);
+        doc.gap();
     }
 }
 

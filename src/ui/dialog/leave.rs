@@ -56,6 +56,11 @@ impl DialogContent for Leave {
         );
         let text = if scene.situation.is_writing() {
             &consequences(scene.state())
+        } else if *scene.situation.health == engine::WriteAccess::Vacant {
+            &format!(
+                "NOBODY DRIVES this session. To take it over, press Esc and T.\n{}",
+                scene.state().describe_downtime().unwrap_or_default()
+            )
         } else {
             "You are only watching: the session continues without you."
         };

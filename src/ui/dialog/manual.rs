@@ -5,6 +5,7 @@ use crate::{
     content::model,
     drawing::{compose::JoinDisplay, doc::Doc, theme::TextRole},
     keys::handlers::Situation,
+    pane::Tab,
     ui_state::UiState,
     view::{Scene, write_manual_commands},
 };
@@ -67,6 +68,10 @@ pub fn by_hand_text(state: &State, id: &StepId, width: u16) -> String {
 }
 
 impl DialogContent for Manual {
+    fn tab(&self) -> Option<Tab> {
+        Some(Tab::Commands)
+    }
+
     fn options(&self) -> DialogOptions {
         DialogOptions::READ_ONLY
     }
@@ -92,6 +97,12 @@ impl DialogContent for Manual {
             ),
         };
         doc.text(TextRole::Plain, text);
+        if let Some((step, model)) =
+            model::step(state, &self.step).filter(|(_, model)| !model.actions.is_empty())
+        {
+            doc.gap();
+            crate::view::write_commands(state, doc, step, model);
+        }
         format!("By hand: {}", model::title(state, &self.step))
     }
 

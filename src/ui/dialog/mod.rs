@@ -9,6 +9,7 @@ mod begin;
 mod brief;
 mod checklist;
 mod choose;
+mod details;
 mod draw;
 mod drift;
 mod evidence;
@@ -51,9 +52,10 @@ pub use begin::Begin;
 pub use brief::Brief;
 pub use checklist::Checklist;
 pub use choose::{Choices, Choose, undo_text};
+pub use details::Details;
 pub use draw::{DialogFooter, draw, draw_as_page};
 pub use drift::Drift;
-pub use evidence::{Evidence, show_findings, show_item_findings};
+pub use evidence::{show_findings, show_item_findings, show_titled_findings};
 pub use help::Help;
 pub use leave::Leave;
 pub use manual::{Manual, by_hand_text};
@@ -102,7 +104,7 @@ macro_rules! dialogs {
 }
 
 dialogs! {
-    Abandon Answer Begin Brief Choose Drift Evidence Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
+    Abandon Answer Begin Brief Choose Details Drift Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
     Checklist OwnerMessages TakeOffer TypeReason PassCheck SkipSection
 }
 
@@ -180,6 +182,11 @@ impl DialogOptions {
 /// What a dialog shows, and what its keys do. The defaults fit a dialog that only shows a text.
 pub trait DialogContent {
     fn options(&self) -> DialogOptions;
+
+    /// The tab of the pane that it belongs to.
+    fn tab(&self) -> Option<crate::pane::Tab> {
+        None
+    }
 
     /// Writes the text, and returns the title.
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String;
@@ -380,11 +387,23 @@ impl Dialog {
         self.first_drawn.is_some_and(|at| at <= pressed.read_at)
     }
 
+    /// True if it asks something, has just appeared, and nothing was typed or selected in it.
+    fn is_unread(&self, pressed: KeyPress) -> bool {
+        let asks = self.options().delays_steps || matches!(self.kind, DialogKind::ProblemPage(_));
+        asks && self.revision == 0
+            && self.was_drawn_before(pressed)
+            && self
+                .first_drawn
+                .is_some_and(|at| pressed.is_too_soon_after(at))
+    }
+
     /// Why Enter does not count; `None` if it does.
     fn why_not_confirmed(&self, pressed: KeyPress, is_readable: bool) -> Option<&'static str> {
         // A search changes nothing.
         Some(if pressed.is_held {
             messages::KEY_HELD
+        } else if self.is_unread(pressed) {
+            messages::TOO_SOON
         } else if self.matches_frame(pressed.read_at) || matches!(self.kind, DialogKind::Search(_))
         {
             return None;

@@ -9,6 +9,7 @@ use crate::{
         theme::{TextRole, Theme},
     },
     keys::{handlers::Situation, keymap::KeyContext},
+    pane::Tab,
     ui_state::UiState,
     view::Scene,
 };
@@ -71,6 +72,10 @@ impl OwnerMessages {
 }
 
 impl DialogContent for OwnerMessages {
+    fn tab(&self) -> Option<Tab> {
+        Some(Tab::Affected)
+    }
+
     fn options(&self) -> DialogOptions {
         DialogOptions {
             context: KeyContext::Choose,

@@ -5,6 +5,7 @@ use crate::{
     content::model,
     drawing::{doc::Doc, theme::TextRole},
     keys::handlers::UiRequest,
+    pane::Tab,
     ui_state::UiState,
     view::Scene,
 };
@@ -52,6 +53,10 @@ impl Preview {
 }
 
 impl DialogContent for Preview {
+    fn tab(&self) -> Option<Tab> {
+        Some(Tab::Commands)
+    }
+
     fn options(&self) -> DialogOptions {
         DialogOptions::FULL_SCREEN
     }

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     content::{
         model::{self, PageItem},
-        pending_decision::pending_decision,
+        pending_decision::{pending_decision, shows_progress},
     },
     drawing::{doc::Doc, theme::TextRole},
     keys::{
@@ -46,7 +46,13 @@ impl ProblemPage {
 
     /// Opens, updates or closes the page, so that it shows the session's problem.
     pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
-        let problem = current_problem(situation).filter(|_| situation.is_writing());
+        if ui.outdated_page().is_some() {
+            return;
+        }
+        let problem = current_problem(situation).filter(|problem| {
+            situation.is_writing()
+                && !(problem.kind == ProblemKind::Outdated && shows_progress(situation, ui))
+        });
         if !situation.state.is_rechecking() && !situation.state.is_busy() {
             let kind = problem.as_ref().map(|problem| &problem.kind);
             ui.dialog.take_if(|dialog| {
@@ -288,7 +294,7 @@ impl DialogContent for ProblemPage {
             }
             RemedyAction::CorrectInventory => return NewInventory::open(ui),
             RemedyAction::ByHand => return ui.open_dialog(Manual::new(step, None)),
-            RemedyAction::Abort => return ui.open_dialog(Abandon::default()),
+            RemedyAction::Abort => return ui.open_dialog(Abandon::new(situation.state)),
             RemedyAction::Retry(hosts) => {
                 let must_confirm =
                     model::step(situation.state, &step).is_some_and(|(step, model)| {

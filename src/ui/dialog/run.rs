@@ -57,6 +57,7 @@ impl DialogContent for Run {
                 .for_each(|warning| doc.warning("! ", warning));
         } else {
             write_confirmation(state, &self.step, doc);
+            crate::view::proof::write(state, scene.situation.now, doc, &self.step, usize::MAX);
         }
         match state.runbook_step(&self.step) {
             Some(model) if model.is_manual() => "Have you done this step?",

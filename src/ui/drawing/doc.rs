@@ -43,7 +43,7 @@ pub struct Doc {
     /// The first line of the last warning in Markdown.
     pub last_warning: Option<usize>,
     /// True if a terminal or a file gets the lines, which then need no breaks in code.
-    is_text: bool,
+    pub is_text: bool,
 }
 
 impl Doc {
@@ -78,6 +78,15 @@ impl Doc {
             .joined("\n")
     }
 
+    /// An empty page of the same form.
+    pub fn like(&self) -> Self {
+        Self {
+            margin: self.margin,
+            is_text: self.is_text,
+            ..Self::new(self.theme, self.width)
+        }
+    }
+
     /// Number of lines.
     pub fn len(&self) -> usize {
         self.lines.len()
@@ -107,7 +116,7 @@ impl Doc {
                 .take(max_lines.saturating_sub(has_more.into())),
         );
         if has_more {
-            self.text(TextRole::Dim, "and more, in the evidence of the step");
+            self.text(TextRole::Dim, "and more: i shows all");
         }
     }
 

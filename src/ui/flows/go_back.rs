@@ -59,6 +59,13 @@ pub fn go_back(situation: Situation<'_>, ui: &mut UiState) {
         None if ui.viewing.is_none() && correction::has_findings(state, &step) => {
             correction::open_dialog(state, ui, step);
         }
+        None if state.is_untouched() => {
+            ui.viewing = None;
+            ui.send(session::Command::GoBack {
+                step,
+                reason: crate::NO_REASON_NEEDED.to_owned(),
+            });
+        }
         None => ask_reason(situation, ui, ReasonFor::GoBack(step)),
     }
 }

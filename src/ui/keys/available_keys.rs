@@ -9,7 +9,7 @@ use crate::{
     flows::{exclusion, go_back},
     keys::{
         handlers::Situation,
-        keymap::{Intent, KeyContext},
+        keymap::{HelpSection, Intent, KeyContext},
         secret,
         step_keys::{failed_checks, has_unknowns},
     },
@@ -25,6 +25,22 @@ pub fn is_available(
     intent: Intent,
 ) -> bool {
     let state = situation.state;
+    if intent == Intent::TakeOver {
+        return *situation.health == engine::WriteAccess::Vacant;
+    }
+    let acts = matches!(
+        intent.section(),
+        HelpSection::Continue | HelpSection::Trouble
+    ) || matches!(
+        intent,
+        Intent::Abandon | Intent::GoBack | Intent::Pause | Intent::Note
+    );
+    if acts && !situation.is_writing() {
+        return false;
+    }
+    if acts && pending_decision::lesson_id(state, ui).is_some() {
+        return matches!(intent, Intent::Activate | Intent::Abandon);
+    }
     if intent == Intent::Note && secret::may_be_typed(state) {
         return false;
     }

@@ -13,15 +13,16 @@ use crate::{
         pending_decision,
     },
     dialog::{self, Choices, DialogKind, ReasonFor},
-    flows::{exclusion, go_back, table_viewer},
+    flows::{exclusion, go_back, held_page, table_viewer},
     keys::{
         keymap::{self, Intent, KeyContext},
         output_search, secret,
         selection::{move_selection, scroll, selected_item},
         step_keys,
     },
+    pane::{self, Tab},
     report,
-    ui_state::{OutputView, PLAN_QUESTION, UiState},
+    ui_state::{PLAN_QUESTION, UiState},
 };
 use engine::{LeaderDisplay, WriteAccess};
 use runbook::model::{InputId, StepId};
@@ -69,6 +70,8 @@ pub enum UiRequest {
     CaptureMouse(bool),
     Redraw,
     Suspend,
+    /// End the wizard, and drive the session that it has watched.
+    TakeOver,
     /// End the wizard.
     Exit,
 }
@@ -82,13 +85,30 @@ pub struct KeyPress {
     pub is_held: bool,
 }
 
+/// Nobody reads a new question in less time, so an earlier Enter was meant for the last one.
+pub const READING_TIME: Duration = Duration::from_millis(700);
+
+impl KeyPress {
+    pub fn is_too_soon_after(self, shown_at: Duration) -> bool {
+        self.read_at < shown_at + READING_TIME
+    }
+}
+
+/// Brings the screen state up to date for a frame. A check that runs out of time causes no event.
+pub fn prepare_frame(situation: Situation<'_>, ui: &mut UiState) {
+    held_page::follow(situation, ui);
+    dialog::ProblemPage::follow(situation, ui);
+}
+
 /// Handles a key.
 pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress) {
     if pressed.event.kind == KeyEventKind::Release {
         return;
     }
     ui.message = None;
-    if dialog::ProblemPage::handle_key(situation, ui, pressed)
+    if held_page::handle_key(situation, ui, pressed)
+        || pane::handle_key(situation, ui, pressed)
+        || dialog::ProblemPage::handle_key(situation, ui, pressed)
         || crate::keys::phrase_field::handle_key(situation, ui, pressed)
     {
         return;
@@ -126,6 +146,14 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
                     ))
                 });
         }
+        Some(Intent::Run | Intent::Activate)
+            if let Some(lesson) = pending_decision::lesson_id(situation.state, ui) =>
+        {
+            if pending_decision::check_was_visible(ui, Some(lesson), pressed) {
+                ui.scroll = 0;
+                ui.send(Command::Continue);
+            }
+        }
         Some(Intent::SelectNumber) => {
             pending_decision::select_number(situation, ui, pressed.event.code);
         }
@@ -150,6 +178,12 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
                     .into_iter()
                     .for_each(|command| ui.send(command));
             }
+        }
+        Some(Intent::Activate)
+            if step_keys::enter_runs_step(situation, ui)
+                && pressed.is_too_soon_after(ui.read_since) =>
+        {
+            ui.show_message(messages::TOO_SOON);
         }
         Some(key_intent) => handle_intent(situation, ui, key_intent),
     }
@@ -176,6 +210,7 @@ pub fn handle_paste(situation: Situation<'_>, ui: &mut UiState, pasted: &str) {
 /// Handles the engine's reply to a command.
 pub fn handle_reply(ui: &mut UiState, request_id: u64, answer: Result<u64, Refusal>) {
     ui.confirmations.record_reply(request_id, answer.is_ok());
+    ui.awaited_reply.take_if(|id| *id == request_id);
     if let Ok(seq) = answer {
         ui.accepted_seq = seq;
     }
@@ -200,6 +235,10 @@ pub fn handle_reply(ui: &mut UiState, request_id: u64, answer: Result<u64, Refus
 /// that.
 pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
+    held_page::follow(situation, ui);
+    if ui.is_showing(messages::WORKING) && !pending_decision::shows_progress(situation, ui) {
+        ui.message = None;
+    }
     // Show a new step from its first line.
     let current_step = state.current_step().map(|step| step.id.clone());
     if ui.last_current_step != current_step {
@@ -262,9 +301,13 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::PreviousStep => show_adjacent_step(state, ui, -1),
         // Otherwise Esc keeps the selection.
         Intent::CurrentStep if ui.viewing.is_some() || ui.shows_details => show_page(ui, None),
+        Intent::Pane => pane::open(situation, ui, ui.layout.tab),
+        Intent::TakeOver if *situation.health == WriteAccess::Vacant => ui.requests.push(UiRequest::TakeOver),
+        Intent::TakeOver => ui.show_message(&messages::not_available("take over")),
+        Intent::ToggleDetails if ui.layout.pane_takes_tab => pane::open(situation, ui, Tab::Why),
         Intent::ToggleDetails => toggle_details(situation, ui),
-        Intent::Output | Intent::Search if situation.output.is_empty() => ui.show_message("no action has written any output yet"),
-        Intent::Output => ui.output = Some(OutputView::default()),
+        Intent::Search if situation.output.is_empty() => ui.show_message("no action has written any output yet"),
+        Intent::Output => pane::open(situation, ui, Tab::Output),
         Intent::Search => {
             ui.output.get_or_insert_default();
             ui.open_dialog(dialog::Search::default());
@@ -274,16 +317,16 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::AskColleague => ask_colleague(state, ui),
         Intent::TakeOffer => dialog::TakeOffer::open(state, ui),
         Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => (ui.shows_details, ui.scroll) = (!ui.shows_details, 0),
-        Intent::Activate if pending_decision::shows_progress(situation, ui) => ui.show_message("Firstlight is working, and needs no answer now"),
+        Intent::Activate if pending_decision::shows_progress(situation, ui) => ui.show_message(messages::WORKING),
         Intent::Palette => ui.open_dialog(dialog::Palette::new(situation, ui)),
         Intent::Help => ui.open_dialog(dialog::Help::new(situation, ui)),
         Intent::Brief => ui.open_dialog(dialog::Brief(report::brief(state, situation.now, true))),
         Intent::Note if secret::may_be_typed(state) => ui.show_message(messages::NO_NOTES_YET),
         Intent::Note => dialog::ask_reason(situation, ui, ReasonFor::Note),
-        Intent::Evidence => open_evidence(situation, ui),
+        Intent::Evidence => pane::open(situation, ui, Tab::Checks),
         Intent::Preview => dialog::Preview::open(state, ui),
         Intent::ReloadInventory => dialog::NewInventory::open(ui),
-        Intent::OpenTable => table_viewer::open_any(state, ui),
+        Intent::OpenTable => pane::open_affected(situation, ui),
         Intent::UndoList if state.undo.is_empty() && messages::unlisted_changes(state).is_empty() => ui.show_message(messages::NOTHING_CHANGED),
         Intent::UndoList => Choices::Changes.open(ui, None),
         Intent::Drift if model::has_drifted(state) => ui.open_dialog(dialog::Drift),
@@ -313,7 +356,7 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::Pause if state.is_paused => ui.send(Command::Continue),
         Intent::Pause => ui.send(Command::Pause),
         Intent::Abandon if state.end_reason().is_some() => ui.show_message("the session is already ending: it undoes what is not final, and asks before it starts anything"),
-        Intent::Abandon => ui.open_dialog(dialog::Abandon::default()),
+        Intent::Abandon => ui.open_dialog(dialog::Abandon::new(state)),
         Intent::ToggleMouse => {
             ui.requests.push(UiRequest::CaptureMouse(ui.is_mouse_released));
             ui.is_mouse_released = !ui.is_mouse_released;
@@ -368,7 +411,7 @@ fn handle_interrupt(situation: Situation<'_>, ui: &mut UiState, read_at: Duratio
 }
 
 /// Switches between the page of a step and its decision or the progress.
-fn toggle_details(situation: Situation<'_>, ui: &mut UiState) {
+pub fn toggle_details(situation: Situation<'_>, ui: &mut UiState) {
     if ui.dismissed_problem.is_some() && dialog::ProblemPage::reopen(situation, ui) {
         return;
     }
@@ -418,24 +461,4 @@ fn show_page(ui: &mut UiState, step: Option<StepId>) {
     ui.selected = None;
     ui.follow_selected = false;
     ui.scroll = 0;
-}
-
-pub fn open_evidence(situation: Situation<'_>, ui: &mut UiState) {
-    let Some((step, _)) = ui.shown_step(situation.state) else {
-        return;
-    };
-    let pending = pending_decision::pending_decision(situation, ui);
-    let host_item = selected_item(situation, ui).filter(|item| item.host().is_some());
-    let item = match host_item.or_else(|| Some(PageItem::Row(step.rows.first()?.host.clone()))) {
-        _ if pending.is_some_and(|pending| pending.has_evidence()) => None,
-        None if pending.is_some() => return ui.show_message(messages::NO_MORE_EVIDENCE),
-        None => {
-            return ui.show_message("nothing is selected: select something with Tab or the arrows");
-        }
-        item => item,
-    };
-    ui.open_dialog(dialog::Evidence {
-        step: step.id.clone(),
-        item,
-    });
 }

@@ -60,9 +60,9 @@ impl Intent {
 
 commands! {
     Continue "Continue":
-        Run Activate Acknowledge SelectNumber Submit NextField UseAsAnswer TakeOffer;
+        Run Activate Acknowledge SelectNumber Submit NextField UseAsAnswer TakeOffer TakeOver;
     Understand "See more before you decide":
-        Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
+        Pane Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
     Trouble "Solve a problem":
         Retry ResolveDoubt Override ByHand DidByHand Skip SkipSection ExcludeHost AskColleague ReloadInventory;
     Record "Report and take notes":
@@ -198,11 +198,14 @@ table! {
         "Accept the consequences; tick or untick an item of the checklist.";
     Activate [Enter] PAGES "open"
         "Go on: choose the selected answer, tick the box, run the step, or open what is selected.";
+    TakeOver ['T'] [Plan Running] "take over" "Drive the session that you watch, once its driver is gone.";
     TakeOffer ['P'] RUNNING "offer"
         "Run the action that a waiting step offers, such as pausing updates. Asks first.";
     AskColleague ['C'] RUNNING "colleague" "In a practice: ask a colleague to switch a dead host on, or to free its disk.";
+    Pane ['i'] STARTED "details"
+        "Open the pane of details: why, checks, what is affected, commands and output. Tab changes the tab.";
     ToggleDetails ['m'] RUNNING "more"
-        "Show the details of the step, with every command and check. The same key goes back.";
+        "Show why the step is needed. Press it again for the whole step, and once more to go back.";
     SelectNumber ['1' '2' '3' '4' '5' '6' '7' '8' '9'] RUNNING "choose"
         "Select the answer with this number.";
     ResolveDoubt ['d'] RUNNING "unknown result"
@@ -222,7 +225,7 @@ table! {
     Abandon ['A'] RUNNING "abort"
         "Abort the session and undo its changes. Shows first what that would do.";
     Evidence ['e'] STARTED "evidence"
-        "Show everything that was found on the selected host or check.";
+        "Show the checks, and everything that was found on the selected host.";
     Checklist ['L'] PAGES "checklist"
         "Show the checklist. Enter opens the steps of an item.";
     Owners ['O'] STARTED "owners"
@@ -243,7 +246,7 @@ table! {
     Copy ['y'] [Running Over Read] "copy"
         "Copy the selected block of code, or the commands of the selected host, to the clipboard.";
     NextRow [Tab] PAGES "next"
-        "Select the next host, question or block of code.";
+        "Show the next tab of the pane. On the page of a step: select the next host, question or block of code.";
     PreviousRow [BackTab] PAGES "previous"
         "Select the previous host, question or block of code.";
     NextStep [Right ']'] STARTED "next step"

@@ -25,6 +25,7 @@ pub enum ClickTarget {
     Item(PageItem),
     /// A key of the bottom line.
     Key(KeyEvent),
+    Tab(crate::pane::Tab),
     /// A step in the list of steps.
     Step(StepId),
     /// A row of a table, by its position.
@@ -80,6 +81,7 @@ fn handle_click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Opt
                 step_keys::acknowledge(situation, ui);
             }
         }
+        ClickTarget::Tab(tab) => crate::pane::select(situation, ui, tab),
         ClickTarget::Step(step) => handlers::show_step(situation.state, ui, &step),
         ClickTarget::TableRow(at) => ui.table.as_mut()?.browse.move_to(at),
     }

@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 
 use crate::{
     content::pending_decision::{check_was_visible, pending_decision},
-    dialog::{DialogKind, OwnerMessages, Run},
+    dialog::{DialogKind, Run},
     keys::{
         editor::Editor,
         handlers::{KeyPress, Situation},
@@ -27,6 +27,7 @@ pub fn follow(situation: Situation<'_>, ui: &mut UiState) -> bool {
     };
     let was_visible = ui.visible_question.map(|(visible, _)| visible) == pending.question_id(state);
     let is_ready = was_visible
+        && ui.outdated_page().is_none()
         && state.seq >= ui.accepted_seq
         && situation.is_writing()
         && !state.is_paused
@@ -68,7 +69,6 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
     let is_tick = pressed.event.code == KeyCode::Enter
         || pressed.event.code == KeyCode::Char(' ') && is_empty;
     match pressed.event.code {
-        KeyCode::Tab => OwnerMessages::open(situation.state, ui),
         KeyCode::Esc => {
             ui.dialog = None;
             ui.closed_phrase = situation.state.position(&pending.step.id);

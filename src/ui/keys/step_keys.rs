@@ -9,12 +9,7 @@ use crate::{
     dialog::{self, Choices},
     drawing::doc::Doc,
     flows::table_viewer,
-    keys::{
-        editor::Editor,
-        handlers::{Situation, open_evidence},
-        secret,
-        selection::selected_item,
-    },
+    keys::{editor::Editor, handlers::Situation, secret, selection::selected_item},
     ui_state::UiState,
     view::{self, RECORD_WIDTH},
 };
@@ -70,7 +65,7 @@ fn run_step(situation: Situation<'_>, ui: &mut UiState, is_chosen: bool) {
             .find(|(_, answer)| answer.is_none())
     {
         // Only a decision has the answers on its page.
-        let is_excluded = |input| RenderContext::local(state).is_preset_excluded(input);
+        let is_excluded = |input| RenderContext::local(state).must_choose(input);
         if !is_decision && model::input(state, input).is_some_and(is_excluded) {
             return open_answer(situation, ui, input);
         }
@@ -162,7 +157,9 @@ pub fn activate(situation: Situation<'_>, ui: &mut UiState) {
             Some(file) => table_viewer::open(ui, file, Some(id)),
             None => open_answer(situation, ui, &id),
         },
-        Some(PageItem::Row(_) | PageItem::Gate(..)) => open_evidence(situation, ui),
+        Some(PageItem::Row(_) | PageItem::Gate(..)) => {
+            crate::pane::open(situation, ui, crate::pane::Tab::Checks);
+        }
         _ => {}
     }
 }
@@ -190,9 +187,7 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
             editor: Editor::default(),
             is_secret: true,
         }),
-        InputKind::Pick { .. }
-            if RenderContext::local(situation.state).is_preset_excluded(question) =>
-        {
+        InputKind::Pick { .. } if RenderContext::local(situation.state).must_choose(question) => {
             Choices::Answer(input).open_unselected(ui);
         }
         InputKind::Choice(_)

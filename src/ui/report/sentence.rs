@@ -236,6 +236,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             }
         }
         Event::Began => format!("{by} started the procedure"),
+        Event::Learning => format!("{by} asked for a pause before each item"),
         Event::ForecastExpected => {
             "the actions will be predicted before the first change".to_owned()
         }

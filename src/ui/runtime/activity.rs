@@ -35,7 +35,11 @@ pub type OnActivity = Arc<dyn Fn(&State, Activity) + Send + Sync>;
 pub(crate) fn open_pages(ui: &UiState) -> Vec<Activity> {
     let mut pages = Vec::from_iter(match ui.dialog_kind() {
         Some(DialogKind::Help(_)) => Some(Activity::Keys),
-        Some(DialogKind::Evidence(_)) => Some(Activity::Evidence),
+        Some(DialogKind::Details(open)) if open.subject.is_result => None,
+        Some(DialogKind::Details(open)) if open.tab == crate::pane::Tab::Checks => {
+            Some(Activity::Evidence)
+        }
+        Some(DialogKind::Details(_)) => Some(Activity::Details),
         Some(DialogKind::Manual(_)) => Some(Activity::ByHand),
         Some(DialogKind::Preview(_)) => Some(Activity::Preview),
         _ => None,

@@ -68,6 +68,8 @@ pub enum TuiExit {
     InventoryChanged,
     /// The caller has to send [`Command::Secure`], and then leave.
     SecureAndLeave,
+    /// The caller has to resume the session that it has watched.
+    TakeOver,
     /// The session is over.
     Over,
     /// The terminal is gone. The process should exit without waiting for the threads that read it.
@@ -556,6 +558,7 @@ impl App {
                     );
                 }
             }
+            UiRequest::TakeOver => self.exit = Some(TuiExit::TakeOver),
             UiRequest::Exit => self.finish(),
         }
         Ok(())
@@ -584,8 +587,7 @@ impl App {
 
     fn draw(&mut self) -> io::Result<()> {
         self.ui.hosts = self.leader_board.hosts();
-        // A check that runs out of time causes no event.
-        self.with_ui(crate::dialog::ProblemPage::follow);
+        self.with_ui(handlers::prepare_frame);
         let theme = self.options.theme;
         let situation = Situation {
             state: &self.snapshot.state,

@@ -11,7 +11,7 @@ use ratatui::{
 use crate::{
     drawing::theme::Theme,
     keys::{
-        handlers::{self, KeyPress, Situation, UiRequest},
+        handlers::{self, KeyPress, READING_TIME, Situation, UiRequest},
         phrase_field,
     },
     ui_state::UiState,
@@ -19,9 +19,6 @@ use crate::{
 };
 use engine::WriteAccess;
 use session::{Command, OutputStore, Refusal, Stamp, State};
-
-/// The time between a frame and a key. A key that comes sooner does not answer a question.
-const READING_TIME: Duration = Duration::from_millis(400);
 
 /// Takes the place of the engine.
 pub trait ScriptedSession {
@@ -50,7 +47,7 @@ impl ScriptedWizard {
             let area = Rect::new(0, 0, columns, lines);
             let mut buffer = Buffer::empty(area);
             let situation = situation(session, &self.output);
-            crate::dialog::ProblemPage::follow(situation, &mut self.ui);
+            handlers::prepare_frame(situation, &mut self.ui);
             let scene = Scene {
                 situation,
                 ui: &self.ui,

@@ -259,7 +259,7 @@ fn a_wrong_correction_can_be_reverted() {
 #[test]
 fn the_step_page_recommends_the_same_answer_as_the_decision() {
     let mut fixture = choice();
-    fixture.char('m');
+    fixture.type_text("mm");
     fixture.assert_shows("What now? copy  (recommended)");
     fixture.char('r');
     fixture.enter();
@@ -403,7 +403,7 @@ fn a_slow_check_shows_how_far_it_is() {
 fn a_look_at_the_details_keeps_the_selected_answer() {
     for digit in ['1', '2'] {
         let mut fixture = choice();
-        for key in [digit, 'm', 'm'] {
+        for key in [digit, 'm', 'm', 'm'] {
             fixture.char(key);
         }
         fixture.assert_shows(&format!("▸ {digit}"));

@@ -321,7 +321,7 @@ impl Fixture {
     /// Draws the screen, presses a key, and does everything that follows.
     pub fn key(&mut self, code: KeyCode) {
         self.frame();
-        self.clock += Duration::from_millis(400);
+        self.clock += handlers::READING_TIME;
         self.raw_key(KeyEvent::new(code, KeyModifiers::NONE), self.clock, false);
     }
 
@@ -331,7 +331,7 @@ impl Fixture {
 
     pub fn ctrl(&mut self, char: char) {
         self.frame();
-        self.clock += Duration::from_millis(400);
+        self.clock += handlers::READING_TIME;
         self.raw_key(
             KeyEvent::new(KeyCode::Char(char), KeyModifiers::CONTROL),
             self.clock,
@@ -381,7 +381,7 @@ impl Fixture {
 
     pub fn mouse(&mut self, kind: MouseEventKind, (column, row): (u16, u16)) {
         self.frame();
-        self.clock += Duration::from_millis(400);
+        self.clock += handlers::READING_TIME;
         let event = MouseEvent {
             kind,
             column,
@@ -432,7 +432,7 @@ impl Fixture {
     }
 
     /// Does the same as the wizard after each change of the session.
-    fn changed(&mut self) {
+    pub fn changed(&mut self) {
         for _ in 0..10 {
             self.with_ui(handlers::handle_state_change);
             if self.ui.requests.is_empty() {

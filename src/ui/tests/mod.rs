@@ -10,6 +10,7 @@ mod fixture;
 mod instructions;
 mod keys;
 mod mouse;
+mod pane;
 mod pty;
 mod screens;
 mod secrets;

@@ -114,7 +114,9 @@ fn child() {
     }
     let end = run(handle, options);
     let code = match end {
-        Ok(TuiExit::Left | TuiExit::InventoryChanged | TuiExit::SecureAndLeave) => 40,
+        Ok(
+            TuiExit::Left | TuiExit::TakeOver | TuiExit::InventoryChanged | TuiExit::SecureAndLeave,
+        ) => 40,
         Ok(TuiExit::Over) => 41,
         Ok(TuiExit::TerminalLost) => 42,
         Err(_) => 43,
@@ -219,6 +221,7 @@ impl Pty {
     /// the key as typed ahead. So press it again if the wizard says so.
     fn confirm(&mut self, prompt: &str) {
         self.wait_text(prompt);
+        std::thread::sleep(crate::keys::handlers::READING_TIME);
         let refused = |screen: &vt100::Screen| screen.contents().contains(NOT_DRAWN);
         self.send("\r");
         self.wait_for("an answer to Enter", |screen| {

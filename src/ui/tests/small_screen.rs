@@ -46,7 +46,7 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
     fixture.state = state;
     // The leader display also needs a row.
     let (words, since) = ("s1 leads, advertised".to_owned(), fixture.now);
-    let beside = Some("2 of 3 up, s3 DOWN, 44 tasks run".to_owned());
+    let beside = Some("44 tasks run, s3 DOWN".to_owned());
     let (tone, confirmed) = (LeaderPhase::Leading, since);
     fixture.leader = Some(LeaderDisplay {
         description: words,
@@ -57,6 +57,7 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         host: None,
         last_leader: None,
         elections: 0,
+        serving: None,
         running_members: beside.map(|description| engine::RunningMembers {
             has_failed: description.contains("DOWN"),
             open_ports: HOSTS.map(|host| (host.to_owned(), host != "s3")).into(),
@@ -137,6 +138,10 @@ fn a_list_of_144_backups_starts_at_the_newest_and_scrolls() {
         ("found", host, json!({ "backups": backups }))
     });
     let mut fixture = at("choose-backup", &found);
+    fixture.changed();
+    fixture.enter();
+    fixture.assert_shows("no answer is recommended");
+    fixture.char('1');
     shows(
         &mut fixture,
         &[
@@ -232,6 +237,7 @@ fn the_last_page_names_the_copies_of_damaged_logs() {
 #[test]
 fn the_table_of_hosts_never_contradicts_the_status_line() {
     let mut fixture = at("stop-schedulers", &[]);
+    fixture.size = (80, 40);
     for (host, runs) in HOSTS.into_iter().zip([true, false, true]) {
         let sight = engine::HostSight {
             answers: Some(true),

@@ -74,10 +74,7 @@ fn the_files_of_a_step_are_on_its_page() {
     fixture.size = (140, 45);
     let screen = fixture.screen();
     assert!(screen.contains("a7-staged.table.jsonl"), "{screen}");
-    assert!(
-        screen.contains("t opens it") && screen.contains("[t] table"),
-        "{screen}"
-    );
+    assert!(screen.contains("t opens it"), "{screen}");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::{
         pick_list,
     },
     drawing::{
-        compose::{max_chars, only_if},
+        compose::{JoinDisplay as _, max_chars, only_if},
         doc::Doc,
         theme::TextRole,
     },
@@ -43,52 +43,99 @@ type FindingLimits = (usize, Option<usize>, usize);
 /// For a page that may be long.
 const FULL_LIMITS: FindingLimits = (6, Some(7), ALL);
 /// Tried in this order until the answers are visible.
-const SHRINKING_LIMITS: [FindingLimits; 7] = [
+const SHRINKING_LIMITS: [FindingLimits; 9] = [
     FULL_LIMITS,
     (4, Some(3), ALL),
     (3, Some(1), ALL),
+    (3, None, ALL),
+    (0, None, ALL),
     (2, Some(1), 4),
     (3, Some(0), 4),
     (3, None, 4),
     (1, None, 2),
 ];
 
-/// The page of a decision, in the form of an empty one. On a small screen the findings are shortened, so that the
-/// answers stay visible; the page says how to see the rest.
+/// Beside the pane, a page has at least this many lines of checks.
+const TIGHT_PROOF_LINES: usize = 7;
+
+/// How much of each part a page shows.
+#[derive(Clone, Copy)]
+struct Extent {
+    findings: FindingLimits,
+    entries: usize,
+    proof: usize,
+    /// True if a practice shows the reason of the item.
+    has_reason: bool,
+}
+
+const WHOLE: Extent = Extent {
+    findings: FULL_LIMITS,
+    entries: ALL,
+    proof: ALL,
+    has_reason: true,
+};
+
+/// The lines of the whole page, or of one that leaves room for the pane.
+pub fn height(
+    scene: Scene<'_>,
+    pending: PendingDecision<'_>,
+    empty: &Doc,
+    is_tight: bool,
+) -> usize {
+    let extent = match (is_tight, super::space::has_answer_details(scene)) {
+        (false, _) => WHOLE,
+        (true, false) => Extent {
+            proof: TIGHT_PROOF_LINES,
+            ..WHOLE
+        },
+        (true, true) => Extent {
+            findings: (0, None, ALL),
+            entries: ENTRIES_MIN,
+            ..WHOLE
+        },
+    };
+    build(scene, pending, empty, extent).len()
+}
+
+/// The page of a decision, in the form of an empty one. On a small screen the checks and the findings are shortened, so
+/// that the answers stay visible; the page says how to see the rest.
 pub fn build_page(
     scene: Scene<'_>,
     pending: PendingDecision<'_>,
     empty: &Doc,
     height: usize,
+    has_pane: bool,
 ) -> Doc {
-    let mut page = build_with_limits(scene, pending, empty, FULL_LIMITS, ALL);
-    if let spare @ 1.. = height.saturating_sub(page.len())
-        && height < ALL
-    {
-        page = build_with_limits(
-            scene,
-            pending,
-            empty,
-            (FULL_LIMITS.0 + spare, FULL_LIMITS.1, ALL),
-            ALL,
-        );
+    let build = |extent| build(scene, pending, empty, extent);
+    let mut page = build(WHOLE);
+    if let Some(spare) = height.checked_sub(page.len()) {
+        page = build(Extent {
+            findings: (FULL_LIMITS.0 + spare, FULL_LIMITS.1, ALL),
+            ..WHOLE
+        });
     }
-    for limits in SHRINKING_LIMITS {
+    for findings in SHRINKING_LIMITS {
         if page.len() <= height {
             break;
         }
-        page = build_with_limits(scene, pending, empty, limits, ENTRIES_MIN);
-        if page.len() < height {
-            page = build_with_limits(
-                scene,
-                pending,
-                empty,
-                limits,
-                ENTRIES_MIN + (height - page.len()).saturating_sub(DETAIL_LINES),
-            );
-        }
+        // The consequences matter more than the reason.
+        let least = Extent {
+            findings,
+            entries: ENTRIES_MIN,
+            proof: 1,
+            has_reason: findings.2 == ALL,
+        };
+        page = build(least);
+        let mut larger = (1..=height.saturating_sub(page.len())).rev().map(|spare| {
+            build(Extent {
+                entries: ENTRIES_MIN + spare.saturating_sub(only_if(!has_pane, DETAIL_LINES)),
+                proof: 1 + spare,
+                ..least
+            })
+        });
+        page = larger.find(|larger| larger.len() <= height).unwrap_or(page);
     }
-    if height < ALL
+    if !has_pane
         && let Some(input) = pending_decision::decision_question(scene.state(), pending.model)
     {
         write_selected_details(scene.state(), &mut page, input, height);
@@ -96,17 +143,17 @@ pub fn build_page(
     page
 }
 
-fn build_with_limits(
-    scene: Scene<'_>,
-    pending: PendingDecision<'_>,
-    empty: &Doc,
-    limits: FindingLimits,
-    entries: usize,
-) -> Doc {
+fn build(scene: Scene<'_>, pending: PendingDecision<'_>, empty: &Doc, extent: Extent) -> Doc {
     let (state, PendingDecision { step, model, .. }) = (scene.state(), pending);
     let mut doc = Doc::with_selection(empty.theme, empty.width, empty.selected.clone());
     doc.key_prefix = only_if(scene.ui.is_confirming_run(), "Esc, then ");
-    write_body(state, pending, &mut doc, limits, entries);
+    write_situation(state, pending, &mut doc, extent);
+    let before = doc.len();
+    super::proof::write(state, scene.situation.now, &mut doc, &step.id, extent.proof);
+    if doc.len() > before + 1 {
+        doc.gap();
+    }
+    write_question(state, pending, &mut doc, extent.entries);
     // While the phrase is being typed, its field says what to do.
     if let Confirm::Phrase(phrase) = &model.confirm
         && !scene.ui.is_confirming_run()
@@ -162,17 +209,13 @@ fn build_with_limits(
 pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
     Doc::render_text(width, |doc| match model::step(state, id) {
         Some((step, model)) if let Some(decision) = pending_decision::decision_of(state, model) => {
-            write_body(
-                state,
-                PendingDecision {
-                    step,
-                    model,
-                    decision,
-                },
-                doc,
-                FULL_LIMITS,
-                ENTRIES_AS_TEXT,
-            );
+            let pending = PendingDecision {
+                step,
+                model,
+                decision,
+            };
+            write_situation(state, pending, doc, WHOLE);
+            write_question(state, pending, doc, ENTRIES_AS_TEXT);
             // A step without actions asks for work by hand: show the instructions.
             if model.actions.is_empty() && !model.checklist.is_empty() && !model.is_manual() {
                 doc.gap();
@@ -183,13 +226,8 @@ pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
     })
 }
 
-fn write_body(
-    state: &State,
-    pending: PendingDecision<'_>,
-    doc: &mut Doc,
-    (rows, findings, explanation): FindingLimits,
-    entries: usize,
-) {
+fn write_situation(state: &State, pending: PendingDecision<'_>, doc: &mut Doc, extent: Extent) {
+    let (rows, findings, explanation) = extent.findings;
     let PendingDecision {
         step,
         model,
@@ -229,8 +267,25 @@ fn write_body(
         doc.text(TextRole::Bad, costs.trim_end());
     }
     step_page::write_warnings(state, model, doc);
+    if extent.has_reason
+        && state.inventory().practice
+        && state.end_reason().is_none()
+        && model.decision.is_some()
+    {
+        if findings == FULL_LIMITS.1
+            && let Some(item) = super::lesson::unseen_item_before(state, &step.id)
+        {
+            doc.fact("done ", &format!("{}. {}", item.title, item.why));
+        }
+        doc.optional_fact("why  ", &super::reason_of(state, &step.id));
+    }
     doc.gap();
-    write_decision_table(state, decision, rows, doc);
+    // The table of a change is what the engineer confirms.
+    match (rows, pending.runs_step()) {
+        (0, false) => write_table_in_a_line(state, decision, doc),
+        (0, true) => write_decision_table(state, decision, 2, doc),
+        _ => write_decision_table(state, decision, rows, doc),
+    }
     let widest = max_chars(decision.evidence.iter().map(|(label, _)| label));
     for (label, id) in &decision.evidence {
         if let Some((earlier, findings)) = state.step(id).zip(findings) {
@@ -238,6 +293,14 @@ fn write_body(
         }
     }
     doc.gap();
+}
+
+fn write_question(state: &State, pending: PendingDecision<'_>, doc: &mut Doc, entries: usize) {
+    let PendingDecision {
+        step,
+        model,
+        decision,
+    } = pending;
     if model.is_manual() {
         step_page::write_manual_work(state, doc, model);
     }
@@ -287,7 +350,7 @@ fn write_body(
             "then  ",
             TextRole::Dim,
             &(covered.join(" \u{b7} ")
-                + only_if(has_agreed_step, " \u{b7} the next steps of the checklist")),
+                + only_if(has_agreed_step, " \u{b7} on to the next decision")),
         );
     }
 }
@@ -295,13 +358,17 @@ fn write_body(
 /// They have the last numbers.
 fn write_switches(state: &State, pending: PendingDecision<'_>, doc: &mut Doc) {
     let items = crate::keys::selection::decision_items(state, pending);
+    let offers = pending_decision::question_with_offers(state, pending.model)
+        .map(|(_, offers)| offers)
+        .unwrap_or_default();
+    let widest = max_chars(offers.iter().map(|offer| &offer.label));
     for switch in crate::switches(state, pending.model) {
         let item = PageItem::Question(switch.input.id.clone());
         let number = items.iter().take_while(|other| **other != item).count() + 1;
         doc.item(
             item,
             TextRole::Plain,
-            &format!("{number} {}  ", switch.label()),
+            &format!("{number} {:<widest$}  ", switch.label()),
             TextRole::Plain,
             &switch.describe(),
         );
@@ -341,6 +408,28 @@ fn write_continuation(
         ),
     );
     doc.fact("then  ", "goes on by itself, up to the next decision");
+}
+
+/// Adds the first two columns of a short table as one paragraph.
+fn write_table_in_a_line(state: &State, decision: &DecisionScreen, doc: &mut Doc) {
+    let Some(table) = &decision.table else { return };
+    let entries = RenderContext::local(state).list_entries(&table.from, &table.list);
+    if entries.len() > ENTRIES_MIN || table.show.first().is_none_or(|name| name != "host") {
+        return write_decision_table(state, decision, 2, doc);
+    }
+    let rows = entries.iter().map(|entry| {
+        table
+            .show
+            .iter()
+            .take(2)
+            .map(|name| pick_list::cell(entry, name))
+            .joined(": ")
+    });
+    doc.trim_end();
+    doc.text(
+        pick_list::role(entries.iter().all(session::is_usable)),
+        &rows.joined("; "),
+    );
 }
 
 /// Adds the table of the decision with at most this many rows. If all rows are wanted, each of them is followed by

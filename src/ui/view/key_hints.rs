@@ -42,8 +42,10 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     } else {
         keys.context
     };
-    let last: Vec<_> = [Intent::Help, Intent::Leave]
+    let last: Vec<_> = is_problem
+        .then_some(Intent::Pane)
         .into_iter()
+        .chain([Intent::Help, Intent::Leave])
         .chain(close)
         .filter_map(|intent| keymap::binding(context, intent))
         .map(|binding| (keys.hint(binding), binding))
@@ -131,8 +133,23 @@ impl KeyHints<'_> {
             }
             // The details of a decision show how to do it by hand.
             Intent::ByHand if scene.decision().is_some() => false,
-            // On the page of a step, Enter opens the evidence.
-            Intent::Evidence if scene.decision().is_none() => false,
+            _ if ui.outdated_page().is_some() && context.is_page() => false,
+            // They open tabs of the pane.
+            Intent::Evidence
+            | Intent::Output
+            | Intent::Search
+            | Intent::OpenTable
+            | Intent::Preview
+            | Intent::UndoList
+                if context.is_page() =>
+            {
+                false
+            }
+            Intent::ToggleDetails | Intent::NextRow
+                if !matches!(scene.page(), PageKind::Step | PageKind::Plan) =>
+            {
+                false
+            }
             Intent::NextStep | Intent::PreviousStep
                 if context.is_page() && !matches!(scene.page(), PageKind::Step) =>
             {
@@ -156,9 +173,7 @@ impl KeyHints<'_> {
             Intent::UseAsAnswer => ui
                 .open_table()
                 .is_some_and(|table| table.question.is_some()),
-            Intent::NextField if scene.phrase_field().is_some() => {
-                !crate::dialog::owner_messages(situation.state).is_empty()
-            }
+            Intent::NextField if scene.phrase_field().is_some() => true,
             Intent::NextField => self.dialog_options.has_fields,
             Intent::Submit => self.dialog_options.can_submit,
             _ => true,
@@ -179,6 +194,7 @@ impl KeyHints<'_> {
             Intent::AskColleague if let Some(favour) = situation.state.favours().next() => {
                 return format!("[C] ask {}", favour.say);
             }
+            Intent::Activate if matches!(scene.page(), PageKind::Lesson) => "go on",
             Intent::Activate if self.has_unread => "read on",
             Intent::Activate if matches!(scene.page(), PageKind::Debrief(_)) => "result",
             Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => "debrief",
@@ -188,9 +204,9 @@ impl KeyHints<'_> {
             {
                 "tick the box"
             }
-            Intent::NextField if scene.phrase_field().is_some() => "messages to owners",
+            Intent::NextField if scene.phrase_field().is_some() => "details",
             Intent::Close if scene.phrase_field().is_some() => "back, abort, more",
-            Intent::Close if scene.problem_page().is_some() => "details",
+            Intent::Close if scene.problem_page().is_some() => "whole step",
 
             Intent::Activate if matches!(self.selected, Some(PageItem::Question(_))) => "answer",
             Intent::Run | Intent::Activate if context == KeyContext::Plan => "start",

@@ -53,7 +53,11 @@ fn render_page(
 
 /// The page that follows the end of a session.
 pub fn last_page_text(state: &State, now: Stamp, width: u16) -> String {
-    render_page(state, now, width, super::summary::write_page)
+    render_page(state, now, width, |scene, doc| {
+        super::summary::write_page(scene, doc);
+        doc.gap();
+        super::summary::write_details(scene, doc);
+    })
 }
 
 /// The evidence for a decision, or the findings of another step.
@@ -94,10 +98,15 @@ pub fn cluster_text(leader: &LeaderDisplay) -> String {
         .as_ref()
         .map(|members| members.description.as_str());
     let sign = only_if(leader.phase == LeaderPhase::Unknown, "? ");
+    let service = leader
+        .serving
+        .map_or("", |serving| if serving.is_up { "UP; " } else { "DOWN; " });
     Theme::PLAIN_TEXT.clean(&match leader.phase {
-        LeaderPhase::Unwatched => format!("cluster: {}", cluster.unwrap_or("not counted yet")),
+        LeaderPhase::Unwatched => {
+            format!("cluster: {service}{}", cluster.unwrap_or("not counted yet"))
+        }
         _ => format!(
-            "leader: {sign}{}{}",
+            "{service}leader: {sign}{}{}",
             leader.description,
             prefixed("; ", cluster)
         ),

@@ -7,18 +7,21 @@ mod decision;
 mod excluded_hosts;
 mod hosts;
 mod key_hints;
-mod leader;
+mod lesson;
 mod line_mode;
 mod markdown;
 mod meanwhile;
 mod notices;
 mod offers;
-mod output;
+pub mod output;
 mod plan;
 mod progress;
+pub mod proof;
 mod screen;
+mod space;
+mod status_line;
 mod step_page;
-mod summary;
+pub mod summary;
 mod table;
 mod top_line;
 
@@ -26,11 +29,14 @@ pub use checklist::item_mark;
 pub use debrief::DebriefLine;
 pub use decision::{RECORD_WIDTH, question_text, write_decision_table, write_table_rows};
 pub use hosts::table_hosts;
+pub use lesson::{lesson_text, reason_of};
 pub use line_mode::{cluster_text, evidence_text, last_page_text, tables_text};
 pub use meanwhile::meanwhile_text;
-pub use offers::offers_text;
+pub use offers::{offers_text, write_details};
 pub use progress::awaited_check;
-pub use screen::{Scene, StaticInfo, draw};
+pub use proof::proof_text;
+pub use screen::{PageKind, Scene, StaticInfo, draw};
 pub use step_page::{
-    answer_text, instructions_text, page_text, row_text, write_confirmation, write_manual_commands,
+    answer_text, instructions_text, page_text, row_text, write_commands, write_confirmation,
+    write_manual_commands,
 };

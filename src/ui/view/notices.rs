@@ -44,6 +44,7 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
         doc.marked(TextRole::Bad, "read-only: ", TextRole::Bad, why);
     }
     match &scene.state().lifecycle {
+        SessionLifecycle::Opening if !scene.situation.is_writing() => {}
         SessionLifecycle::Opening => doc.labelled(NEXT, TextRole::Strong, &how_to_start(scene)),
         SessionLifecycle::Running => write_session_notices(scene, page, &mut doc),
         SessionLifecycle::Ending { why } => {
@@ -95,7 +96,7 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     let state = scene.state();
     if scene.ui.is_leaving {
         write_leaving(scene, doc);
-    } else if state.is_paused {
+    } else if state.is_paused && state.lesson().is_none() {
         doc.warning("paused: ", "nothing new is started; p continues");
     }
     if let Some(text) = state

@@ -52,6 +52,11 @@ pub fn write_offers(
         .max()
         .unwrap_or(0)
         .min(VALUE_WIDTH_MAX);
+    let columns = column_widths(doc, input, offered, widest);
+    if let Some(columns) = &columns {
+        let (first, last) = table_row(columns, &input.columns);
+        doc.labelled(&" ".repeat(widest + 4), TextRole::Dim, &(first + last));
+    }
     for (number, offer) in (1..).zip(offered) {
         let shown = &offer.label;
         let recommended = only_if(offer.is_recommended, "  (recommended)");
@@ -62,6 +67,16 @@ pub fn write_offers(
             TextRole::Plain
         };
         let (label, text) = match widest.checked_sub(shown.width()) {
+            Some(blanks)
+                if let Some(columns) = &columns
+                    && !offer.cells.is_empty() =>
+            {
+                let (first, last) = table_row(columns, &offer.cells);
+                (
+                    format!("{number} {shown}{:blanks$}  {first}", ""),
+                    format!("{last}{recommended}"),
+                )
+            }
             Some(blanks) => (
                 format!("{number} {shown}{:blanks$}  ", ""),
                 format!("{means}{recommended}"),
@@ -74,6 +89,70 @@ pub fn write_offers(
         };
         doc.item(offer.item(input), role, &label, role, text.trim_end());
     }
+}
+
+/// The widths of all columns but the last, which wraps. `None` if the answers are sentences, which lose nothing at any width.
+fn column_widths(
+    doc: &Doc,
+    input: &Input,
+    offered: &[Offer],
+    label_width: usize,
+) -> Option<Vec<usize>> {
+    let headings = input
+        .columns
+        .split_last()
+        .filter(|_| !doc.is_text)?
+        .1
+        .iter()
+        .enumerate();
+    let widths: Vec<_> = headings
+        .map(|(at, heading)| {
+            Some(
+                offered
+                    .iter()
+                    .filter_map(|offer| Some(offer.cells.get(at)?.width()))
+                    .max()?
+                    .max(heading.width()),
+            )
+        })
+        .collect::<Option<_>>()?;
+    let before_last = label_width + 4 + widths.iter().map(|width| width + 2).sum::<usize>();
+    (before_last <= usize::from(doc.width) * 2 / 3).then_some(widths)
+}
+
+fn table_row<'a>(widths: &[usize], cells: &'a [String]) -> (String, &'a str) {
+    let first = cells
+        .iter()
+        .zip(widths)
+        .map(|(cell, width)| format!("{cell:<width$}  "));
+    (first.collect(), cells.last().map_or("", String::as_str))
+}
+
+/// Adds everything that is known about one answer.
+pub fn write_details(state: &State, doc: &mut Doc, input: &Input, value: &str) -> Option<()> {
+    let (index, offer) = pending_decision::offers(state, input)
+        .into_iter()
+        .enumerate()
+        .find(|(_, offer)| offer.value == value)?;
+    if let InputKind::Pick { show, .. } = &input.kind {
+        let entry = pick_list::entries(state, input).into_iter().nth(index)?;
+        for (line, role) in pick_list::details(&entry, show, &[]) {
+            doc.text(role, &line);
+        }
+        doc.text(TextRole::Plain, &pick_list::describe(&entry, show));
+    } else {
+        let context = RenderContext::local(state);
+        let details =
+            context.render_if_known(context.offered_choices(input).get(index)?.details.as_ref());
+        doc.text(
+            TextRole::Plain,
+            details
+                .filter(|text| !text.is_empty())
+                .or(offer.meaning)?
+                .trim(),
+        );
+    }
+    Some(())
 }
 
 /// Adds the entries of a list from a step's outputs, with details of the selected one.

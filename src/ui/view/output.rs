@@ -1,4 +1,4 @@
-//! The live output: a few lines below the page, or full screen with a search. Hosts could send control characters, so
+//! The live output: a few lines in the pane, or full screen with a search. Hosts could send control characters, so
 //! each line is cleaned again before it is drawn.
 
 use ratatui::layout::Rect;
@@ -15,15 +15,7 @@ use session::{OutputLineRef, Stream};
 /// Longer host names are cut.
 const HOST_COLUMNS: usize = 12;
 
-pub fn draw_strip(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
-    let title = match scene.situation.output.len() {
-        (0, _) => " output: none yet ",
-        (count, dropped) => &format!(
-            " output: {} lines; l shows all, / searches ",
-            count as u64 + dropped
-        ),
-    };
-    let area = canvas.draw_rule(area, title);
+pub fn draw_newest(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     scene.situation.output.with_lines(|lines| {
         let from = lines.len().saturating_sub(area.height.into());
         for (line, row) in lines.iter_from(from).zip(area.rows()) {

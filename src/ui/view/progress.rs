@@ -104,6 +104,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     } else if let Some(text) = awaited_check(step, model, now) {
         doc.labelled("  ", TextRole::Dim, &text);
     }
+    if state.inventory().practice && state.end_reason().is_none() {
+        doc.optional_fact("  ", &super::reason_of(state, &step.id));
+    }
     doc.gap();
     meanwhile::write(state, doc, |key| format!("[{key}] "));
     doc.gap();

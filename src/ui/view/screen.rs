@@ -6,8 +6,8 @@ use ratatui::{
 };
 
 use super::{
-    DebriefLine, checklist, debrief, decision, hosts, key_hints, leader, notices, output, plan,
-    progress, step_page, summary, table, top_line,
+    DebriefLine, checklist, debrief, decision, hosts, key_hints, lesson, notices, output, plan,
+    progress, space, status_line, step_page, summary, table, top_line,
 };
 use crate::{
     content::{
@@ -18,9 +18,10 @@ use crate::{
     drawing::{
         canvas::{Canvas, below, right_of, split_bottom, split_top, text_width},
         doc::{Doc, scroll_to},
-        theme::Theme,
+        theme::{TextRole, Theme},
     },
     keys::{handlers::Situation, selection},
+    pane::{self, Tab},
     ui_state::{FrameLayout, PLAN_QUESTION, UiState},
 };
 use runbook::model::Step;
@@ -33,10 +34,9 @@ const PROGRESS_WIDE_MIN: u16 = 78;
 const CHECKLIST_WIDTH: (u16, u16) = (36, 48);
 /// Shorter screens do not show that line.
 const PHASES_HEIGHT_MIN: u16 = 14;
-/// Shorter screens have no space for the line about the leader.
-const LEADER_HEIGHT_MIN: u16 = 14;
-/// Shorter screens do not show output below the page.
-const OUTPUT_HEIGHT_MIN: u16 = 16;
+/// Shorter screens have no space for the status line.
+const STATUS_HEIGHT_MIN: u16 = 14;
+
 /// From this height on, there is an empty line above the headline of a decision.
 const HEADLINE_GAP_HEIGHT_MIN: u16 = 20;
 
@@ -68,6 +68,7 @@ pub enum PageKind<'a> {
     Plan,
     Decision(PendingDecision<'a>),
     Progress,
+    Lesson,
     Step,
     Summary,
     /// The debrief of a drill.
@@ -123,6 +124,7 @@ impl<'a> Scene<'a> {
                 PageKind::Debrief(debrief)
             }
             SessionLifecycle::Ended { .. } if self.ui.viewing.is_none() => PageKind::Summary,
+            _ if pending_decision::lesson_id(self.state(), self.ui).is_some() => PageKind::Lesson,
             _ if pending_decision::shows_progress(self.situation, self.ui) => PageKind::Progress,
             // An answer to a problem has opened this dialog.
             _ if self.ui.dialog.is_some()
@@ -150,17 +152,33 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> FrameLayout {
     }
     top_line::draw(scene, area, &mut canvas);
     let mut rest = below(area, 1);
-    if area.height >= LEADER_HEIGHT_MIN
-        && let Some(leader) = scene.situation.leader
+    if area.height >= STATUS_HEIGHT_MIN
+        && (scene.situation.leader.is_some() || scene.state().describe_downtime().is_some())
     {
-        leader::draw(scene, leader, rest, &mut canvas);
+        status_line::draw(scene, rest, &mut canvas);
         rest = below(rest, 1);
     }
     let (body, bottom) = split_bottom(rest, u16::from(rest.height > 1));
+    let body = draw_banner(scene, body, &mut canvas);
+    let open_tab = pane::open_tab(scene.ui).filter(|_| area.height >= STATUS_HEIGHT_MIN);
+    let (tabs, body) = split_top(body, open_tab.is_some().into());
     if let Some(open) = scene.ui.open_table() {
         table::draw(scene, open, body, &mut canvas);
     } else if let Some(view) = scene.ui.output {
         output::draw_full_screen(scene, view, body, &mut canvas);
+    } else if let Some(held) = scene.ui.outdated_page() {
+        draw_body(
+            Scene {
+                situation: Situation {
+                    state: &held.state,
+                    ..scene.situation
+                },
+                ..scene
+            },
+            body,
+            &mut canvas,
+        );
+        canvas.layout.click_targets.clear();
     } else {
         draw_body(scene, body, &mut canvas);
     }
@@ -169,10 +187,63 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> FrameLayout {
     {
         // The page below a dialog does not react to clicks.
         canvas.layout.click_targets.clear();
+        canvas.layout.visible_question = None;
         dialog::draw(scene, open, body, &mut canvas);
+    }
+    if let Some(tab) = open_tab {
+        let hint = match tab {
+            _ if scene.state().is_over() => "Tab: next",
+            Tab::Why => "Tab: next  m: the whole step",
+            Tab::Commands => "Tab: next  w: preview  u: undo",
+            _ => "Tab: next",
+        };
+        pane::draw_tabs(tab, hint, tabs, &mut canvas);
     }
     key_hints::draw(scene, bottom, &mut canvas);
     canvas.layout
+}
+
+/// Draws news that the page does not have. Returns the area above it.
+fn draw_banner(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) -> Rect {
+    let mut doc = Doc::new(scene.theme, area.width);
+    if let Some(news) = scene.ui.outdated_page().and_then(|held| held.news.as_ref()) {
+        doc.marked(
+            TextRole::Recovery,
+            " CHANGED ",
+            TextRole::Bad,
+            &format!(" {}", scene.theme.fit(news, 2 * usize::from(area.width))),
+        );
+        doc.text(
+            TextRole::Strong,
+            " This question is outdated. Enter confirms nothing, and shows the new page.",
+        );
+    } else if *scene.situation.health == engine::WriteAccess::Vacant {
+        doc.marked(
+            TextRole::Recovery,
+            " NOBODY DRIVES ",
+            TextRole::Bad,
+            " The driver is gone, and the session waits. T takes it over.",
+        );
+    }
+    let (rest, banner) = split_bottom(area, doc.len() as u16);
+    doc.draw(banner, canvas.buf, 0);
+    rest
+}
+
+/// The tab that adds most to a page.
+fn usual_tab(scene: Scene<'_>, page: PageKind<'_>) -> Tab {
+    match page {
+        _ if scene.problem_page().is_some() => Tab::Checks,
+        PageKind::Decision(_) if space::has_answer_details(scene) => Tab::Affected,
+        PageKind::Decision(pending)
+            if pending.runs_step() && !pending.model.checklist.is_empty() =>
+        {
+            Tab::Affected
+        }
+        PageKind::Step if !scene.situation.output.is_empty() => Tab::Output,
+        PageKind::Progress | PageKind::Step => Tab::Checks,
+        _ => Tab::Why,
+    }
 }
 
 fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
@@ -195,32 +266,19 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
         checklist::draw_headings(scene, body, canvas);
         body = below(body, 1);
     }
-    // The height of the output with its border.
-    let output_height = match body.height {
-        _ if !matches!(page, PageKind::Step) || problem.is_some() || scene.shows_instructions() => {
-            0
-        }
-        ..OUTPUT_HEIGHT_MIN => 0,
-        _ if scene.situation.output.is_empty() => u16::from(!has_panels),
-        height @ 34.. => height * 3 / 10,
-        height => (height / 5).max(3),
-    };
-    let (upper, lower) = split_bottom(body, output_height);
-    output::draw_strip(scene, lower, canvas);
-    // The page comes first: the hosts get only the space that it does not need.
-    let border = 2 * u16::from(has_panels);
-    let hosts_height = hosts::height(scene.state());
-    let needed = needed_height(scene, page, text_width(upper).saturating_sub(border));
-    let lists_hosts = problem.is_none()
-        && matches!(page, PageKind::Decision(pending) if pending.decision.table.as_ref().is_some_and(|table| table.show.first().is_some_and(|name| name == "host")));
-    let has_hosts =
-        !lists_hosts && needed + usize::from(border + hosts_height) <= upper.height.into();
-    let (mut area, hosts_area) = split_bottom(upper, if has_hosts { hosts_height } else { 0 });
+    let space::Heights {
+        needed,
+        pane,
+        hosts,
+    } = space::divide(scene, page, body, 2 * u16::from(has_panels));
+    let (upper, hosts_area) = split_bottom(body, hosts);
+    let (mut area, pane_area) = split_bottom(upper, pane);
     hosts::draw(scene, hosts_area, canvas);
     if has_panels {
         canvas.draw_panel(area, page_title(scene, page));
         area = area.inner(Margin::new(1, 1));
-    } else if (has_hosts || area.height >= HEADLINE_GAP_HEIGHT_MIN && needed <= area.height.into())
+    } else if body.height >= HEADLINE_GAP_HEIGHT_MIN
+        && needed <= area.height.into()
         && (problem.is_some() || !matches!(page, PageKind::Plan | PageKind::Step))
     {
         // Separate the headline of a question from the lines above it.
@@ -229,6 +287,10 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     if scene.ui.dialog.is_some() {
         canvas.layout.click_targets.clear();
     }
+    canvas.layout.tab = scene.ui.tab.unwrap_or_else(|| usual_tab(scene, page));
+    canvas.layout.pane_takes_tab =
+        problem.is_some() || !matches!(page, PageKind::Plan | PageKind::Step);
+    pane::draw_docked(scene, pane_area, canvas);
     match problem {
         Some(open) => dialog::draw_as_page(scene, open, area, canvas),
         None => draw_page(scene, page, area, canvas),
@@ -241,50 +303,10 @@ fn page_title(scene: Scene<'_>, page: PageKind<'_>) -> &'static str {
         PageKind::Plan => "Before you start",
         PageKind::Decision(_) => "Decision",
         PageKind::Progress => "Now",
+        PageKind::Lesson => "Learn",
         PageKind::Step => "Step",
         PageKind::Summary => "Result",
         PageKind::Debrief(_) => "Debrief",
-    }
-}
-
-/// The lines that a page needs to be read well. Long pages scroll anyway.
-fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> usize {
-    let mut doc = Doc::with_selection(scene.theme, width, scene.selected());
-    let notices = notices::build(scene, page, width).len();
-    match page {
-        _ if let Some(open) = scene.problem_page() => {
-            open.kind.content().show(scene, &mut doc);
-            doc.len() + 4
-        }
-        PageKind::Decision(pending) => {
-            let field = if scene.phrase_field().is_some() { 3 } else { 0 };
-            let mut page = decision::build_page(scene, pending, &doc, usize::MAX);
-            // What an entry of a list would lose matters more than the hosts.
-            if let Some(input) = pending_decision::decision_question(scene.state(), pending.model)
-                .filter(|input| matches!(input.kind, runbook::model::InputKind::Pick { .. }))
-            {
-                super::offers::write_selected_details(scene.state(), &mut page, input, usize::MAX);
-            }
-            page.len() + field + notices + 1
-        }
-        PageKind::Progress => 10,
-        PageKind::Step if scene.shows_instructions() => {
-            step_page::write_page(scene, &mut doc);
-            doc.len() + notices + 3
-        }
-        PageKind::Step => 19,
-        PageKind::Plan => {
-            plan::write_page(scene, &mut doc);
-            doc.len() + notices
-        }
-        PageKind::Summary => {
-            summary::write_page(scene, &mut doc);
-            doc.len() + notices + 1
-        }
-        PageKind::Debrief(text) => {
-            debrief::write_page(text, &mut doc);
-            doc.len() + 3
-        }
     }
 }
 
@@ -321,7 +343,11 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
         }
         PageKind::Decision(pending) => {
             question = pending.question_id(scene.state());
-            doc = decision::build_page(scene, pending, &doc, height);
+            doc = decision::build_page(scene, pending, &doc, height, canvas.layout.has_pane);
+        }
+        PageKind::Lesson => {
+            question = pending_decision::lesson_id(scene.state(), scene.ui);
+            lesson::write_page(scene.state(), &mut doc);
         }
         PageKind::Progress => progress::write_page(scene, &mut doc, height),
         PageKind::Step => {
@@ -353,11 +379,7 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
             "A WARNING follows: read on before you do anything",
             usize::from(width)
         );
-        canvas.write(
-            split_bottom(notices_area, 1).1,
-            crate::drawing::theme::TextRole::Bad,
-            &text,
-        );
+        canvas.write(split_bottom(notices_area, 1).1, TextRole::Bad, &text);
     }
     let layout = &mut canvas.layout;
     layout.page_height = height;

@@ -43,6 +43,8 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             if !model.is_question_only() && !model::has_no_host(model) {
                 write_rows(scene, doc, step, model);
             }
+            doc.gap();
+            super::proof::write(state, scene.situation.now, doc, &step.id, usize::MAX);
             write_planned_checks(state, doc, model);
         }
         if !model::is_read_only(model) {
@@ -376,7 +378,7 @@ fn commands_heading(step: &StepState) -> &'static str {
 }
 
 /// Adds the commands of a step for each host.
-fn write_commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
+pub fn write_commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
     if model.actions.is_empty() {
         return write_manual_work(state, doc, model);
     }

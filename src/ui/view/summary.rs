@@ -1,5 +1,4 @@
-//! The last page: whether the cluster is up, how the session ended, what is lost or still changed, and where the report
-//! is.
+//! The last page: the state of the cluster, the loss, and who has to do what. The pane has the rest.
 
 use std::collections::BTreeSet;
 
@@ -30,11 +29,92 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     if let Some(service) = &summary.service {
         write_headline(doc, service);
     }
+    // Such a host may already act in the cluster.
     excluded_hosts::write_repairs(state, doc, true);
     doc.text(
         TextRole::Strong,
         &format!("The session is over. {}", capitalized(&summary.ending)),
     );
+    if let Some(problem) = &summary.problem_at_abort {
+        doc.warning("problem  ", &format!("at the abort: {problem}"));
+    }
+    for failed in state.failed_overrides() {
+        let text = format!("and overridden: {}", failed.describe());
+        doc.marked(TextRole::Bad, "FAILED   ", TextRole::Plain, &text);
+    }
+    notices::write_resolved_doubts(state, doc);
+    let is_early = matches!(
+        state.lifecycle,
+        SessionLifecycle::Ended { why: Some(_), .. }
+    );
+    if is_early && summary.service.is_none() {
+        write_cleanup_results(state, doc);
+    }
+    write_durations(summary, doc);
+    write_part(doc, "Loss", |doc| {
+        write_losses(&status, doc);
+        for clock in &summary.coming {
+            let text = format!(
+                "{} in {}",
+                clock.title,
+                duration(ms_between(now.utc_ms, clock.at_ms))
+            );
+            match &clock.consequences {
+                // The runbook's own text needs no colour.
+                Some(means) => doc.marked(
+                    TextRole::Plain,
+                    "to come  ",
+                    TextRole::Plain,
+                    &format!("{text}: {means}"),
+                ),
+                None => doc.warning("to come  ", &text),
+            }
+        }
+    });
+    write_part(doc, "To do", |doc| {
+        if is_early {
+            write_early_end(summary, doc);
+        } else if summary.next.is_some() {
+            // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
+            // cluster ends with the wizard.
+            let opened = &state.session.opened;
+            let advice = format!(
+                ", then check the cluster: firstlight doctor {}",
+                opened.inventory_name
+            );
+            doc.marked(
+                TextRole::Bad,
+                "next     ",
+                TextRole::Strong,
+                &format!("fix this{}", only_if(!opened.inventory.practice, advice)),
+            );
+        }
+
+        write_duties(state, &status, doc);
+        write_remaining_changes(state, &status, doc);
+    });
+}
+
+/// Adds a part with its heading, unless it is empty.
+fn write_part(doc: &mut Doc, heading: &str, write: impl FnOnce(&mut Doc)) {
+    let mut part = doc.like();
+    write(&mut part);
+    if !part.is_empty() {
+        doc.gap();
+        doc.text(TextRole::Strong, heading);
+        doc.append(part, usize::MAX);
+    }
+}
+
+/// Adds what the page leaves to the pane.
+pub fn write_details(scene: Scene<'_>, doc: &mut Doc) {
+    let state = scene.state();
+    let status = StatusReport::new(state, scene.situation.now);
+    let summary = &status.summary;
+    excluded_hosts::write_repairs(state, doc, false);
+    if let Some(report) = &scene.info.report_path {
+        doc.fact("report   ", report);
+    }
     if let Some(cause) = summary.cause.as_ref().filter(|_| summary.next.is_none()) {
         doc.fact(
             "before   ",
@@ -46,72 +126,10 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
                 .unwrap_or_default(),
         );
     }
-    if let Some(problem) = &summary.problem_at_abort {
-        doc.warning("problem  ", &format!("at the abort: {problem}"));
-    }
-    for reminder in &summary.reminders {
-        doc.warning("to do    ", reminder);
-    }
-    if let Some(watch) = &summary.watch {
-        doc.warning("watch    ", watch);
-    }
-    for failed in state.failed_overrides() {
-        let text = format!("and overridden: {}", failed.describe());
-        doc.marked(TextRole::Bad, "FAILED   ", TextRole::Plain, &text);
-    }
-    notices::write_resolved_doubts(state, doc);
-    let is_early = matches!(
-        state.lifecycle,
-        SessionLifecycle::Ended { why: Some(_), .. }
-    );
-    if is_early {
-        write_early_end(summary, doc);
-    } else if summary.next.is_some() {
-        // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
-        // cluster ends with the wizard.
-        let opened = &state.session.opened;
-        let advice = format!(
-            ", then check the cluster: firstlight doctor {}",
-            opened.inventory_name
-        );
-        doc.marked(
-            TextRole::Bad,
-            "next     ",
-            TextRole::Strong,
-            &format!("fix this{}", only_if(!opened.inventory.practice, advice)),
-        );
-    }
-    for clock in &summary.coming {
-        let text = format!(
-            "{} in {}",
-            clock.title,
-            duration(ms_between(now.utc_ms, clock.at_ms))
-        );
-        match &clock.consequences {
-            // The runbook's own text needs no colour.
-            Some(means) => doc.marked(
-                TextRole::Plain,
-                "to come  ",
-                TextRole::Plain,
-                &format!("{text}: {means}"),
-            ),
-            None => doc.warning("to come  ", &text),
-        }
-    }
-    if is_early && summary.service.is_none() {
-        write_cleanup_results(state, doc);
-    }
-    write_losses(&status, doc);
-    excluded_hosts::write_repairs(state, doc, false);
-    write_remaining_changes(state, &status, doc);
+
+    write_what_is_undone(state, &status.remains, doc);
     write_directories(&status.remains, doc);
-    write_durations(summary, doc);
-    if let Some(report) = &scene.info.report_path {
-        doc.fact("report   ", report);
-    }
-    if let Some(service) = &summary.service
-        && !service.is_up()
-    {
+    if let Some(service) = summary.service.as_ref().filter(|service| !service.is_up()) {
         write_checks(doc, &service.checks);
     }
     // The report says why the other steps did not run.
@@ -183,7 +201,6 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus) {
         checks.reasons()
     };
     doc.fact("  ", &findings);
-    doc.gap();
 }
 
 /// Adds what stays of a session that ended early, and the next commands if the cluster is down.
@@ -217,7 +234,7 @@ fn write_early_end(summary: &SessionSummary, doc: &mut Doc) {
 }
 
 /// Adds the result of each check; hosts with the same result share a line.
-fn write_checks(doc: &mut Doc, service: &ClusterHealth) {
+pub fn write_checks(doc: &mut Doc, service: &ClusterHealth) {
     doc.gap();
     let mut listed = Vec::new();
     for check in &service.checks {
@@ -296,14 +313,14 @@ fn write_directories(remains: &Leftovers, doc: &mut Doc) {
     }
 }
 
-/// Adds what was lost, and whom to tell.
+/// Adds what was lost.
 fn write_losses(
     StatusReport {
         summary, losses, ..
     }: &StatusReport,
     doc: &mut Doc,
 ) {
-    const LOST: &str = "lost     ";
+    const LOST: &str = "  ";
     let is_nothing = losses
         .by_step
         .iter()
@@ -333,45 +350,84 @@ fn write_losses(
         }
     }
     if let Some(besides) = non_empty(&losses.say_committed(Topic::Besides)) {
-        doc.labelled("         ", TextRole::Warn, besides);
+        doc.labelled(LOST, TextRole::Warn, besides);
     }
+}
+
+/// Adds the work that is left, by its owner. The engineer's own comes first.
+fn write_duties(
+    state: &State,
+    StatusReport {
+        summary, losses, ..
+    }: &StatusReport,
+    doc: &mut Doc,
+) {
+    let absent = state.follow_ups().into_iter().filter(|up| {
+        state
+            .exclusion(&up.host)
+            .is_some_and(|host| !host.has_returned())
+    });
+    let mut own: Vec<_> = absent
+        .map(|up| {
+            format!(
+                "WHEN {} RETURNS, repair it before its service starts: i shows how",
+                up.host
+            )
+        })
+        .collect();
+    own.extend(summary.reminders.iter().chain(&summary.watch).cloned());
     // Older journals do not say who has to act.
     let [to_create, to_deploy] = [losses.say_committed(Topic::ToCreate), losses.to_deploy()]
         .map(|names| only_if(losses.to_act.is_empty(), names));
-    for (label, who, suffix) in [
-        ("to act   ", &losses.to_act.join("\n"), ""),
+    let telling = only_if(
+        !summary.coming.is_empty(),
+        format!(": {}", losses.say(Topic::StillToCome)),
+    ) + only_if(losses.messages_file.is_some(), ". O has the messages");
+    for (verb, what, rest) in [
         (
-            "gone     ",
-            &to_create,
-            ": not in the backup; someone has to create it again",
+            "have someone create",
+            to_create,
+            " again: it is not in the backup",
         ),
         (
-            "adopted  ",
-            &to_deploy,
-            ": deploy it again; its configuration may be outdated",
+            "have someone deploy",
+            to_deploy,
+            " again: its configuration may be outdated",
         ),
-        (
-            "to tell  ",
-            &losses.describe_whom_to_tell(),
-            &only_if(
-                !summary.coming.is_empty(),
-                format!(": {}", losses.say(Topic::StillToCome)),
-            ),
-        ),
-        (
-            "to tell  ",
-            &losses.describe_spared().unwrap_or_default(),
-            "",
-        ),
+        ("tell", losses.describe_whom_to_tell(), &telling),
+        ("tell", losses.describe_spared().unwrap_or_default(), ""),
     ] {
-        if !who.is_empty() {
-            doc.labelled(label, TextRole::Warn, &format!("{who}{suffix}"));
-        }
+        own.extend(non_empty(&what).map(|what| format!("{verb} {what}{rest}")));
     }
-    if losses.messages_file.is_some() {
-        doc.fact(
-            "messages ",
-            "one for each owner: O shows them, and the report names their file",
+    for duty in &own {
+        doc.marked(TextRole::Warn, "  you  ", TextRole::Plain, duty);
+    }
+    let others = grouped(
+        losses
+            .to_act
+            .iter()
+            .map(|line| line.split_once(": ").unwrap_or(("", line))),
+    );
+    let width = others
+        .iter()
+        .map(|(owner, _)| owner.chars().count())
+        .max()
+        .unwrap_or(0);
+    for (owner, duties) in others {
+        let by_verb = grouped(
+            duties
+                .into_iter()
+                .map(|duty| duty.rsplit_once(' ').unwrap_or((duty, ""))),
+        );
+        let text = by_verb
+            .iter()
+            .map(|(verb, names)| format!("{verb} {}", names.join(", ")))
+            .joined("\n");
+        doc.marked(
+            TextRole::Warn,
+            &format!("  {owner:<width$}  "),
+            TextRole::Plain,
+            &text,
         );
     }
 }
@@ -417,7 +473,7 @@ fn write_remaining_changes(
     for text in summary.describe_blocks() {
         doc.marked(TextRole::Bad, "no start ", TextRole::Strong, &text);
     }
-    let has_remaining = write_problems(
+    write_problems(
         doc,
         "STILL IN PLACE, not undone by Firstlight",
         &remains.stays,
@@ -426,12 +482,27 @@ fn write_remaining_changes(
         doc.text(TextRole::Bad, "STILL CHANGED on the cluster");
         open.iter().for_each(|change| doc.task("  - ", change));
         doc.gap();
-    } else if model::has_followed_text(state) {
+    }
+}
+
+fn write_what_is_undone(state: &State, remains: &Leftovers, doc: &mut Doc) {
+    if state
+        .open_changes()
+        .chain(state.changes_left_as_found())
+        .next()
+        .is_some()
+    {
+        return;
+    }
+    if model::has_followed_text(state) {
         doc.fact(
             "changed  ",
             "what you did by hand stays; Firstlight has nothing to undo",
         );
-    } else if has_remaining || remains.left_stopped.is_some() || !state.follow_ups().is_empty() {
+    } else if !remains.stays.is_empty()
+        || remains.left_stopped.is_some()
+        || !state.follow_ups().is_empty()
+    {
         doc.labelled("changed  ", TextRole::Good, "nothing else is left to undo");
     } else {
         doc.labelled("changed  ", TextRole::Good, "nothing is left to undo");

@@ -116,11 +116,7 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
         assert!(walk.try_command(&offer).is_err());
         let closing = walk.end_with(&text, Exit::Done);
         assert!(closing.ends_with("; Paused: www/prod/web"), "{closing}");
-        assert!(
-            wizard
-                .screen(walk)
-                .contains("watch    Paused: www/prod/web")
-        );
+        assert!(wizard.screen(walk).contains("you  Paused: www/prod/web"));
         let mut events = walk.sim.events.iter();
         assert!(events.any(|(_, event)| matches!(
             event,
@@ -142,5 +138,36 @@ fn the_stop_does_not_promise_a_step_that_a_recovered_log_leaves_out() {
             screen.contains("from Mesos (only if the plan needs it)"),
             "{screen}"
         );
+    });
+}
+
+#[test]
+fn a_dangerous_page_shows_what_was_proved_and_what_is_checked_again() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "move-aside");
+        insta::assert_snapshot!("proof", ScriptedWizard::default().screen(walk));
+    });
+}
+
+#[test]
+fn a_page_stays_while_it_is_read_and_confirms_nothing_once_it_is_outdated() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        let mut wizard = ScriptedWizard::default();
+        walk.type_keys(&mut wizard, "\noverwrite west");
+        let (step, reason) = ("choose-backup".into(), "as a watch does".to_owned());
+        walk.try_command(&Command::GoBack { step, reason }).unwrap();
+        let seq = walk.sim.state.seq;
+        let old = walk.type_keys(&mut wizard, " and kill 4 tasks");
+        assert!(
+            old.contains("Overwrite the log") && old.contains("CHANGED"),
+            "{old}"
+        );
+        let new = walk.type_keys(&mut wizard, "\n");
+        assert!(
+            new.contains("Which backup?") && new.contains("confirmed nothing"),
+            "{new}"
+        );
+        assert_eq!(walk.sim.state.seq, seq);
     });
 }

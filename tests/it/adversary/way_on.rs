@@ -165,7 +165,7 @@ impl<'a> Simulation<'a> {
             "I checked it\n".to_owned()
         } else if text.contains("─ Changed since ─") {
             "\u{1b}".to_owned()
-        } else if keys.contains("[Esc] details") {
+        } else if keys.contains("[Esc] whole step") {
             format!("{}\n", way_past(&text)?.0)
         } else if text.contains("no answer is recommended here") {
             "1\n".to_owned()

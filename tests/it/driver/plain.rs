@@ -246,3 +246,38 @@ fn the_session_that_follows_gets_every_line() {
     let (code, said) = answered_seeing(&mut command, |_| None);
     assert!(code == Some(0) && said.contains("Step two"), "{said}");
 }
+
+#[test]
+#[ignore = "long"]
+fn a_learner_gets_each_item_of_the_route_before_it_runs() {
+    let rig = crate::e2e::rig::Rig::bare();
+    let mut command = Command::new(crate::binary());
+    command
+        .args([
+            "practice",
+            "--learn",
+            "--plain",
+            "--no-zookeeper",
+            "--speed",
+            "300",
+        ])
+        .env("XDG_STATE_HOME", rig.state());
+    let (code, said) = answered_seeing(&mut command, |_| None);
+    assert_eq!(
+        (
+            code,
+            said.matches("\nNext: ").count(),
+            said.matches("\nwithout it ").count()
+        ),
+        (Some(0), 13, 13),
+        "{said}"
+    );
+    let (_, lesson) = said.split_once("Next: Commit it").unwrap();
+    assert!(
+        lesson
+            .split_once("Type: overwrite")
+            .unwrap()
+            .0
+            .contains("scheduler_commit_recovery")
+    );
+}

@@ -25,11 +25,13 @@ const PARTS: &[(&str, &str)] = &[
     ),
     ("End", "An early end (`ends`)"),
     ("InDoubt", "An unknown result (`in_doubt`)"),
+    ("OutlineItem", "An item of the checklist (`outline`)"),
     ("Clock", "A clock (`clocks`)"),
 ];
 /// The keys next to the kind in an entry of `do` and of `gates`.
 const ENTRIES: &[(&str, &str)] = &[
     ("Action", "An entry of `do`"),
+    ("Guard", "An entry of `guard`"),
     ("Gate", "An entry of `gates`"),
 ];
 

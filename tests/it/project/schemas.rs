@@ -63,6 +63,7 @@ pub fn runbook() -> Value {
     for entry in [
         "Action",
         "Gate",
+        "Guard",
         "Undoing",
         "OfferedAction",
         "Watch",

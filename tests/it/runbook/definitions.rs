@@ -169,3 +169,20 @@ fn the_words_of_a_named_condition_are_a_branch_and_change_no_digest() {
     );
     assert_eq!(load_runbook("a", wrong.as_bytes()).unwrap_err().0.len(), 1);
 }
+
+#[test]
+fn the_short_plan_has_the_official_route_with_the_cluster_s_values() {
+    let inventory =
+        runbook::inventory::load_inventory("west", crate::session::sim::INVENTORY.as_bytes())
+            .unwrap();
+    let aurora =
+        runbook::load_runbook("aurora", runbook::shipped::RUNBOOKS[0].yaml().as_bytes()).unwrap();
+    insta::assert_snapshot!(
+        "short_plan",
+        runbook::plan::short(
+            &aurora,
+            Some(&inventory),
+            &runbook::plan::KnownValues::default()
+        )
+    );
+}

@@ -80,7 +80,7 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
             format!("{} if {}", wider.phrase, condition_text(&wider.when)),
         )
     }));
-    facts.extend(step.guard.iter().map(|kind| ("guard", kind_text(kind))));
+    facts.extend(step.guards().map(|kind| ("guard", kind_text(kind))));
     for action in &step.actions {
         let is_read = action.kind.is_read_only();
         let role = if is_read { "reads" } else { "CHANGE" };

@@ -296,3 +296,29 @@ fn resized_while_it_runs(terminal: &mut Terminal, go: &Path) {
     }
     fs::write(go, "").unwrap();
 }
+
+#[test]
+#[ignore = "long"]
+fn a_watcher_takes_over_and_enter_continues_no_other_mode() {
+    let place = WorkDir::new();
+    let start = ["start", "trouble.yaml", "--cluster", "attic.yaml"];
+    let mut driver = place.open(&start, &[]);
+    driver.wait("Files come and go.");
+    let mut watcher = place.open(&["resume"], &[]);
+    watcher.wait("has this session open");
+    driver.signal(Signal::KILL);
+    watcher.wait("NOBODY DRIVES");
+    watcher.press("T");
+    watcher.wait("[Enter] start");
+    watcher.signal(Signal::TERM);
+    assert_eq!(watcher.code(), 11);
+
+    let mut other = place.open(&[&start[..], &["--mode", "training"]].concat(), &[]);
+    other.wait("is a RECOVERY");
+    other.press("\r");
+    other.until("the question again", |text| {
+        text.matches("is a RECOVERY").count() == 2
+    });
+    other.press("n\r");
+    other.wait(" TRAINING ");
+}

@@ -212,8 +212,10 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     terminal.wait("what happens to each task");
     terminal.press("\u{1b}");
     let last = terminal.follow_until(|text| text.contains("The session is over"));
-    assert!(last.contains("nothing is left to undo"), "{last}");
-    assert!(last.contains("lost"), "{last}");
+    assert!(last.contains("Loss") && last.contains("To do"), "{last}");
+    terminal.press("i");
+    terminal.wait("nothing is left to undo");
+    terminal.press("i");
     terminal.press("q");
     assert_eq!(terminal.code(), 0, "{}", terminal.text());
     assert!(
@@ -308,6 +310,15 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
             .lines()
             .skip(if pages.is_empty() { 2 } else { 3 })
             .take_while(|line| !line.starts_with('╭') && !line.starts_with(" ["));
+        // Nor the checks, and the reasons that only a practice has.
+        let mut is_extra = false;
+        let body = body.filter(|line| {
+            is_extra = is_extra && line.starts_with("    ")
+                || ["  why ", "  done ", "  ✓", "  ·"]
+                    .iter()
+                    .any(|start| line.starts_with(start));
+            !is_extra
+        });
         let page = body.collect::<Vec<_>>().join("\n");
         if text.contains("[Enter] tick") {
             terminal.press("\r");

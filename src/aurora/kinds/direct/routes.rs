@@ -69,8 +69,8 @@ pub struct RouteFacts {
     pub no_login: Option<String>,
     pub inventory_differs: bool,
     pub both_fail: Option<String>,
-    /// True if `both_fail` is only a check without a result.
-    pub is_doubt: bool,
+    /// A check for both routes that has no result.
+    pub doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
     pub backup_bytes: u64,
     /// Also true if that is unknown.
@@ -133,7 +133,7 @@ impl Probe for RestoreRoutes {
                     Some(
                         text_if(
                             host.as_str() != runbook::model::LOCAL,
-                            &format!("on {host}, "),
+                            format!("on {host}, "),
                         ) + &found.problem?,
                     )
                 })
@@ -156,10 +156,8 @@ impl Probe for RestoreRoutes {
             direct_fails: problem(&self.direct),
             no_login: problem(&self.login),
             inventory_differs: self.inventory.iter().any(has_failed),
-            both_fail: known
-                .clone()
-                .or_else(|| self.shared.iter().find_map(problem)),
-            is_doubt: known.is_none(),
+            both_fail: known,
+            doubt: self.shared.iter().find_map(problem),
             new_hosts: new_hosts.clone(),
             backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
             is_managed: context
@@ -192,11 +190,9 @@ impl RouteFacts {
         };
         let known = self
             .both_fail
-            .clone()
-            .filter(|_| !self.is_doubt)
             .or(official_fails.clone().filter(|_| direct_fails.is_some()));
         let verb = if known.is_some() { "repair" } else { "check" };
-        let obstacle = known.or(self.both_fail);
+        let obstacle = known.or(self.doubt);
         let new_hosts = self
             .new_hosts
             .first()
@@ -250,8 +246,7 @@ mod tests {
     fn a_doubt_hides_no_failure() {
         let obstacles = [None, Some("full".to_owned())].map(|fails| {
             let facts = RouteFacts {
-                both_fail: Some("a firewall".to_owned()),
-                is_doubt: true,
+                doubt: Some("a firewall".to_owned()),
                 official_fails: fails.clone(),
                 direct_fails: fails,
                 ..RouteFacts::default()

@@ -49,8 +49,16 @@ outputs! {
         facts: Option<PlanFacts> as Flat,
     }
 
+    /// A plan in a table.
+    pub struct PlanRow {
+        backup: String,
+        kills: String,
+        also: String,
+    }
+
     pub struct PlanFacts {
         way: Way,
+        row: Option<PlanRow>,
         details: String,
         kills: Option<u64> as OrNull,
         setbacks: usize,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     frameworks::describe_orphans,
-    outputs::{Completeness, KillCount, PlanFacts, ShownPlan, Way},
+    outputs::{Completeness, KillCount, PlanFacts, PlanRow, ShownPlan, Way},
 };
 use actions::prelude::*;
 use aurora::replay::Setback;
@@ -13,12 +13,23 @@ use text::words::{count, utc_time};
 
 /// The journal keeps this many names of a plan's killed jobs, and of its setbacks.
 const NAMES_MAX: usize = 200;
-const DETAILS_MAX: usize = 12;
+const DETAILS_MAX: usize = 40;
 const DOUBTS_MAX: usize = 3;
+
+/// The backup that a plan begins with.
+#[derive(Debug, Clone)]
+pub struct BaseBackup {
+    /// Its name and its host.
+    pub file: String,
+    pub age_ms: Option<i64>,
+    /// True if the plan adds changes from the log.
+    pub is_amended: bool,
+}
 
 #[derive(Debug, Clone, Default)]
 pub struct Offer {
     pub way: Way,
+    pub base: Option<BaseBackup>,
     /// Where its state comes from, such as `with later changes`.
     pub source: String,
     /// The time of that state.
@@ -138,6 +149,7 @@ impl Offer {
             costs: self.costs(),
             facts: Some(PlanFacts {
                 way: self.way,
+                row: self.row(),
                 details: self.details(),
                 kills: self.all_kills(),
                 setbacks: self.setbacks.len(),
@@ -187,6 +199,15 @@ impl Offer {
         if self.soundness == Soundness::Unsound {
             return "the master REFUSES it".to_owned();
         }
+        format!(
+            "kills {}{}",
+            self.kills.total_with(self.kills_later),
+            self.other_costs()
+        )
+    }
+
+    /// Each part begins with a separator.
+    fn other_costs(&self) -> String {
         let beyond = match (self.completeness(), &self.lacks) {
             (Completeness::Whole, _) => String::new(),
             (Completeness::Holes, Some(entries)) => format!("; lacks {entries}"),
@@ -194,12 +215,36 @@ impl Offer {
                 "; may lack other changes".to_owned()
             }
         };
-        format!(
-            "kills {}{}{}{beyond}",
-            self.kills.total_with(self.kills_later),
-            describe_orphans(self.orphans),
-            describe_setbacks(&self.setbacks)
-        )
+        describe_orphans(self.orphans) + &describe_setbacks(&self.setbacks) + &beyond
+    }
+
+    /// `None` if its costs need a sentence.
+    fn row(&self) -> Option<PlanRow> {
+        let backup = self.base.as_ref().map_or_else(
+            || format!("none; {}", self.source),
+            |base| {
+                let age_ms = base
+                    .age_ms
+                    .map(|ms| if ms < 60_000 { ms } else { ms - ms % 60_000 });
+                text::words::how_old(age_ms) + &text_if(base.is_amended, " + changes")
+            },
+        );
+        let guesses = match (self.adopts.len() as u64, self.doubts.len() as u64) {
+            (0, _) => String::new(),
+            (jobs, 0) => format!("; guesses the config of {}", count(jobs, "job")),
+            (_, doubts) => format!("; config of {} IN DOUBT", count(doubts, "job")),
+        };
+        let also = guesses + &self.other_costs();
+        let also = if also.is_empty() {
+            "no other loss"
+        } else {
+            also.trim_start_matches([';', ',', ' '])
+        };
+        Some(PlanRow {
+            backup,
+            kills: self.all_kills()?.to_string(),
+            also: also.to_owned(),
+        })
     }
 
     /// The first jobs and other things that it loses, one in each line.
@@ -218,7 +263,8 @@ impl Offer {
             .iter()
             .map(|setback| format!("loses {setback}"))
             .chain(kills);
-        let more = (jobs.len() + self.setbacks.len()).saturating_sub(DETAILS_MAX);
+        let more = (jobs.len() + self.setbacks.len()).saturating_sub(DETAILS_MAX)
+            + self.adopts.len().saturating_sub(DETAILS_MAX);
         let remarks = [
             (more > 0).then(|| format!("and {more} more")),
             self.holes_from_ms.map(|ms| {
@@ -230,9 +276,20 @@ impl Offer {
             (self.paused_by_repair > 0)
                 .then(|| format!("pauses {}", count(self.paused_by_repair, "rolling update"))),
             (self.way == Way::Adopt).then(|| super::file::ADOPT_WARNING.to_owned()),
+            self.base
+                .as_ref()
+                .map(|base| clean::line(format!("from {}", base.file))),
         ];
-        self.describe_doubts()
-            .into_iter()
+        let mut adopts = Vec::from_iter(&self.adopts);
+        adopts.sort_by_key(|job| !self.doubts.contains(job));
+        let adopts = adopts.into_iter().take(DETAILS_MAX).map(|job| {
+            format!(
+                "adopts {job}{}",
+                text_if(self.doubts.contains(job), ": config IN DOUBT")
+            )
+        });
+        adopts
+            .map(clean::line)
             .chain(losses.take(DETAILS_MAX).map(clean::line))
             .chain(remarks.into_iter().flatten())
             .joined("\n")

@@ -27,6 +27,7 @@ fields! {
     /// - `best`: `log`, `replay`, `backup` or `none`. `no_recommendation` says what to find out then
     /// - `first`: the best plan, or else the likeliest. `adopt`, `log`, `replay` and `backup` are the others, if they exist. Each has
     ///   `way`, `name`, `what`, `costs`, `kills`, `orphans`, `loses_nothing`, and in `updates` the jobs whose updates go on.
+    ///   `row` has `backup`, `kills` and `also` for a table, if the kills can be counted.
     ///   `completeness` is `whole`, `holes` if it lacks entries of the log, or `unknown` if no log shows the later changes
     /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
     /// - `best_backup`: the path of the backup to restore if every log is lost
@@ -430,6 +431,31 @@ impl RecoveryPlans {
             .into_iter()
             .chain(self.costs(built).map(|costs| costs.offer.clone()))
             .collect();
+        let (has_changes, now_ms) = (
+            comparison.offer(Way::Replay).is_some(),
+            jiff::Timestamp::now().as_millisecond(),
+        );
+        for offer in comparison
+            .offers
+            .iter_mut()
+            .filter(|offer| offer.way != Way::Log)
+        {
+            let own = built
+                .plain
+                .iter()
+                .find(|(_, costs)| costs.offer.way == offer.way);
+            offer.base = own
+                .or(built.plain.first())
+                .map(|(entry, _)| super::offer::BaseBackup {
+                    file: if entry.host.as_str() == runbook::model::LOCAL {
+                        format!("{} on this machine", entry.path)
+                    } else {
+                        format!("{} on {}", entry.name, entry.host)
+                    },
+                    age_ms: entry.timestamp_ms.map(|then| now_ms - then),
+                    is_amended: has_changes && own.is_none(),
+                });
+        }
         comparison
     }
 

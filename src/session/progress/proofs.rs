@@ -1,0 +1,114 @@
+//! The results of checks that stand behind a step, for a person who has to confirm it.
+
+use crate::{Finding, Stamp, State, StepState};
+use runbook::model::{HostName, StepId};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProofResult {
+    Found(Finding),
+    Overridden,
+    NotChecked,
+}
+
+/// One gate, on the hosts where it has the same result.
+#[derive(Debug, Clone)]
+pub struct Proof<'a> {
+    pub say: &'a str,
+    pub result: ProofResult,
+    pub hosts: Vec<&'a HostName>,
+    /// What was found on the first of them.
+    pub message: &'a str,
+    /// The oldest of their results.
+    pub at: Option<Stamp>,
+    /// The gate's position in its step.
+    pub gate: usize,
+}
+
+impl Proof<'_> {
+    pub fn has_passed(&self) -> bool {
+        self.result == ProofResult::Found(Finding::Holds)
+    }
+}
+
+impl State {
+    /// The gates that later steps rely on, and those since the previous item of the checklist began.
+    pub fn proofs_before(&self, id: &StepId) -> Vec<Proof<'_>> {
+        let items = self.runbook().items();
+        let previous = items
+            .iter()
+            .take_while(|item| !item.has(id))
+            .filter(|item| {
+                item.steps
+                    .iter()
+                    .any(|model| self.step(&model.id).is_some_and(StepState::is_done))
+            });
+        let from = previous
+            .last()
+            .and_then(|item| self.position(&item.first.id))
+            .unwrap_or(0);
+        let earlier = self
+            .all_steps()
+            .take_while(|step| step.id != *id)
+            .enumerate();
+        earlier
+            .filter(|(at, step)| step.is_done() && *at >= from || self.is_relied_on(step))
+            .flat_map(|(_, step)| self.proofs_of(step))
+            .collect()
+    }
+
+    /// The gates of a step, as far as they have begun. A later result of a gate replaces the first.
+    pub fn proofs_of<'a>(&'a self, step: &'a StepState) -> Vec<Proof<'a>> {
+        let mut proofs: Vec<Proof<'a>> = Vec::new();
+        for row in step.rows.iter().filter(|row| self.is_in_place(step, row)) {
+            for (gate, own) in row
+                .gates
+                .iter()
+                .enumerate()
+                .filter(|(_, own)| own.rendered.not_needed.is_none())
+            {
+                let drift = self.drift.iter().find(|drift| {
+                    (&drift.step, &drift.host, drift.gate) == (&step.id, &row.host, gate)
+                });
+                let (result, message, at) = match (&own.override_reason, drift, &own.observation) {
+                    (Some(reason), ..) => (ProofResult::Overridden, reason.as_str(), None),
+                    (_, Some(drift), _) => (
+                        ProofResult::Found(drift.finding),
+                        drift.message.as_str(),
+                        None,
+                    ),
+                    (.., Some(seen)) => (
+                        ProofResult::Found(seen.finding),
+                        seen.message.as_str(),
+                        self.repassed_at
+                            .get(&(step.id.clone(), row.host.clone(), gate))
+                            .copied()
+                            .into_iter()
+                            .chain([seen.checked_at])
+                            .max_by_key(|at| at.utc_ms),
+                    ),
+                    _ => (ProofResult::NotChecked, "", None),
+                };
+                let say = own.rendered.say.as_str();
+                match proofs
+                    .iter_mut()
+                    .find(|proof| (proof.gate, proof.say, proof.result) == (gate, say, result))
+                {
+                    Some(proof) => {
+                        proof.hosts.push(&row.host);
+                        proof.at = proof.at.into_iter().chain(at).min_by_key(|at| at.utc_ms);
+                    }
+                    None => proofs.push(Proof {
+                        say,
+                        result,
+                        hosts: vec![&row.host],
+                        message,
+                        at,
+                        gate,
+                    }),
+                }
+            }
+        }
+        proofs.sort_by_key(|proof| proof.gate);
+        proofs
+    }
+}

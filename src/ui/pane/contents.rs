@@ -1,0 +1,172 @@
+//! The text of each tab. It comes from the runbook and from the outputs that every runbook can have.
+
+use super::Tab;
+use crate::{
+    content::{
+        evidence_files,
+        model::{self, PageItem},
+    },
+    dialog::{self, owner_messages},
+    drawing::{doc::Doc, theme::TextRole},
+    keys::{handlers::Situation, selection::selected_item},
+    ui_state::UiState,
+    view::{self, Scene, proof, summary},
+};
+use runbook::model::{Step, StepId};
+use session::{RenderContext, State, StepState};
+
+/// What the details are about.
+#[derive(Clone)]
+pub struct Subject {
+    pub step: StepId,
+    item: Option<PageItem>,
+    /// True on the last page.
+    pub is_result: bool,
+}
+
+impl Subject {
+    pub fn of(situation: Situation<'_>, ui: &UiState) -> Option<Self> {
+        Some(Self {
+            step: ui.shown_step(situation.state)?.0.id.clone(),
+            item: selected_item(situation, ui),
+            is_result: situation.state.is_over() && ui.viewing.is_none(),
+        })
+    }
+}
+
+pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
+    let state = scene.state();
+    let Some((step, model)) = model::step(state, &subject.step) else {
+        return;
+    };
+    match tab {
+        Tab::Why if subject.is_result => summary::write_details(scene, doc),
+        Tab::Why => write_why(scene, doc, model),
+        Tab::Checks
+            if subject.is_result
+                && let Some(health) = state.cluster_health() =>
+        {
+            summary::write_checks(doc, &health);
+        }
+        Tab::Checks => {
+            // A host that the engineer has selected comes first.
+            let (first, last) = if scene.ui.chosen_host().is_some() {
+                (subject.item.as_ref(), None)
+            } else {
+                (None, subject.item.as_ref())
+            };
+            first.inspect(|item| dialog::show_titled_findings(scene, doc, &step.id, item));
+            proof::write_all(scene.situation, doc, step, model);
+            doc.gap();
+            last.inspect(|item| dialog::show_titled_findings(scene, doc, &step.id, item));
+            dialog::show_findings(scene, doc, &step.id);
+        }
+        Tab::Affected => write_affected(state, doc, model, subject.item.as_ref()),
+        Tab::Commands if subject.is_result => doc.text(TextRole::Plain, &dialog::undo_text(state)),
+        Tab::Commands => {
+            view::write_manual_commands(state, doc, "", &step.id, None);
+            doc.gap();
+            if !model.actions.is_empty() {
+                view::write_commands(state, doc, step, model);
+            }
+        }
+        Tab::Output => doc.text(TextRole::Dim, "No action has written any output yet."),
+    }
+    if doc.is_empty() {
+        doc.text(TextRole::Dim, "This step has nothing to show here.");
+    }
+}
+
+/// The reason of the step, and those of the items up to it, the newest first: some pass too fast to be read.
+fn write_why(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
+    let (state, is_open) = (scene.state(), super::open_tab(scene.ui).is_some());
+    let context = RenderContext::local(state);
+    let mut items = state.runbook().items();
+    items.truncate(
+        items
+            .iter()
+            .position(|item| item.has(&model.id))
+            .map_or(0, |at| at + 1),
+    );
+    if let Some(own) = items.pop().and_then(|item| item.outline) {
+        // In a practice, the page has it.
+        if is_open || !state.inventory().practice {
+            doc.optional_fact("why         ", &own.why);
+        }
+        doc.optional_fact("without it  ", &own.without);
+    }
+    doc.optional_fact("this step   ", context.display(&model.why).trim());
+    if let Some(means) = model
+        .decision
+        .as_ref()
+        .and_then(|page| page.means.as_ref())
+        .filter(|_| is_open)
+    {
+        doc.optional_fact("means       ", context.display(means).trim());
+    }
+    doc.optional_fact("expect      ", context.display(&model.expect).trim());
+    for (item, outline) in items
+        .iter()
+        .rev()
+        .filter_map(|item| Some((item, item.outline?)))
+    {
+        if !outline.why.is_empty()
+            && item
+                .main_steps()
+                .any(|main| state.step(&main.id).is_some_and(StepState::is_done))
+        {
+            doc.gap();
+            doc.labelled("earlier     ", TextRole::Strong, &outline.title);
+            doc.fact("            ", &outline.why);
+        }
+    }
+}
+
+fn write_affected(state: &State, doc: &mut Doc, model: &Step, item: Option<&PageItem>) {
+    let messages = owner_messages(state);
+    if let Some(PageItem::Offer(id, value)) = item
+        && let Some(input) = model::input(state, id)
+    {
+        view::write_details(state, doc, input, value);
+    } else if item.is_none() && crate::decision_question(state, model).is_some() {
+        doc.text(
+            TextRole::Plain,
+            "No answer is recommended. Select one to see what it affects.",
+        );
+    } else if let Some(decision) = model
+        .decision
+        .as_ref()
+        .filter(|decision| decision.table.is_some())
+    {
+        view::write_decision_table(state, decision, usize::MAX, doc);
+    } else if messages.is_empty() && state.end_reason().is_none() {
+        write_last_choice(state, doc);
+    }
+    doc.gap();
+    for message in &messages {
+        doc.labelled("To ", TextRole::Strong, &message.to);
+        doc.text(TextRole::Plain, &message.text);
+        doc.gap();
+    }
+    if !messages.is_empty() {
+        doc.text(TextRole::Dim, "O lets you copy each message.");
+    }
+    if evidence_files::has_any_table(state) {
+        doc.text(TextRole::Dim, "t opens the saved tables.");
+    }
+}
+
+/// Until a step has predicted the loss, the chosen answer says most about it.
+fn write_last_choice(state: &State, doc: &mut Doc) -> Option<()> {
+    let inputs = state.runbook().all_inputs().map(|(_, input)| input);
+    let plans = inputs.filter(|input| {
+        !input.columns.is_empty()
+            || input.agreed.is_some()
+            || matches!(input.kind, runbook::model::InputKind::Pick { .. })
+    });
+    let input = plans
+        .filter(|input| state.answers.contains_key(&input.id))
+        .last()?;
+    doc.text(TextRole::Dim, "Your choice, as it was then:");
+    view::write_details(state, doc, input, &crate::proposed_answer(state, input)?)
+}

@@ -1,0 +1,86 @@
+//! The page before an item of the checklist, for someone who learns: why it is needed, and how to do it by hand.
+
+use crate::{
+    content::model,
+    drawing::{doc::Doc, theme::TextRole},
+};
+use runbook::model::{LOCAL, StepId};
+use runbook::overview::OutlineItem;
+use session::{RenderContext, State};
+
+/// The reason for the item that has this step. Without one, that of the step.
+pub fn reason_of(state: &State, id: &StepId) -> String {
+    let item = state
+        .runbook()
+        .item_of(id)
+        .and_then(|item| item.outline)
+        .filter(|item| !item.why.is_empty());
+    item.map(|item| item.why.clone())
+        .or_else(|| {
+            Some(
+                RenderContext::local(state)
+                    .display(&state.runbook_step(id)?.why)
+                    .trim()
+                    .to_owned(),
+            )
+        })
+        .unwrap_or_default()
+}
+
+/// The previous item, if it has changed something without a page of its own.
+pub fn unseen_item_before<'a>(state: &'a State, id: &StepId) -> Option<&'a OutlineItem> {
+    let item = state
+        .runbook()
+        .items()
+        .into_iter()
+        .take_while(|item| !item.has(id))
+        .last()?;
+    let mut acted = item
+        .steps
+        .iter()
+        .filter(|model| {
+            state
+                .step(&model.id)
+                .is_some_and(session::StepState::has_acted)
+        })
+        .peekable();
+    acted.peek()?;
+    item.outline
+        .filter(|item| !item.why.is_empty() && acted.all(|model| model.decision.is_none()))
+}
+
+pub fn write_page(state: &State, doc: &mut Doc) {
+    let Some(item) = state.lesson() else { return };
+    doc.text(TextRole::Strong, &format!("Next: {}", item.title()));
+    doc.optional_fact("why         ", &reason_of(state, &item.first.id));
+    if let Some(item) = item.outline.filter(|item| !item.without.is_empty()) {
+        doc.labelled("without it  ", TextRole::Warn, &item.without);
+    }
+    doc.gap();
+    doc.text(TextRole::Dim, "Type nothing now. By hand, it would be:");
+    for step in item
+        .main_steps()
+        .filter(|step| state.will_run(step) != Some(false))
+    {
+        let groups = model::manual_commands(state, &step.id, None);
+        let Some((commands, hosts)) = groups.first() else {
+            continue;
+        };
+        let place = match (model::host_list(hosts), groups.len()) {
+            (hosts, _) if hosts == LOCAL || hosts.starts_with('<') => String::new(),
+            (hosts, 1) => format!(", on {hosts}"),
+            (hosts, _) => format!(", on {hosts} and likewise on the others"),
+        };
+        doc.text(TextRole::Strong, &format!("{}{place}", step.title));
+        if step.instructions.is_some() {
+            super::markdown::write(doc, commands);
+        } else {
+            doc.code(2, commands);
+        }
+    }
+}
+
+/// The same for line mode.
+pub fn lesson_text(state: &State, width: u16) -> String {
+    Doc::render_text(width, |doc| write_page(state, doc))
+}

@@ -1,0 +1,227 @@
+//! Lists the checks behind a step: what was proved, where and when, and what is checked again right before the action.
+//! A tick always stands for a result.
+
+use unicode_width::UnicodeWidthStr as _;
+
+use crate::{
+    content::model,
+    drawing::{
+        compose::{JoinDisplay as _, only_if, unique},
+        doc::Doc,
+        theme::TextRole,
+    },
+    keys::handlers::Situation,
+};
+use runbook::model::{Danger, HostName, LOCAL, Step, StepId};
+use session::{Finding, Proof, ProofResult, RenderContext, Stamp, State, StepState, StepStatus};
+use text::words::count;
+
+/// With fewer lines, the checks are only counted.
+const LIST_LINES_MIN: usize = 4;
+const GUARDED: &str = "checked when you confirm";
+
+struct Row {
+    mark: (char, TextRole),
+    say: String,
+    /// The hosts and the time.
+    place: String,
+    /// A short list keeps the lowest.
+    rank: usize,
+}
+
+fn place<'a>(hosts: impl Iterator<Item = &'a HostName>, at: Option<Stamp>, now: Stamp) -> String {
+    let hosts: Vec<_> = unique(hosts.filter(|host| host.as_str() != LOCAL)).collect();
+    let age = at.map(|at| model::duration_in_seconds(now.since(at)) + " ago");
+    let hosts = (!hosts.is_empty()).then(|| format!("on {}", model::host_list(&hosts)));
+    age.into_iter().chain(hosts).joined(" ")
+}
+
+fn rows(doc: &Doc, proofs: &[Proof<'_>], now: Stamp) -> Vec<Row> {
+    proofs
+        .iter()
+        .map(|proof| {
+            let (mark, result) = match proof.result {
+                ProofResult::Found(Finding::Holds) => {
+                    (doc.theme.finding(Finding::Holds), String::new())
+                }
+                ProofResult::Found(other) => {
+                    (doc.theme.finding(other), format!(": {}", proof.message))
+                }
+                ProofResult::Overridden => (('!', TextRole::Warn), ": OVERRIDDEN".to_owned()),
+                ProofResult::NotChecked => (waiting(doc), String::new()),
+            };
+            Row {
+                mark,
+                say: proof.say.to_owned() + &result,
+                place: place(proof.hosts.iter().copied(), proof.at, now),
+                rank: only_if(proof.has_passed(), proof.gate + 1),
+            }
+        })
+        .collect()
+}
+
+fn waiting(doc: &Doc) -> (char, TextRole) {
+    (doc.theme.symbol('·', '.'), TextRole::Dim)
+}
+
+fn guard_rows(state: &State, doc: &Doc, step: &StepState, model: &Step) -> Vec<Row> {
+    let host = model::step_hosts(state, step, model)
+        .into_iter()
+        .next()
+        .unwrap_or(LOCAL.into());
+    let context = RenderContext::new(state, &host);
+    let when = if step.status == StepStatus::Ready {
+        GUARDED
+    } else {
+        "checked before each action"
+    };
+    model
+        .guard
+        .iter()
+        .map(|guard| Row {
+            mark: waiting(doc),
+            say: guard.say.as_ref().map_or_else(
+                || runbook::plan::describe(&model::render_for_display(&context, &guard.kind)),
+                |say| context.display(say),
+            ),
+            place: when.to_owned(),
+            rank: 0,
+        })
+        .collect()
+}
+
+fn write_rows(doc: &mut Doc, rows: &[Row]) {
+    let room = doc
+        .text_width()
+        .saturating_sub(4 + rows.iter().map(|row| row.place.width()).max().unwrap_or(0));
+    let column = rows
+        .iter()
+        .map(|row| row.say.width())
+        .max()
+        .unwrap_or(0)
+        .min(room);
+    for Row {
+        mark: (mark, role),
+        say,
+        place,
+        ..
+    } in rows
+    {
+        let [text, place] =
+            [format!("{say:<column$}  "), place.clone()].map(|text| doc.theme.clean_line(&text));
+        if 2 + text.width() + place.width() <= doc.text_width() {
+            doc.line(
+                true,
+                [
+                    (*role, format!("{mark} ")),
+                    (TextRole::Plain, text),
+                    (TextRole::Dim, place),
+                ],
+            );
+        } else {
+            doc.marked(
+                *role,
+                &format!("{mark} "),
+                TextRole::Plain,
+                &format!("{say} ({place})"),
+            );
+        }
+    }
+}
+
+/// Adds the proof of a dangerous step in about this many rows. Checks that have not passed are left out last.
+pub fn write(state: &State, now: Stamp, doc: &mut Doc, id: &StepId, lines: usize) {
+    let Some((step, model)) = model::step(state, id)
+        .filter(|(step, model)| model.danger > Danger::Reads && step.status == StepStatus::Ready)
+    else {
+        return;
+    };
+    let proofs = state.proofs_before(id);
+    let (mut proved, mut guards) = (rows(doc, &proofs, now), guard_rows(state, doc, step, model));
+    let all = proved.len() + guards.len();
+    if all > lines && lines < LIST_LINES_MIN {
+        let passed: Vec<_> = proofs.iter().filter(|proof| proof.has_passed()).collect();
+        let oldest = passed
+            .iter()
+            .filter_map(|proof| proof.at)
+            .min_by_key(|at| at.utc_ms);
+        let open = proofs.len() - passed.len();
+        let place = place(
+            passed.iter().flat_map(|proof| proof.hosts.iter().copied()),
+            oldest,
+            now,
+        );
+        let text = format!(
+            "{} passed{}{}{}",
+            count(passed.len() as u64, "check"),
+            only_if(!passed.is_empty(), format!(" {place}")),
+            only_if(open > 0, format!(", {open} did NOT")),
+            only_if(
+                !guards.is_empty(),
+                format!("; {} more when you confirm", guards.len())
+            )
+        );
+        return doc.finding(
+            "",
+            if open > 0 || passed.is_empty() {
+                Finding::Unknown
+            } else {
+                Finding::Holds
+            },
+            &text,
+        );
+    }
+    if all > lines {
+        guards.truncate(((lines - 1) / 2).max((lines - 1).saturating_sub(proved.len())));
+        while proved.len() + guards.len() >= lines
+            && let Some((at, _)) = proved
+                .iter()
+                .enumerate()
+                .rev()
+                .max_by_key(|(_, row)| row.rank)
+        {
+            proved.remove(at);
+        }
+    }
+    proved.append(&mut guards);
+    write_rows(doc, &proved);
+    if all > proved.len() {
+        doc.text(
+            TextRole::Dim,
+            &format!(
+                "  and {} in the tab Checks",
+                count((all - proved.len()) as u64, "more check")
+            ),
+        );
+    }
+}
+
+/// The same for line mode.
+pub fn proof_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Option<String> {
+    Some(Doc::render_text(width, |doc| {
+        write(state, now, doc, id, usize::MAX);
+    }))
+    .filter(|text| !text.is_empty())
+}
+
+/// Adds the step's own checks, and the earlier ones behind it.
+pub fn write_all(
+    Situation { state, now, .. }: Situation<'_>,
+    doc: &mut Doc,
+    step: &StepState,
+    model: &Step,
+) {
+    let mut own = rows(doc, &state.proofs_of(step), now);
+    own.sort_by_key(|row| row.rank > 0);
+    own.extend(guard_rows(state, doc, step, model));
+    let earlier = only_if(
+        state.is_current(&step.id),
+        rows(doc, &state.proofs_before(&step.id), now),
+    );
+    for (heading, rows) in [("This step", own), ("Earlier steps", earlier)] {
+        if !rows.is_empty() {
+            doc.text(TextRole::Strong, heading);
+        }
+        write_rows(doc, &rows);
+    }
+}
