@@ -219,11 +219,19 @@ impl State {
 
     fn repair_tasks(&self, excluded: &Exclusion) -> Vec<String> {
         let (inventory, host) = (self.inventory(), &excluded.host);
-        let mut tasks = Vec::new();
+        let (mut tasks, mut unblocking) = (Vec::new(), Vec::new());
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
                 let lead = format!("to undo a change of “{}”", self.step_title(&entry.step));
-                tasks.push(entry.instruction(&lead, self));
+                let is_block = self
+                    .runbook_step(&entry.step)
+                    .is_some_and(|model| model.changes().all(runbook::kind::Kind::blocks_start));
+                let list = if is_block {
+                    &mut unblocking
+                } else {
+                    &mut tasks
+                };
+                list.push(entry.instruction(&lead, self));
             }
         }
         for attempt in &excluded.in_doubt {
@@ -236,9 +244,17 @@ impl State {
         let missed = self
             .all_steps()
             .filter(|step| self.was_done_without(step, host));
-        let missed = missed.filter_map(|step| self.runbook_step(&step.id)?.on_return.as_ref());
-        tasks.extend(missed.map(|text| context.render_commands(text).trim_end().to_owned()));
-        tasks
+        for model in missed.filter_map(|step| self.runbook_step(&step.id)) {
+            let Some(text) = &model.on_return else {
+                continue;
+            };
+            // The start stays blocked until the old data is out of the way.
+            if model.starts_service() {
+                tasks.append(&mut unblocking);
+            }
+            tasks.push(context.render_commands(text).trim_end().to_owned());
+        }
+        [tasks, unblocking].concat()
     }
 
     /// True if a step ran on the other hosts and was not undone there.
