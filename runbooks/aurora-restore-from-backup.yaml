@@ -360,7 +360,7 @@ outline:
       - title: Prepare the backup
         from: list-backups
         unless: plans_with_log
-        main: [list-backups, owners]
+        main: [list-backups, replay, owners]
         why: >-
           The backup becomes all that Aurora knows. Each later change that Firstlight adds from the old log can save a
           task.

@@ -112,7 +112,7 @@ outline:
         without: The members would serve different data, and not notice it.
       - title: Replace the data
         from: aside
-        why: A restore needs an empty directory. The old data is renamed, so an abort can still put it back.
+        why: A restore needs an empty directory. The old data is renamed, so an abort before the start puts it back.
         without: A member would start with its old data.
       - title: Start the members
         from: start
@@ -708,7 +708,9 @@ phases:
         on: members
         decision:
           headline: Start {{ cluster.name }} from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}
-          means: "{{ inputs.source.restore.note }} If you abort after the start, you lose what clients write from now on."
+          means: >-
+            {{ inputs.source.restore.note }} The undo ENDS as soon as the members pass their checks. If they fail, you can
+            still abort, and lose what clients write from now on.
           costs: You lose {{ inputs.source.loss }}. {{ outputs.founders.shrinks }}
         danger: changes
         confirm: { type: "start {{ cluster.name }}" }

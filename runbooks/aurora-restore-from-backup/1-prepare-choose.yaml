@@ -136,7 +136,7 @@
           takes_in: true
       default: restore
     - id: route
-      title: the route
+      title: a backup's route
       help: How a backup is restored. A recovered log is always written directly.
       type: choice
       switch: true

@@ -168,7 +168,7 @@
       choices:
         - choice: copy
           shown: recover the log
-          means: "builds one log from all replicas; loses {{ outputs.rebuilt.loses }}"
+          means: "builds one log from the included hosts; loses {{ outputs.rebuilt.loses }}"
           when: log_was_rebuilt
           advised: { all: [log_was_rebuilt, { not: log_is_not_best }, all_logs_were_read] }
         - choice: restore

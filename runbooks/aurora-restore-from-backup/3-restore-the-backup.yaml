@@ -357,7 +357,7 @@
   expect: >-
     The file is copied under a temporary name, compared by its SHA-256, and then renamed. If the same file is
     there already, it stays as it is.
-  by_hand: scp {{ inputs.backup.host }}:{{ inputs.backup.path }} {{ outputs.leader.name }}:{{ host.backup_dir }}/
+  by_hand: scp {{ inputs.backup.host }}:{{ inputs.backup.path }} {{ outputs.leader.name }}:{{ host.backup_dir }}/{{ inputs.backup.name }}
   on: { host: "{{ outputs.leader.name }}" }
   unless: writes_whole_log
   danger: changes
@@ -501,7 +501,7 @@
   why: >-
     This overwrites the replicated log of {{ cluster.name }} with {{ outputs.staged.tasks }} tasks from
     {{ inputs.backup.name }} ({{ outputs.chosen.age }} old when it was chosen), and the leader stops.
-    {{ outputs.doomed.headline }} Owners: {{ outputs.doomed.owners_text }}. List to send: {{ outputs.doomed.list }}.
+    {{ outputs.doomed.headline }} Owners of killed tasks: {{ outputs.doomed.owners_text }}. List to send: {{ outputs.doomed.list }}.
     There is no undo; you could only restore another backup.
   expect: >-
     The leader stops within seconds. Its answer may get lost on the way; Firstlight repeats only a commit that has not happened.

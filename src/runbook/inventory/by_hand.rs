@@ -94,7 +94,13 @@ impl Inventory {
         let words = line.split(' ').map(|word| {
             let destination = match program {
                 "ssh" => self.ssh_destination(word),
-                "scp" => self.scp_destination(word),
+                "scp" => self.scp_destination(word).or_else(|| {
+                    Some(
+                        word.strip_prefix(crate::model::LOCAL)?
+                            .strip_prefix(':')?
+                            .to_owned(),
+                    )
+                }),
                 _ => None,
             };
             match word {

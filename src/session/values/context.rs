@@ -313,9 +313,14 @@ impl<'a> RenderContext<'a> {
 
     /// True if a list should have a recommended entry, and has none. After a file has failed, the next one is proposed.
     fn lacks_recommendation(&self, input: &Input) -> bool {
+        // Only a training wants the data that the cluster has already.
+        let is_pointless = |answer| {
+            self.state.session.opened.mode == runbook::Mode::Recovery
+                && matches!(answer, RecordedAnswer::Picked { entry, .. } if EntryLimits::read(&entry).changes_nothing)
+        };
         input.agreed.is_some()
             && self.state.failed_entries.is_empty()
-            && self.state.agreed_answer(input).is_none()
+            && self.state.agreed_answer(input).is_none_or(is_pointless)
             && {
                 let entries = self.pick_entries(input);
                 !entries.is_empty() && !entries.iter().any(is_advised)

@@ -49,12 +49,13 @@ pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
             summary::write_checks(doc, &health);
         }
         Tab::Checks => {
-            // A host that the engineer has selected comes first.
-            let (first, last) = if scene.ui.chosen_host().is_some() {
-                (subject.item.as_ref(), None)
-            } else {
-                (None, subject.item.as_ref())
-            };
+            // A host that has failed, or that the engineer has selected, comes first.
+            let (first, last) =
+                if scene.ui.chosen_host().is_some() || step.rows.iter().any(model::is_stopped) {
+                    (subject.item.as_ref(), None)
+                } else {
+                    (None, subject.item.as_ref())
+                };
             first.inspect(|item| dialog::show_titled_findings(scene, doc, &step.id, item));
             proof::write_all(scene.situation, doc, step, model);
             doc.gap();
@@ -64,6 +65,9 @@ pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
         Tab::Affected => write_affected(state, doc, model, subject.item.as_ref()),
         Tab::Commands if subject.is_result => doc.text(TextRole::Plain, &dialog::undo_text(state)),
         Tab::Commands => {
+            if !model.is_manual() {
+                doc.text(TextRole::Dim, "Only if you do this step by hand:");
+            }
             view::write_manual_commands(state, doc, "", &step.id, None);
             doc.gap();
             if !model.actions.is_empty() {
@@ -88,7 +92,11 @@ fn write_why(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
             .position(|item| item.has(&model.id))
             .map_or(0, |at| at + 1),
     );
-    if let Some(own) = items.pop().and_then(|item| item.outline) {
+    if let Some(own) = items
+        .pop()
+        .and_then(|item| item.outline)
+        .filter(|_| view::stands_for_item(state, model))
+    {
         // In a practice, the page has it.
         if is_open || !state.inventory().practice {
             doc.optional_fact("why         ", &own.why);
@@ -100,7 +108,7 @@ fn write_why(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
         .decision
         .as_ref()
         .and_then(|page| page.means.as_ref())
-        .filter(|_| is_open)
+        .filter(|means| is_open && **means != model.why)
     {
         doc.optional_fact("means       ", context.display(means).trim());
     }
@@ -132,6 +140,10 @@ fn write_affected(state: &State, doc: &mut Doc, model: &Step, item: Option<&Page
         doc.text(
             TextRole::Plain,
             "No answer is recommended. Select one to see what it affects.",
+        );
+        doc.text(
+            TextRole::Dim,
+            RenderContext::local(state).display(&model.why).trim(),
         );
     } else if let Some(decision) = model
         .decision

@@ -336,9 +336,9 @@ impl App {
         if let Ok(wake) = self.options.wakeups.receiver.recv_timeout(limit) {
             self.handle_wakeup(wake)?;
         }
-        // If a key opened a dialog, draw it before the next key is handled.
+        // If a key opened a dialog, draw it before the next key is handled. Letters of a phrase can share a frame.
         while self.exit.is_none()
-            && !self.urgent
+            && (!self.urgent || self.is_typing_phrase())
             && let Ok(wake) = self.options.wakeups.receiver.try_recv()
         {
             self.handle_wakeup(wake)?;
@@ -348,6 +348,15 @@ impl App {
         self.dirty |= leader != self.leader || output != self.output_len;
         (self.leader, self.output_len) = (leader, output);
         Ok(())
+    }
+
+    fn is_typing_phrase(&self) -> bool {
+        self.ui.is_confirming_run()
+            && self.ui.dialog.as_ref().is_some_and(|field| {
+                field
+                    .drawn
+                    .is_some_and(|(revision, _)| revision < field.revision)
+            })
     }
 
     fn handle_wakeup(&mut self, wake: Wakeup) -> io::Result<()> {

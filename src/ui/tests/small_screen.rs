@@ -188,7 +188,7 @@ fn the_permanent_losses_of_a_commit_are_visible() {
             "payments/prod/refunds",
             "create it again. 3 ",
             "m shows the rest",
-            "e shows all",
+            "the tab Affected has all",
         ],
     );
     shows(
@@ -255,4 +255,57 @@ fn the_table_of_hosts_never_contradicts_the_status_line() {
             "s3  runs, port DOWN",
         ],
     );
+}
+
+fn at_plans(decision: &str) -> Fixture {
+    let plan = |kills: &str, details| {
+        json!({
+            "name": "restore a backup", "what": "of 03:00", "costs": format!("kills {kills} tasks; loses quotas"), "details": details, "loses_nothing": "yes",
+            "row": { "backup": "4m old + changes", "kills": kills, "also": "loses quotas" },
+        })
+    };
+    let plans = json!({ "best": "replay", "first": plan("31", "kills www/prod/web"), "adopt": plan("17", "adopts www/prod/shop") });
+    let verdict = json!({ "decision": decision, "elsewhere": "" });
+    at(
+        "decide",
+        &[
+            ("verdict", LOCAL, verdict),
+            ("frameworks", LOCAL, json!({ "orphaned": "none" })),
+            ("plans", LOCAL, plans),
+        ],
+    )
+}
+
+#[test]
+fn plans_keep_their_losses_at_every_width_and_the_pane_follows_them() {
+    let mut fixture = at_plans("reinitialize");
+    for width in (40..=200).step_by(10) {
+        fixture.size = (width, 40);
+        let screen = fixture.screen();
+        assert!(
+            screen.contains(" 31") && screen.matches("quotas").count() == 2,
+            "{screen}"
+        );
+        assert_eq!(screen.contains("kills  also"), width >= 70, "{screen}");
+    }
+    fixture.changed();
+    fixture.assert_shows("kills www/prod/web");
+    fixture.char('2');
+    fixture.assert_shows("adopts www/prod/shop");
+}
+
+#[test]
+fn a_training_selects_the_outage_only_on_a_practice_cluster() {
+    for (is_practice, selected) in [(false, "simulate"), (true, "restore a backup")] {
+        let mut fixture = at_plans("healthy");
+        let opened = &mut Arc::make_mut(&mut fixture.state.session).opened;
+        (opened.mode, opened.inventory.practice) = (Mode::Training, is_practice);
+        let screen = fixture.screen();
+        assert!(
+            screen
+                .lines()
+                .any(|line| line.starts_with('▸') && line.contains(selected)),
+            "{screen}"
+        );
+    }
 }

@@ -43,12 +43,13 @@ type FindingLimits = (usize, Option<usize>, usize);
 /// For a page that may be long.
 const FULL_LIMITS: FindingLimits = (6, Some(7), ALL);
 /// Tried in this order until the answers are visible.
-const SHRINKING_LIMITS: [FindingLimits; 9] = [
+const SHRINKING_LIMITS: [FindingLimits; 10] = [
     FULL_LIMITS,
     (4, Some(3), ALL),
     (3, Some(1), ALL),
     (3, None, ALL),
     (0, None, ALL),
+    (0, None, 8),
     (2, Some(1), 4),
     (3, Some(0), 4),
     (3, None, 4),
@@ -271,13 +272,15 @@ fn write_situation(state: &State, pending: PendingDecision<'_>, doc: &mut Doc, e
         && state.inventory().practice
         && state.end_reason().is_none()
         && model.decision.is_some()
+        && super::lesson::stands_for_item(state, model)
     {
         if findings == FULL_LIMITS.1
+            && decision.table.is_none()
             && let Some(item) = super::lesson::unseen_item_before(state, &step.id)
         {
-            doc.fact("done ", &format!("{}. {}", item.title, item.why));
+            doc.fact("done  ", &format!("{}. {}", item.title, item.why));
         }
-        doc.optional_fact("why  ", &super::reason_of(state, &step.id));
+        doc.optional_fact("why   ", &super::reason_of(state, &step.id));
     }
     doc.gap();
     // The table of a change is what the engineer confirms.
@@ -440,8 +443,12 @@ pub fn write_decision_table(
     max_rows: usize,
     doc: &mut Doc,
 ) {
-    let hint = format!("{}e shows all", doc.key_prefix);
-    write_table_rows(state, decision, max_rows, doc, &hint);
+    let hint = if doc.key_prefix.is_empty() {
+        "e shows all"
+    } else {
+        "the tab Affected has all"
+    };
+    write_table_rows(state, decision, max_rows, doc, hint);
 }
 
 /// As [`write_decision_table`]. `hint` says where the other rows are.

@@ -166,7 +166,9 @@ impl KeyHints<'_> {
                 context == KeyContext::Output && ui.output.unwrap_or_default().hidden_left > 0
             }
             Intent::NextMatch | Intent::PreviousMatch => !ui.query.is_empty(),
-            Intent::DidByHand => matches!(dialog, Some(DialogKind::Manual(_))),
+            Intent::DidByHand => {
+                matches!(dialog, Some(DialogKind::Manual(open)) if situation.state.runbook_step(&open.step).is_some_and(|step| !step.is_question_only()))
+            }
             Intent::Copy => {
                 dialog.is_none_or(|dialog| dialog.content().text_to_copy(situation).is_some())
             }

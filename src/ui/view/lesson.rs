@@ -4,7 +4,7 @@ use crate::{
     content::model,
     drawing::{doc::Doc, theme::TextRole},
 };
-use runbook::model::{LOCAL, StepId};
+use runbook::model::{LOCAL, Step, StepId};
 use runbook::overview::OutlineItem;
 use session::{RenderContext, State};
 
@@ -25,6 +25,16 @@ pub fn reason_of(state: &State, id: &StepId) -> String {
             )
         })
         .unwrap_or_default()
+}
+
+/// False for a side question, to which the reason of its item does not apply.
+pub fn stands_for_item(state: &State, model: &Step) -> bool {
+    model.decision.is_none()
+        || model.has_changes()
+        || state
+            .runbook()
+            .item_of(&model.id)
+            .is_some_and(|item| item.first.id == model.id)
 }
 
 /// The previous item, if it has changed something without a page of its own.
@@ -57,7 +67,10 @@ pub fn write_page(state: &State, doc: &mut Doc) {
         doc.labelled("without it  ", TextRole::Warn, &item.without);
     }
     doc.gap();
-    doc.text(TextRole::Dim, "Type nothing now. By hand, it would be:");
+    doc.text(
+        TextRole::Dim,
+        "Type nothing now. By hand, you would fill in each <value> and run:",
+    );
     for step in item
         .main_steps()
         .filter(|step| state.will_run(step) != Some(false))
@@ -75,7 +88,13 @@ pub fn write_page(state: &State, doc: &mut Doc) {
         if step.instructions.is_some() {
             super::markdown::write(doc, commands);
         } else {
-            doc.code(2, commands);
+            // A reader without a session has none of its files.
+            let on_paper = step
+                .on_paper
+                .as_ref()
+                .zip(hosts.first())
+                .map(|(text, host)| RenderContext::new(state, host).render_commands(text));
+            doc.code(2, on_paper.as_ref().unwrap_or(commands).trim_end());
         }
     }
 }

@@ -29,7 +29,7 @@ pub use checklist::item_mark;
 pub use debrief::DebriefLine;
 pub use decision::{RECORD_WIDTH, question_text, write_decision_table, write_table_rows};
 pub use hosts::table_hosts;
-pub use lesson::{lesson_text, reason_of};
+pub use lesson::{lesson_text, reason_of, stands_for_item};
 pub use line_mode::{cluster_text, evidence_text, last_page_text, tables_text};
 pub use meanwhile::meanwhile_text;
 pub use offers::{offers_text, write_details};

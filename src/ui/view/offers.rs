@@ -211,7 +211,11 @@ fn write_pick_list(
         doc.labelled(
             "   ",
             TextRole::Strong,
-            &format!("{} is recommended", index + 1),
+            &format!(
+                "{} is recommended: {}",
+                index + 1,
+                layout.lines.get(index).map_or("", |(line, _)| line.trim())
+            ),
         );
     }
     // The other details are shown only if there is room.

@@ -211,7 +211,20 @@ pub fn write_all(
     step: &StepState,
     model: &Step,
 ) {
+    if let Some(why) = step
+        .reopen_reason
+        .as_ref()
+        .filter(|_| step.status == StepStatus::Ready)
+    {
+        doc.finding("", Finding::Fails, why);
+    }
     let mut own = rows(doc, &state.proofs_of(step), now);
+    // A check that still has time has not failed.
+    if session::display_status(state, step, now) == session::StepDisplayStatus::Verifying {
+        own.iter_mut()
+            .filter(|row| row.mark == doc.theme.finding(Finding::Fails))
+            .for_each(|row| row.mark = waiting(doc));
+    }
     own.sort_by_key(|row| row.rank > 0);
     own.extend(guard_rows(state, doc, step, model));
     let earlier = only_if(

@@ -235,9 +235,7 @@ fn usual_tab(scene: Scene<'_>, page: PageKind<'_>) -> Tab {
     match page {
         _ if scene.problem_page().is_some() => Tab::Checks,
         PageKind::Decision(_) if space::has_answer_details(scene) => Tab::Affected,
-        PageKind::Decision(pending)
-            if pending.runs_step() && !pending.model.checklist.is_empty() =>
-        {
+        PageKind::Decision(pending) if pending.runs_step() && pending.decision.table.is_some() => {
             Tab::Affected
         }
         PageKind::Step if !scene.situation.output.is_empty() => Tab::Output,

@@ -123,7 +123,7 @@ fn undo(state: &State) -> Part {
     } else if state.pending_point_of_no_return().is_some() {
         (TextRole::Warn, "undo unknown")
     } else if state.irreversible_changes().is_empty() {
-        (TextRole::Plain, "can undo")
+        (TextRole::Plain, "can still undo")
     } else {
         (TextRole::Warn, "can undo in part")
     };

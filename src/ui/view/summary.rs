@@ -53,6 +53,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     write_durations(summary, doc);
     write_part(doc, "Loss", |doc| {
         write_losses(&status, doc);
+        if let Some(watch) = &summary.watch {
+            doc.fact("  ", watch);
+        }
         for clock in &summary.coming {
             let text = format!(
                 "{} in {}",
@@ -200,7 +203,7 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus) {
     } else {
         checks.reasons()
     };
-    doc.fact("  ", &findings);
+    doc.optional_fact("  ", &findings);
 }
 
 /// Adds what stays of a session that ended early, and the next commands if the cluster is down.
@@ -375,7 +378,7 @@ fn write_duties(
             )
         })
         .collect();
-    own.extend(summary.reminders.iter().chain(&summary.watch).cloned());
+    own.extend(summary.reminders.clone());
     // Older journals do not say who has to act.
     let [to_create, to_deploy] = [losses.say_committed(Topic::ToCreate), losses.to_deploy()]
         .map(|names| only_if(losses.to_act.is_empty(), names));
@@ -394,7 +397,13 @@ fn write_duties(
             to_deploy,
             " again: its configuration may be outdated",
         ),
-        ("tell", losses.describe_whom_to_tell(), &telling),
+        (
+            "tell",
+            non_empty(&losses.describe_whom_to_tell())
+                .unwrap_or(only_if(!losses.to_act.is_empty(), "the owners below"))
+                .to_owned(),
+            &telling,
+        ),
         ("tell", losses.describe_spared().unwrap_or_default(), ""),
     ] {
         own.extend(non_empty(&what).map(|what| format!("{verb} {what}{rest}")));

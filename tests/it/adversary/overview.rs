@@ -116,7 +116,7 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
         assert!(walk.try_command(&offer).is_err());
         let closing = walk.end_with(&text, Exit::Done);
         assert!(closing.ends_with("; Paused: www/prod/web"), "{closing}");
-        assert!(wizard.screen(walk).contains("you  Paused: www/prod/web"));
+        assert!(wizard.screen(walk).contains("  Paused: www/prod/web"));
         let mut events = walk.sim.events.iter();
         assert!(events.any(|(_, event)| matches!(
             event,
@@ -169,5 +169,24 @@ fn a_page_stays_while_it_is_read_and_confirms_nothing_once_it_is_outdated() {
             "{new}"
         );
         assert_eq!(walk.sim.state.seq, seq);
+    });
+}
+
+#[test]
+fn a_host_that_died_keeps_its_start_block_until_its_log_is_renamed() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        walk.sim.world.machines[2].on = false;
+        walk.try_command(&Command::ExcludeHost {
+            host: "s3".into(),
+            reason: "off".to_owned(),
+        })
+        .unwrap();
+        walk.reach(&text, "reconciled");
+        let tasks = walk.sim.state.follow_ups().remove(0).tasks;
+        let [rename, unblock] = ["old log", "Forbid starts"]
+            .map(|words| tasks.iter().position(|task| task.contains(words)).unwrap());
+        assert!(rename < unblock && unblock + 2 == tasks.len(), "{tasks:#?}");
     });
 }

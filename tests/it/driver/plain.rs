@@ -272,6 +272,10 @@ fn a_learner_gets_each_item_of_the_route_before_it_runs() {
         (Some(0), 13, 13),
         "{said}"
     );
+    assert!(
+        !said.contains("local:/") && !said.contains("firstlight-*"),
+        "{said}"
+    );
     let (_, lesson) = said.split_once("Next: Commit it").unwrap();
     assert!(
         lesson
@@ -280,4 +284,30 @@ fn a_learner_gets_each_item_of_the_route_before_it_runs() {
             .0
             .contains("scheduler_commit_recovery")
     );
+}
+
+#[test]
+#[ignore = "long"]
+fn the_debrief_names_an_answer_against_the_advice_of_a_problem() {
+    let rig = crate::e2e::rig::Rig::bare();
+    let mut command = Command::new(crate::binary());
+    command
+        .args([
+            "drill",
+            "--plain",
+            "--scenario",
+            "dead-host",
+            "--names",
+            "A",
+        ])
+        .env("XDG_STATE_HOME", rig.state());
+    answered_seeing(&mut command, |said| {
+        match said.matches("Choose a number\n").count() {
+            0 => None,
+            1 if said.ends_with("number\n") => Some(":abort"),
+            _ => Some(":quit"),
+        }
+    });
+    let page = rig.run(&["drills", "last"]).expect(0).out;
+    assert!(page.contains("You chose “Abort"), "{page}");
 }

@@ -190,3 +190,28 @@ fn before_the_start_the_report_says_down_and_lists_no_lifted_block() {
         "{page}"
     );
 }
+
+#[test]
+#[ignore = "long"]
+fn a_file_that_brings_nothing_back_is_not_selected() {
+    if !installed() {
+        return;
+    }
+    let rig = crate::e2e::rig::Rig::bare();
+    let mut command = std::process::Command::new(crate::binary());
+    command
+        .args([
+            "practice",
+            "etcd",
+            "--plain",
+            "--scenario",
+            "deleted-namespace",
+        ])
+        .env("XDG_STATE_HOME", rig.state());
+    let (_, said) =
+        crate::driver::plain::answered_seeing(&mut command, |said| match said.lines().last()? {
+            line if line.starts_with("What now? Choose") => Some("1"),
+            line => line.starts_with("Restore from Choose").then_some(":abort"),
+        });
+    assert!(said.contains("Restore from Choose a number\n"), "{said}");
+}
