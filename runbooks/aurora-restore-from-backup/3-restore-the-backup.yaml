@@ -335,8 +335,8 @@
 - id: old-backup
   title: Restore an old backup?
   why: >-
-    {{ inputs.backup.name }} is {{ outputs.chosen.age }} old, more than {{ inputs.max_backup_age }}. Every task
-    that was rescheduled since then is killed.
+    {{ inputs.backup.name }} is {{ outputs.chosen.age }} old, more than {{ inputs.max_backup_age }}. The older
+    it is, the more changes and tasks it can lack.
   expect: >-
     If there is a newer backup that can be restored, take that one. If not, tell the owners of the jobs before you
     go on.

@@ -23,7 +23,7 @@ const SCRIPT: [(&str, &str, bool); 11] = [
     ("confirm: stop", "stop practice", false),
     ("Continue without s3", "", true),
     ("Exclude this host", " (switched off)", false),
-    ("confirm: move", "move the log of practice aside", false),
+    ("confirm: move", "move the log of practice aside", true),
     ("tick the box", "", false),
     ("[x]", "overwrite practice and kill 3 tasks", true),
     ("confirm: start", "start practice", false),

@@ -210,6 +210,13 @@ impl Piece {
         Some((name, inner))
     }
 
+    fn is_warning(&self) -> bool {
+        self.stands_out()
+            && !["> [!NOTE", "> [!TIP", "> [!INFO"]
+                .iter()
+                .any(|start| self.source.starts_with(start))
+    }
+
     fn is_sentence(&self) -> bool {
         self.kind == PieceKind::Paragraph && !self.has_code
     }
@@ -262,21 +269,40 @@ impl Section {
             .iter()
             .filter(|piece| is_text(piece) && piece.stands_out());
         let mut all = Vec::new();
-        let mut add = |name: Option<&str>, pieces: &[Piece]| {
-            let lists = Self::lists(pieces);
-            let are_several = lists.len() > 1;
-            for (number, parts) in (1..).zip(lists) {
+        let mut add = |name: Option<&str>, condition: &str, pieces: &[Piece]| {
+            let (listed, after) =
+                pieces.split_at(start_of_later_commands(pieces).unwrap_or(pieces.len()));
+            let later_warnings = after.iter().filter(|piece| piece.stands_out());
+            let lists = Self::lists(
+                &listed
+                    .iter()
+                    .chain(later_warnings)
+                    .cloned()
+                    .collect::<Vec<_>>(),
+            );
+            let are_several = lists.len() > 1 || !after.is_empty();
+            let lists = (1..)
+                .zip(lists)
+                .map(|(number, parts)| (are_several.then(|| format!("List {number}")), parts));
+            let earlier_warnings = listed.iter().filter(|piece| piece.is_warning());
+            let after = after.first().map(|_| {
+                (
+                    Some("After the list".to_owned()),
+                    vec![Part::new(after.iter().chain(earlier_warnings))],
+                )
+            });
+            for (inner, mut parts) in lists.chain(after) {
+                for part in &mut parts {
+                    part.source.insert_str(0, condition);
+                }
                 all.push((
-                    name.map(str::to_owned)
-                        .into_iter()
-                        .chain(are_several.then(|| format!("List {number}")))
-                        .collect(),
+                    name.map(str::to_owned).into_iter().chain(inner).collect(),
                     parts,
                 ));
             }
         };
         if self.pieces.iter().all(is_text) {
-            add(None, &self.pieces);
+            add(None, "", &self.pieces);
             return all;
         }
         for (index, run) in self
@@ -287,9 +313,9 @@ impl Section {
             match run.first().and_then(Piece::as_tab) {
                 Some((name, mut inner)) => {
                     inner.extend(warnings.clone().cloned());
-                    add(Some(name), &inner);
+                    add(Some(name), &format!("**Only for {name}:**\n\n"), &inner);
                 }
-                None => add((index > 0).then_some("After the tabs"), run),
+                None => add((index > 0).then_some("After the tabs"), "", run),
             }
         }
         all
@@ -369,12 +395,27 @@ static ABOVE_THE_LIST: LazyLock<Piece> = LazyLock::new(|| Piece {
     has_code: false,
 });
 
+/// Finds a sentence with commands below the last list. The list's condition may not apply to them, as after “Otherwise”.
+fn start_of_later_commands(pieces: &[Piece]) -> Option<usize> {
+    let first = pieces
+        .iter()
+        .position(Piece::is_numbered)
+        .filter(|first| *first > 0)?;
+    let last = pieces
+        .iter()
+        .rposition(Piece::is_numbered)
+        .filter(|last| *last > first)?;
+    let mut below = pieces.get(last..)?.windows(2);
+    Some(last + below.position(|pair| matches!(pair, [text, code] if text.is_sentence() && !text.stands_out() && code.has_code && !code.stands_out()))?)
+}
+
 fn hides_item(above: &[&Piece]) -> bool {
     let lines = above.iter().flat_map(|piece| piece.source.lines());
     lines.map(|line| line.len().div_ceil(76)).sum::<usize>() + above.len() > ABOVE_ITEM_LINES_MAX
 }
 
-/// Of a long text above an item, only the list's condition stays: the last plain paragraph. Returns the rest.
+/// Of a long text above an item, the list's condition stays: the last plain paragraph. So do the warnings that fit.
+/// Returns the rest, warnings first.
 fn take_notes<'a>(above: &mut Vec<&'a Piece>) -> Vec<&'a Piece> {
     if !hides_item(above) {
         return Vec::new();
@@ -392,6 +433,14 @@ fn take_notes<'a>(above: &mut Vec<&'a Piece>) -> Vec<&'a Piece> {
                 .take_while(|piece| !piece.stands_out())
                 .count();
         above.extend(notes.drain(at..end));
+    }
+    notes.sort_by_key(|note| !note.is_warning());
+    let mut kept = 0;
+    while let Some(warning) = notes.first().filter(|note| note.is_warning())
+        && !hides_item(&[&above[..], &[*warning]].concat())
+    {
+        above.insert(kept, notes.remove(0));
+        kept += 1;
     }
     notes
 }

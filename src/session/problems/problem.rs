@@ -157,7 +157,17 @@ impl State {
                     && !other.is_closed()
                     && model.has_changes()
             })
-            .map(|(_, model)| format!("“{}”", model.title))
+            .map(|(_, later)| {
+                format!(
+                    "“{}”{}",
+                    later.title,
+                    if self.repeats_with(&step.id, later) {
+                        ""
+                    } else {
+                        " (asks first)"
+                    }
+                )
+            })
             .collect();
         if !later.is_empty() {
             detail = format!(

@@ -219,9 +219,18 @@ impl State {
         }
         let mut outdated = Vec::new();
         for (step, from, to) in self.steps_on_wrong_host() {
-            let why = format!(
-                "this step ran on {from}, but {to} has that role now: the work on {from} does not count"
-            );
+            let was_refused = self
+                .row(&step, &from)
+                .is_some_and(|row| row.was_refused && !row.has_acted);
+            let why = if was_refused {
+                format!(
+                    "{to} has the role of {from} now. The first try was refused, and changed nothing"
+                )
+            } else {
+                format!(
+                    "this step ran on {from}, but {to} has that role now: the work on {from} does not count"
+                )
+            };
             // If one of them asks a question, all steps that depend on the answer run again.
             let model = self.runbook_step(&step);
             if model.is_some_and(|model| !model.inputs.is_empty() && model.again_from.is_some()) {

@@ -51,7 +51,7 @@ impl ProblemPage {
         }
         let problem = current_problem(situation).filter(|problem| {
             situation.is_writing()
-                && !(problem.kind == ProblemKind::Outdated && shows_progress(situation, ui))
+                && !(problem.kind == ProblemKind::Outdated && is_explained(situation, ui))
         });
         if !situation.state.is_rechecking() && !situation.state.is_busy() {
             let kind = problem.as_ref().map(|problem| &problem.kind);
@@ -206,6 +206,14 @@ fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
             &text,
         );
     }
+}
+
+/// True if the page of an earlier step has announced that this one runs again. Its own decision is then enough.
+fn is_explained(situation: Situation<'_>, ui: &UiState) -> bool {
+    shows_progress(situation, ui)
+        || pending_decision(situation, ui).is_some_and(|pending| {
+            pending.step.reopened_before.is_some() && pending.model.decision.is_some()
+        })
 }
 
 fn current_problem(Situation { state, now, .. }: Situation<'_>) -> Option<Problem> {

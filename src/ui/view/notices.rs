@@ -96,7 +96,7 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     let state = scene.state();
     if scene.ui.is_leaving {
         write_leaving(scene, doc);
-    } else if state.is_paused && state.lesson().is_none() {
+    } else if state.is_paused && state.lesson().is_none() && scene.situation.is_writing() {
         doc.warning("paused: ", "nothing new is started; p continues");
     }
     if let Some(text) = state

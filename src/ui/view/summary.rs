@@ -330,7 +330,7 @@ fn write_losses(
         .all(|(_, loss)| matches!(loss, StepLoss::Nothing { .. }));
     if let Some(found) = non_empty(&losses.describe_found()) {
         doc.labelled(
-            LOST,
+            "  lost ",
             if is_nothing {
                 TextRole::Good
             } else if losses.facts().is_for_good {
@@ -385,7 +385,10 @@ fn write_duties(
     let telling = only_if(
         !summary.coming.is_empty(),
         format!(": {}", losses.say(Topic::StillToCome)),
-    ) + only_if(losses.messages_file.is_some(), ". O has the messages");
+    ) + only_if(
+        losses.messages_file.is_some(),
+        ". The key O shows the messages",
+    );
     for (verb, what, rest) in [
         (
             "have someone create",

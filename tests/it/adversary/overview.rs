@@ -190,3 +190,19 @@ fn a_host_that_died_keeps_its_start_block_until_its_log_is_renamed() {
         assert!(rename < unblock && unblock + 2 == tasks.len(), "{tasks:#?}");
     });
 }
+
+#[test]
+fn a_commit_that_meets_a_new_leader_needs_one_question_and_its_phrase() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        let leader = walk.sim.world.leader.unwrap();
+        walk.sim.world.stop(leader);
+        walk.sim.world.start(leader);
+        let mut wizard = ScriptedWizard::default();
+        walk.type_keys(&mut wizard, "\noverwrite west and kill 4 tasks\n");
+        walk.wait_for(&mut wizard, "What do you want to do?");
+        walk.type_keys(&mut wizard, "\n");
+        let page = walk.wait_for(&mut wizard, "type to confirm: overwrite");
+        assert!(page.contains("changed nothing"), "{page}");
+    });
+}

@@ -308,6 +308,6 @@ fn the_debrief_names_an_answer_against_the_advice_of_a_problem() {
             _ => Some(":quit"),
         }
     });
-    let page = rig.run(&["drills", "last"]).expect(0).out;
+    let page = rig.run(&["drills", "last", "--reveal"]).expect(0).out;
     assert!(page.contains("You chose “Abort"), "{page}");
 }

@@ -47,19 +47,23 @@ fn each_item_has_the_text_that_concerns_it() {
         ("1. [a][r]\n2. b\n\n[r]: url", "a r r url | b"),
         (
             "<Tabs>\n<TabItem value='a' label='Old'>\n\n1. b\n2. c\n\n</TabItem>\n</Tabs>",
-            "b | c",
+            "Only for Old b | Only for Old c",
         ),
         (
             "> warn\n\n=== \"A\"\n\n    1. a\n    2. b\n\n=== \"B\"\n\n    c\n\nlast",
-            "warn | a warn | b warn | c warn | last",
+            "warn | Only for A a warn | Only for A b warn | Only for B c warn | last",
         ),
         (
             "{{< tabs >}}\n{{% tab name=\"A\" %}}\na\n{{% /tab %}}\n{{% tab name=\"B\" %}}\nb\n{{% /tab %}}\n{{< /tabs >}}",
-            "a | b",
+            "Only for A a | Only for B b",
         ),
         (
             "> u\n\n> v\n\n> w\n\nIf:\n\n> x\n\n1. a\n2. b",
-            "If a The page says this above the list u v w x | If b The page says this above the list u v w x",
+            "u v w If a The page says this above the list x | u v w If b The page says this above the list x",
+        ),
+        (
+            "If:\n1. a\n2. b\n\nElse:\n```\nc\n```\n> warn",
+            "If a warn | If b warn | Else c warn",
         ),
         (
             "Run\n```\nv\nw\nx\ny\n```\nIf:\n1. a\n2. b",
