@@ -13,7 +13,7 @@ inputs:
   messages: unsure
   damaged: unsure
   course: undo a mistake
-  moment: 44 tasks of 14 jobs killed
+  moment: first
   course_at_rest: restore
   other_restore: keep it
   survivor: restore

@@ -67,6 +67,9 @@ pub struct ClusterArgs {
     /// of memory. It runs without `ZooKeeper`.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(100..=500_000))]
     pub tasks: Option<u32>,
+    /// Keep the cluster busy: a cron job kills its overdue runs, an update rolls, and one job keeps crashing.
+    #[arg(long)]
+    pub busy: bool,
     /// How many times faster than a real cluster this one waits. Without it, 60, or 300 if Firstlight answers its own
     /// questions.
     #[arg(long)]
@@ -85,6 +88,7 @@ impl ClusterArgs {
         let defaults = Options::new(std::env::current_exe().context("finding this program")?);
         Ok(Options {
             dir: self.dir.clone(),
+            busy: self.busy,
             scenario: self.scenario.unwrap_or(defaults.scenario),
             schedulers: self.schedulers.unwrap_or(defaults.schedulers),
             seed: self.seed.unwrap_or(defaults.seed),
@@ -105,6 +109,7 @@ impl ClusterArgs {
             tasks: merge_option("--tasks", before.tasks, self.tasks)?,
             speed: merge_option("--speed", before.speed, self.speed)?,
             dir: merge_option("--dir", before.dir, self.dir)?,
+            busy: before.busy || self.busy,
             no_zookeeper: before.no_zookeeper || self.no_zookeeper,
         })
     }
@@ -121,7 +126,8 @@ fn merge_option<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Opti
 /// Options that select a cluster.
 const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
 /// Options that create a cluster.
-const CLUSTER_OPTIONS: [&str; 7] = [
+const CLUSTER_OPTIONS: [&str; 8] = [
+    "--busy",
     "--tasks",
     "--scenario",
     "--dir",
@@ -158,6 +164,7 @@ impl PracticeArgs {
             (cluster.seed.is_some(), "--seed"),
             (cluster.tasks.is_some(), "--tasks"),
             (cluster.speed.is_some(), "--speed"),
+            (cluster.busy, "--busy"),
             (cluster.no_zookeeper, "--no-zookeeper"),
         ];
         all.into_iter()

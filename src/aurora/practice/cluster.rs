@@ -303,6 +303,8 @@ fn make_plan(options: &Options) -> Result<ClusterPlan> {
         scenario: Some(options.scenario).filter(|_| !options.hide_scenario),
         seed: options.seed,
         tasks: options.tasks,
+        busy: options.busy,
+        slow_snapshots: options.scenario == crate::Scenario::KilledJobs,
         speed: options.speed,
         program,
         created_ms: now_ms(),

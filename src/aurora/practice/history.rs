@@ -4,6 +4,7 @@
 //! The newest backup was written while much was going on, as real ones are: tasks wait, start, drain and end, job
 //! updates are in progress, and a host is under maintenance. The later transactions have the outcome of each.
 
+pub mod busy;
 mod large;
 
 use std::time::Duration;
@@ -153,6 +154,7 @@ pub fn generate(
     speed: f64,
     schedulers: usize,
     now_ms: i64,
+    is_busy: bool,
 ) -> ClusterHistory {
     let mut generator = Generator::new(seed, now_ms);
     let stale = scenario == Scenario::StaleBackup;
@@ -165,6 +167,10 @@ pub fn generate(
     let age =
         |index: usize| (newest + spacing * u32::try_from(index).unwrap_or(0)).as_millis() as i64;
     let mut state = generator.old_state();
+    if is_busy {
+        let ops = busy::jobs(&state, seed, now_ms - DAY_MS);
+        apply(&mut state, ops);
+    }
     let mut backups = Vec::new();
     for index in (0..BACKUPS).rev() {
         let at_ms = now_ms - age(index);
@@ -654,14 +660,14 @@ mod tests {
 
     #[test]
     fn the_seed_determines_the_history() {
-        let make = |seed| generate(Scenario::CorruptLog, seed, 60.0, 3, NOW);
+        let make = |seed| generate(Scenario::CorruptLog, seed, 60.0, 3, NOW, false);
         assert_eq!(make(7), make(7));
         assert_ne!(make(7).framework_id, make(8).framework_id);
     }
 
     #[test]
     fn the_state_differs_from_the_newest_backup_in_typical_ways() {
-        let generated = generate(Scenario::CorruptLog, 1, 60.0, 3, NOW);
+        let generated = generate(Scenario::CorruptLog, 1, 60.0, 3, NOW, false);
         let newest = SchedulerStore::from_snapshot(&generated.backups.last().unwrap().snapshot);
         let running = |state: &SchedulerStore| {
             let tasks = state
@@ -741,7 +747,7 @@ mod tests {
                 .windows(2)
                 .all(|pair| pair[0].at_ms + 60_000 <= pair[1].at_ms)
         );
-        let stale = generate(Scenario::StaleBackup, 1, 60.0, 3, NOW)
+        let stale = generate(Scenario::StaleBackup, 1, 60.0, 3, NOW, false)
             .backups
             .last()
             .unwrap()

@@ -185,6 +185,8 @@ pub struct Options {
     pub seed: u64,
     /// The number of tasks of a large cluster.
     pub tasks: Option<usize>,
+    /// Whether cron, an update and a crashing job keep changing tasks.
+    pub busy: bool,
     /// The factor by which waits are shortened.
     pub speed: f64,
     /// Whether a real ZooKeeper may be used if one is installed.
@@ -206,6 +208,7 @@ impl Options {
             schedulers: 3,
             seed: 1,
             tasks: None,
+            busy: false,
             speed: SPEED_DEFAULT,
             zookeeper: true,
             machines: None,

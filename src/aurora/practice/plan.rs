@@ -41,6 +41,12 @@ pub struct ClusterPlan {
     /// The number of tasks of a large cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tasks: Option<usize>,
+    /// Whether cron, an update and a crashing job keep changing tasks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub busy: bool,
+    /// Whether snapshots come in real time, because they truncate the log.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub slow_snapshots: bool,
     /// The factor by which waits are shortened.
     pub speed: f64,
     /// The binary that runs it.

@@ -36,7 +36,14 @@ const FAILOVER_SECONDS: f64 = 1_814_400.0;
 /// Writes everything that is on disk before the first process starts.
 pub fn write(layout: &Layout, plan: &ClusterPlan, scenario: Scenario) -> Result<()> {
     let count = plan.schedulers.len();
-    let mut history = history::generate(scenario, plan.seed, plan.speed, count, plan.created_ms);
+    let mut history = history::generate(
+        scenario,
+        plan.seed,
+        plan.speed,
+        count,
+        plan.created_ms,
+        plan.busy,
+    );
     if let Some(tasks) = plan.tasks {
         history.enlarge(tasks, plan.seed, plan.created_ms);
     }

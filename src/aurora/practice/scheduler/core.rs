@@ -106,6 +106,8 @@ pub struct Core {
     pub counters: RefCell<BTreeMap<&'static str, i64>>,
     /// Allows one writer at a time, like the storage's write lock.
     pub write_lock: tokio::sync::Mutex<()>,
+    /// Held during a round of a busy cluster. A stop waits for it, because the practice master repeats no status.
+    pub routine: tokio::sync::Mutex<()>,
     /// The time of the last backup, or of the start.
     pub last_backup: Cell<Instant>,
     /// Sends requests to the driver.
@@ -150,6 +152,7 @@ impl Core {
             election: OnceCell::new(),
             counters: RefCell::default(),
             write_lock: tokio::sync::Mutex::new(()),
+            routine: tokio::sync::Mutex::new(()),
             last_backup: Cell::new(Instant::now()),
             driver: OnceCell::new(),
             exit_sender: end,

@@ -25,6 +25,7 @@ use super::{
     thrift::{field, text, with_field},
 };
 use crate::{
+    history::busy,
     master::{KillRequest, LaunchRequest, ReconcileRequest, TaskStatus},
     plan::now_ms,
     web,
@@ -80,8 +81,11 @@ impl RegisteredLeader<'_> {
             );
         }
         self.reschedule().await?;
+        let pause = plan.for_size(plan.compress_time(busy::ROUND).max(Duration::from_secs(2)));
+        let mut rounds = ticker(now, Duration::ZERO, pause);
         loop {
             tokio::select! {
+                _ = rounds.tick(), if plan.busy => self.do_routine().await,
                 _ = explicit.tick() => self.reconcile_explicitly().await,
                 _ = implicit.tick() => self.reconcile_implicitly().await,
                 Some(request) = requests.recv() => match request {
@@ -99,6 +103,23 @@ impl RegisteredLeader<'_> {
                 }
             }?;
         }
+    }
+
+    async fn do_routine(&self) -> Option<()> {
+        let (_working, now) = (self.core.routine.lock().await, now_ms());
+        let round = busy::Round::after(&self.core.state.borrow(), now);
+        self.transact(round.ops).await?;
+        for id in &round.ended {
+            self.kill(id, "the routine of a busy cluster").await?;
+        }
+        let tasks = round
+            .started
+            .iter()
+            .map(|task| master_task(task, self.framework_id, now))
+            .collect();
+        self.call::<Vec<TaskStatus>>("launch", &LaunchRequest { tasks })
+            .await
+            .map(drop)
     }
 
     async fn call<A: DeserializeOwned>(
@@ -154,7 +175,7 @@ impl RegisteredLeader<'_> {
         active
             .filter_map(|(key, current)| {
                 let (_, end) = ROLLING.iter().find(|(from, _)| *from == current)?;
-                Some((key, *end))
+                (!busy::is_own_update(&key)).then_some((key, *end))
             })
             .collect()
     }

@@ -76,7 +76,10 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
     let mut log_server = None;
     let end = tokio::select! {
         Some(end) = ends.recv() => end,
-        _ = term.recv() => ExitReason::Signal,
+        _ = async {
+            term.recv().await;
+            tokio::time::timeout(Duration::from_secs(2), core.routine.lock()).await
+        } => ExitReason::Signal,
         failed = start_and_lead(&core, &mut log_server) => {
             if let Err(error) = failed {
                 log_failure(&error);
@@ -290,11 +293,13 @@ async fn registration_limit(core: &Core) {
 
 /// Writes snapshots at their interval while the scheduler is active, as since 0.20.
 async fn write_snapshots(core: &Core) {
-    let interval = core
-        .plan
-        .compress_time(core.flags.time("dlog_snapshot_interval"))
-        .max(Duration::from_secs(1));
-    let interval = core.plan.for_size(interval);
+    let real = core.flags.time("dlog_snapshot_interval");
+    let interval = if core.plan.slow_snapshots {
+        real
+    } else {
+        core.plan.compress_time(real)
+    };
+    let interval = core.plan.for_size(interval.max(Duration::from_secs(1)));
     loop {
         sleep(interval).await;
         if core.lifecycle.get() == SchedulerLifecycle::Active {
