@@ -150,7 +150,8 @@ conditions:
   has_replay: { any: [{ text: "{{ outputs.plans.replay.costs }}", known: true }, { text: "{{ outputs.plans.first.way }}", is: [replay] }] }
   has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
   a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
-  wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup] }
+  wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup, before the kills] }
+  most_were_killed: { text: "{{ outputs.plans.damage }}", known: true }
   undoes_mistake: { say: you chose to undo a mistake, text: "{{ inputs.course }}", is: [undo a mistake] }
   # For an answers file, `restore` alone names no plan: its `survivor` and `backup` do.
   names_a_plan: { any: [{ not: { text: "{{ inputs.course }}", is: [restore] } }, { text: "{{ inputs.pause_updates }}", is: ["yes"] }] }
@@ -260,7 +261,7 @@ defaults:
     stopped: stopped
     backups: found
     frameworks: frameworks
-  outcome: { frameworks: frameworks }
+  outcome: { frameworks: frameworks, schedulers: "{{ hosts.schedulers.api_url }}" }
   port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
   rebuilt_log: { frameworks: frameworks }
   recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks }

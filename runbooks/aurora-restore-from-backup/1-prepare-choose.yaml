@@ -54,8 +54,10 @@
   on: schedulers
   decision:
     headline: "{{ outputs.verdict.diagnosis }}: {{ outputs.verdict.because }}"
+    alert: "{{ outputs.plans.damage }}. {{ outputs.verdict.diagnosis }}. Ask whether the kills were intended."
     means: "Seen: {{ outputs.verdict.seen }}. {{ outputs.verdict.elsewhere }}"
     costs: |-
+      {{ outputs.plans.beyond_reach }}
       {{ outputs.plans.warning }}
       {{ outputs.routes.obstacle }}
     table: { from: verdict, list: replicas, show: [host, log, holds] }
@@ -112,15 +114,18 @@
           when: { any: [{ text: "{{ outputs.plans.backup.costs }}", known: true }, backup_is_first] }
           hidden: backup_is_first
         - choice: undo a mistake
-          means: such as “{{ outputs.plans.suspect.change }}”
-          when: { text: "{{ outputs.plans.suspect.change }}", known: true }
+          means: "{{ outputs.plans.offer }}"
+          when: { text: "{{ outputs.plans.offer }}", known: true }
+        - choice: before the kills
+          means: "{{ outputs.plans.before_kills.what }}; no later changes"
+          when: { text: "{{ outputs.plans.before_kills.path }}", known: true }
         - choice: another backup
           means: shows the list; no later changes
           when: { text: "{{ outputs.newest.usable }}", is: ["yes"] }
         - choice: do not restore
           shown: stop here
           means: changes nothing
-          advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }] }
+          advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }, { not: most_were_killed }] }
         - choice: simulate
           shown: simulate a lost log
           means: an exercise; changes nothing
@@ -240,6 +245,9 @@
       value: path
       show: [age, host, fit, impact, name]
       only_fit: true
+      agreed:
+        answer: "{{ outputs.plans.before_kills.path }}"
+        unattended: { text: "{{ inputs.course }}", is: [before the kills] }
   timeout: 30min
   do:
     - { chosen_plan: { backup: "{{ inputs.other_backup.sha256 }}" }, register: plan }
@@ -266,8 +274,8 @@
       from: plans
       list: moments
       value: position
-      show: [time, change]
-      agreed: { answer: "{{ outputs.plans.suspect.position }}" }
+      show: [time, change, series]
+      agreed: { answer: "{{ outputs.plans.mistake.position }}" }
   timeout: 30min
   do:
     - { chosen_plan: { moment: "{{ inputs.moment }}" }, register: plan }
@@ -423,6 +431,9 @@
     headline: "{{ cluster.name }} is still up"
     means: >-
       A scheduler is registered with the Mesos master. The next steps stop it for everybody.
+    costs: |-
+      {{ outputs.plan.also_lost }}
+      {{ outputs.plan.stays_dead }}
     evidence: [{ step: running-tasks, as: tasks }, { step: plan, as: plan }, { step: other-backup, as: plan }, { step: choose-moment, as: plan }]
   danger: reads
   checklist:

@@ -20,7 +20,10 @@
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
     means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again. {{ outputs.management.hint }}"
-    costs: "{{ outputs.unlisted.warning }}"
+    costs: |-
+      {{ outputs.unlisted.warning }}
+      {{ outputs.plan.also_lost }}
+      {{ outputs.plan.stays_dead }}
     evidence:
       - { step: plan, as: plan }
       - { step: other-backup, as: plan }

@@ -641,7 +641,7 @@
     deleted ended tasks, or replaced partitioned ones.
   by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
   on: { host: "{{ outputs.committed.name }}" }
-  outcome: "{{ outputs.restored.jobs }} jobs are back"
+  outcome: "{{ outputs.restored.living_jobs }} jobs are back"
   unless: writes_whole_log
   danger: reads
   gates:

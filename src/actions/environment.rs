@@ -27,6 +27,8 @@ pub struct Environment {
     pub journal: Option<Arc<engine::journal::JournalFile>>,
     pub http: Result<reqwest::Client, String>,
     pub caches: Caches,
+    /// When recent sessions on this cluster were stopping services: from and to, in milliseconds since the epoch.
+    pub earlier_stops: Vec<(i64, i64)>,
 }
 
 impl Environment {
@@ -51,6 +53,7 @@ impl Environment {
             journal: None,
             http: http_client::plain_client(),
             caches: Caches::default(),
+            earlier_stops: Vec::new(),
         }
     }
 

@@ -301,6 +301,24 @@ pub fn load(root: &Path, id: &str) -> Result<(Vec<JournalRecord>, State), Sessio
     Ok((records, state))
 }
 
+/// When the last other sessions on this cluster were stopping services.
+pub(crate) fn earlier_stops(
+    sessions: &SessionStore,
+    own: &str,
+    inventory: &runbook::inventory::Inventory,
+) -> Vec<(i64, i64)> {
+    /// A diagnosis reads only the last hour of the logs.
+    const SESSIONS_MAX: usize = 10;
+    let others = sessions
+        .newest_on(&inventory.cluster, SESSIONS_MAX)
+        .into_iter()
+        .filter(|id| id != own);
+    others
+        .filter_map(|id| load(sessions.root(), &id).ok())
+        .flat_map(|(_, state)| state.stop_times())
+        .collect()
+}
+
 /// Returns the status of a session in one line.
 pub fn status_line(sessions: &SessionStore, id: &str) -> String {
     match load(sessions.root(), id) {

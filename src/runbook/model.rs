@@ -424,6 +424,8 @@ pub enum ConfirmedWith {
 pub struct DecisionScreen {
     /// The situation in one line.
     pub headline: Text,
+    /// Bad news that takes the place of the headline, if all its values are known.
+    pub alert: Option<Text>,
     /// True if the headline is bad news, although the step itself changes nothing.
     #[serde(default)]
     pub warns: bool,

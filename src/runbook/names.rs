@@ -264,6 +264,7 @@ impl<'a> NameChecker<'a, '_> {
         if let Some(decision) = &step.decision {
             let path = path.key("decision");
             self.check_texts([&decision.headline], &path.key("headline"), &scope);
+            self.check_texts(&decision.alert, &path.key("alert"), &scope);
             self.check_texts(&decision.means, &path.key("means"), &scope);
             self.check_texts(&decision.costs, &path.key("costs"), &scope);
             if let Some(table) = &decision.table {

@@ -15,3 +15,10 @@ pub fn file(name: &str) -> Vec<u8> {
         .unwrap();
     bytes
 }
+
+/// The log of a busy cluster with the same release, after a script has killed its six jobs. `busy/backup` is older.
+pub fn busy_log() -> std::collections::BTreeMap<String, Vec<u8>> {
+    ["000033.log", "000035.ldb", "CURRENT", "MANIFEST-000030"]
+        .map(|name| (name.to_owned(), file(&format!("busy/{name}"))))
+        .into()
+}

@@ -4,6 +4,7 @@
 
 pub mod admin;
 pub mod api;
+pub mod author;
 pub mod backups;
 pub mod brief;
 pub mod changes;

@@ -104,7 +104,7 @@ fields! {
             digest: Option<Text> = default,
         },
         /// Check: the storage answers, because the log has been replayed. Outputs `tasks`, `active`, `by_job`, `roles`,
-        /// `jobs`.
+        /// `jobs`. `living_jobs` counts those with a schedule, or with an active task that nobody has killed.
         Ready {
             /// Base URL.
             url: Text,
@@ -163,6 +163,7 @@ outputs! {
     struct StoredTasks {
         counts: TaskCounts as Flat,
         roles: usize,
+        living_jobs: usize,
     }
 }
 
@@ -856,7 +857,13 @@ async fn check_ready(
             }
         }
     }
+    let known = client
+        .get_jobs(None)
+        .await
+        .map(|jobs| jobs.value)
+        .unwrap_or_default();
     let outputs = StoredTasks {
+        living_jobs: tasks.value.living_jobs(&known),
         counts: count_tasks(&tasks.value),
         roles: roles.value.len(),
     };

@@ -122,10 +122,11 @@ pub(super) fn log_summaries(context: &Context<'_>, register: &str) -> Vec<HostLo
         .collect()
 }
 
-/// Returns the leaderships in a log. If this session stopped the leader, that is no sign of trouble.
+/// Returns the leaderships in a log. If this session or a recent one stopped the leader, that is no sign of trouble.
 pub(super) fn elections_in(context: &Context<'_>, outputs: &LogLinesOutputs) -> Vec<LeaderTerm> {
     let mut elections = outputs.elections.clone();
-    logs::logscan::mark_stopped_leaders(&own_stops(context), &mut elections);
+    let stops = [own_stops(context), context.env.earlier_stops.clone()].concat();
+    logs::logscan::mark_stopped_leaders(&stops, &mut elections);
     elections
 }
 

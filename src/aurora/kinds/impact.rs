@@ -222,13 +222,13 @@ impl Probe for Impact {
             .into_iter()
             .find(|entry| entry.sha256.as_deref() == self.sha256.as_ref().map(Text::as_str));
         let amended = made.and_then(|entry| entry.amended).unwrap_or_default();
+        let mut gone = lost_jobs(&impact);
+        gone.retain(|job| !amended.undone.contains(job));
+        outputs.gone_text = describe_lost_jobs(&gone);
+        outputs.gone = gone.into_iter().take(GROUPS_MAX).collect();
         outputs.setbacks_text = describe_setbacks(&setbacks, amended.log_has_gap);
-        let messages = OwnerMessages::new(
-            &context.env.inventory.cluster,
-            &impact,
-            &amended.deploy_again,
-            &setbacks,
-        );
+        let messages =
+            OwnerMessages::new(&context.env.inventory.cluster, &impact, &amended, &setbacks);
         (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
         // A staged backup no longer needs the host that it came from.
         outputs.file_on = self.staged.as_ref().map(|_| Vec::new());
@@ -397,7 +397,6 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
                 jobs: jobs.into_iter().take(GROUPS_MAX).collect(),
             });
     let (later, going_on) = impact.describe_other_kills();
-    let gone = lost_jobs(impact);
     let roles = roles.iter().take(GROUPS_MAX).map(|role| AffectedRole {
         name: clean::line(&role.name),
         kills: role.counts.kills(),
@@ -412,8 +411,7 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
     let paused = |which| describe_paused(impact.words(), &impact.reverted.updates, which);
     ImpactOutputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
-        gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
-        gone_text: describe_lost_jobs(&gone),
+
         killed: predicted_kills(impact),
         verdict: Some(impact.verdict),
         headline: clean::line(impact.headline()),

@@ -9,7 +9,7 @@ use aurora::{
     release_words::ReleaseWords,
     replay::Setback,
 };
-use session::shared_outputs::Message;
+use session::shared_outputs::{Amendment, Message};
 use text::words::count;
 
 /// The journal keeps this many messages, and lines of each. The saved file has all.
@@ -25,6 +25,7 @@ enum Duty {
     Deploy,
     RepeatChange,
     SetQuota,
+    Undone,
 }
 
 impl Duty {
@@ -37,6 +38,7 @@ impl Duty {
             Self::CheckUpdate => format!("its update may go on, and kill more tasks. Check it with `{} {cluster}/{job}`", words.show_update()),
             Self::RepeatChange => "its latest changes are lost. Make them again, unless they were a mistake".to_owned(),
             Self::SetQuota => "the latest change of this role's quota is lost. Have it set again".to_owned(),
+            Self::Undone => "its latest change was undone on purpose".to_owned(),
             Self::Deploy => "its running tasks are adopted, perhaps with an older configuration. A drain can still restart them. Deploy it again".to_owned(),
         }
     }
@@ -44,7 +46,7 @@ impl Duty {
     /// `None` if Aurora needs no help.
     fn verb(self) -> Option<&'static str> {
         Some(match self {
-            Self::Check { .. } => return None,
+            Self::Check { .. } | Self::Undone => return None,
             Self::CheckRevived { .. } => "check the revived tasks of",
             Self::Create { .. } => "create",
             Self::ResumeUpdate => "resume the update of",
@@ -66,7 +68,7 @@ impl<'a> OwnerMessages<'a> {
     pub fn new(
         cluster: &'a str,
         impact: &RestoreImpact,
-        adopted: &[String],
+        amended: &Amendment,
         setbacks: &[Setback],
     ) -> Self {
         let mut gone = BTreeSet::from_iter(lost_jobs(impact));
@@ -74,7 +76,12 @@ impl<'a> OwnerMessages<'a> {
             Setback::Job(job) => Some(job.clone()),
             _ => None,
         }));
-        let mut duties: Vec<(&str, Duty)> = Vec::new();
+        let undone: BTreeSet<_> = amended.undone.iter().collect();
+        gone.retain(|job| !undone.contains(job));
+        let mut duties: Vec<_> = undone
+            .iter()
+            .map(|job| (job.as_str(), Duty::Undone))
+            .collect();
         for (job, kills) in jobs_with_kills(impact) {
             duties.push((
                 &job.job,
@@ -95,7 +102,8 @@ impl<'a> OwnerMessages<'a> {
                 .counts
                 .get(TaskFate::Restarted)
                 .saturating_sub(job.counts.get(TaskFate::Killed));
-            (tasks > 0).then_some((job.job.as_str(), Duty::CheckRevived { tasks }))
+            (tasks > 0 && !undone.contains(&job.job))
+                .then_some((job.job.as_str(), Duty::CheckRevived { tasks }))
         }));
         duties.extend(impact.reverted.updates.items.iter().filter_map(|update| {
             let duty = match update.change {
@@ -112,7 +120,12 @@ impl<'a> OwnerMessages<'a> {
             Setback::Quota(role) => Some((role.as_str(), Duty::SetQuota)),
             Setback::Job(_) | Setback::RevivedJob(_) => None,
         }));
-        duties.extend(adopted.iter().map(|job| (job.as_str(), Duty::Deploy)));
+        duties.extend(
+            amended
+                .deploy_again
+                .iter()
+                .map(|job| (job.as_str(), Duty::Deploy)),
+        );
 
         let owners: BTreeMap<_, _> = impact
             .by_job
@@ -213,7 +226,7 @@ impl<'a> OwnerMessages<'a> {
 mod tests {
     use aurora::impact::{BackupSide, JobGroup, LiveSide, assess};
 
-    use super::{OwnerMessages, Setback};
+    use super::{Amendment, OwnerMessages, Setback};
 
     #[test]
     fn the_owner_of_revived_tasks_is_told() {
@@ -227,11 +240,19 @@ mod tests {
         };
         job.counts = serde_json::from_str(r#"{"restarted": 3, "killed": 1}"#).unwrap();
         impact.by_job.push(job);
-        let messages = OwnerMessages::new("west", &impact, &[], &[]);
+        let messages = OwnerMessages::new("west", &impact, &Amendment::default(), &[]);
         assert!(
             messages.to_act().contains(
                 &"the role media: check the revived tasks of media/test/thumbs".to_owned()
             )
+        );
+        let undone = Amendment {
+            undone: vec!["media/test/thumbs".to_owned()],
+            ..Amendment::default()
+        };
+        assert_eq!(
+            OwnerMessages::new("west", &impact, &undone, &[]).to_act(),
+            [""; 0]
         );
         let text = messages.file();
         assert!(
@@ -250,7 +271,7 @@ mod tests {
             .map(|number| Setback::Quota(format!("team{number}")))
             .collect();
         setbacks.push(Setback::Job("www/prod/shop".to_owned()));
-        let messages = OwnerMessages::new("west", &impact, &[], &setbacks);
+        let messages = OwnerMessages::new("west", &impact, &Amendment::default(), &setbacks);
         assert_eq!(messages.file().matches("To the role ").count(), 61);
         assert_eq!(messages.listed().last().unwrap().to, "11 more owners");
         let to_act = messages.to_act();

@@ -3,7 +3,10 @@
 use crate::outputs::PlansOutputs;
 use crate::plans::{best_listed_backup, read_backup};
 use actions::prelude::*;
-use aurora::{impact::LiveSide, replay::Wanted};
+use aurora::{
+    impact::LiveSide,
+    replay::{Differences, Wanted},
+};
 use text::words::count;
 
 /// The sentence names this many differences; the details have all.
@@ -11,7 +14,7 @@ const NAMED_MAX: usize = 3;
 
 fields! {
     /// Compares the jobs, tasks, quotas and cron jobs of the newest backup with those at the stop. It always passes,
-    /// because users may have changed them since.
+    /// because users may have changed them since. What Aurora or a person has since done to tasks is no difference.
     ///
     /// Outputs `same`: `yes`, `no` or `unknown`, and the result in words as `text`.
     pub struct SameState {
@@ -51,21 +54,27 @@ impl Probe for SameState {
                 format!("the state was NOT COMPARED with that before: {why}."),
                 Vec::new(),
             ),
-            Ok((before, after)) => {
-                let gone = before.tasks_missing_in(&after);
+            Ok((after, found)) => {
+                let gone = found.lost_tasks;
+                let ended = found
+                    .ended
+                    .iter()
+                    .map(|(author, tasks)| format!("{tasks} by {}", author.name()))
+                    .joined(", ");
+                let ended = text_if(!ended.is_empty(), format!(" (tasks ended since: {ended})"));
                 let tasks = (gone > 0).then(|| format!("{} no longer active", count(gone, "task")));
                 let all: Vec<_> = tasks
                     .into_iter()
                     .chain(
-                        after
-                            .setbacks(&before)
+                        found
+                            .setbacks
                             .iter()
                             .map(|one| clean::line(one.to_string())),
                     )
                     .collect();
                 let more = all.len().saturating_sub(NAMED_MAX);
                 let text = if all.is_empty() {
-                    format!("as before the training: {}.", after.describe())
+                    format!("as before the training: {}{ended}.", after.describe())
                 } else {
                     format!(
                         "NOT as before the training: {}{}.",
@@ -83,12 +92,12 @@ impl Probe for SameState {
 }
 
 impl SameState {
-    async fn read(&self, context: &Context<'_>) -> Result<(Wanted, Wanted), String> {
+    async fn read(&self, context: &Context<'_>) -> Result<(Wanted, Differences), String> {
         let saved = context
             .first_result(&self.before)
             .and_then(|plans: PlansOutputs| plans.state)
             .ok_or("the old log was not replayed")?;
-        let before = serde_json::from_slice(
+        let before: Wanted = serde_json::from_slice(
             &context
                 .read_evidence(Some(&saved))
                 .await
@@ -102,9 +111,9 @@ impl SameState {
         )
         .ok_or("no backup is usable")?;
         let bytes = read_backup(context, &newest).await?;
-        let after = tokio::task::spawn_blocking(move || Wanted::read(&bytes))
+        let after = tokio::task::spawn_blocking(move || before.differences(&bytes))
             .await
             .map_err(error_text)?;
-        Ok((before, after.map_err(error_text)?))
+        after.map_err(error_text)
     }
 }

@@ -1,7 +1,7 @@
 //! What a session keeps of a scheduler's list of tasks.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
 };
 
@@ -10,7 +10,12 @@ use crate::{
     staged_table,
 };
 use actions::prelude::*;
-use aurora::{api::ApiMethod, brief::TaskBrief, impact::BackupSide, types::ScheduledTask};
+use aurora::{
+    api::ApiMethod,
+    brief::TaskBrief,
+    impact::BackupSide,
+    types::{JobConfiguration, ScheduleStatus, ScheduledTask},
+};
 use hosts::lock;
 use text::digest::Sha256;
 
@@ -48,6 +53,28 @@ impl TaskList {
 
     pub fn has(&self, id: &str) -> bool {
         self.side.tasks.position(id).is_some()
+    }
+
+    /// Counts the jobs with a wanted task, and those among `jobs` with a schedule.
+    pub fn living_jobs(&self, jobs: &[JobConfiguration]) -> usize {
+        let cron = jobs.iter().filter(|job| {
+            job.cron_schedule
+                .as_ref()
+                .is_some_and(|schedule| !schedule.is_empty())
+        });
+        let cron: Vec<_> = cron
+            .filter_map(|job| Some(job.job_key()?.to_string()))
+            .collect();
+        let wanted = self
+            .side
+            .tasks
+            .iter()
+            .filter(|task| task.state.is_active() && task.state != ScheduleStatus::Killing);
+        wanted
+            .map(|task| task.name)
+            .chain(cron.iter().map(String::as_str))
+            .collect::<BTreeSet<_>>()
+            .len()
     }
 
     pub fn sorted_ids(&self) -> Vec<&str> {

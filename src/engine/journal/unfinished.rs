@@ -34,6 +34,17 @@ impl SessionStore {
     }
 
     /// True if a session has not ended and did not continue elsewhere.
+    /// Those among the newest `limit` sessions that ran on this cluster, and wrote to their journals within a day.
+    pub fn newest_on(&self, cluster: &str, limit: usize) -> Vec<String> {
+        let newest = self.ids().unwrap_or_default().into_iter().rev().take(limit);
+        newest.filter(|id| {
+            let journal = self.unchecked_dir(id).journal();
+            let age = journal.metadata().ok().and_then(|file| file.modified().ok()?.elapsed().ok());
+            age < Some(std::time::Duration::from_hours(24))
+                && first_record(&journal).is_some_and(|first| matches!(first.event, Event::Opened(opened) if opened.inventory.cluster == cluster))
+        }).collect()
+    }
+
     fn is_unfinished(&self, id: &str) -> bool {
         self.dir(id).is_ok_and(|dir| {
             read_session_end(&dir.journal()).is_none() && dir.continued_elsewhere().is_none()

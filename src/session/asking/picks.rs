@@ -66,7 +66,9 @@ pub(crate) fn choose(
                 }
                 _ => format!("there is no entry {text} in the list"),
             };
-            let names = with_values().map(|(name, _)| name);
+            let names = with_values()
+                .filter(|(_, entry)| !EntryLimits::read(entry).unlisted)
+                .map(|(name, _)| name);
             return Err(why + &list_names(names.collect()));
         }
     };

@@ -232,6 +232,17 @@ impl State {
             .collect()
     }
 
+    /// The same for all hosts together.
+    pub fn stop_times(&self) -> Vec<(i64, i64)> {
+        let stops = self
+            .service_changes
+            .iter()
+            .filter(|change| !change.is_start);
+        stops
+            .map(|stop| (stop.started_at.utc_ms, stop.finished_at.utc_ms))
+            .collect()
+    }
+
     /// Marks that a step has to start or stop its services again.
     pub(crate) fn mark_service_changes_for_repeat(&mut self, step: &StepId, hosts: &[HostName]) {
         for change in Arc::make_mut(&mut self.service_changes) {

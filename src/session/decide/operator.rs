@@ -185,7 +185,7 @@ impl DecisionDraft<'_> {
                 return Err(format!("there is no host {text} in group {group}"));
             }
             InputKind::Pick { .. } => {
-                let entries = RenderContext::local(&self.state).pick_entries(input);
+                let entries = RenderContext::local(&self.state).nameable_entries(input);
                 return picks::choose(input, &entries, &text).map(Some);
             }
             InputKind::Choice(choices) => {

@@ -86,6 +86,12 @@ impl<'a> RenderContext<'a> {
         text.and_then(|text| self.render(text).ok())
     }
 
+    /// The first line of a decision.
+    pub fn headline(&self, decision: &runbook::model::DecisionScreen) -> String {
+        self.render_if_known(decision.alert.as_ref())
+            .unwrap_or_else(|| self.display(&decision.headline))
+    }
+
     /// Leaves out each line with an unknown value; `None` if no line is left.
     pub fn render_known_lines(&self, text: Option<&Text>) -> Option<String> {
         let lines: Vec<_> = text?
@@ -392,6 +398,13 @@ impl<'a> RenderContext<'a> {
     /// Returns the entries that a pick offers: the lists of all hosts, one after another, sorted by the member `rank`
     /// if the list has it.
     pub fn pick_entries(&self, input: &Input) -> Vec<Value> {
+        let mut entries = self.nameable_entries(input);
+        entries.retain(|entry| !EntryLimits::read(entry).unlisted);
+        entries
+    }
+
+    /// Also returns the unlisted ones.
+    pub(crate) fn nameable_entries(&self, input: &Input) -> Vec<Value> {
         let InputKind::Pick {
             from, also_from, ..
         } = &input.kind

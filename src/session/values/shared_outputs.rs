@@ -41,6 +41,8 @@ outputs! {
         /// It counts only when someone names it.
         never_first: bool as Flag,
         never_recommended: bool as Flag,
+        /// It is not shown, but an answer can name it.
+        unlisted: bool as Flag,
         /// It is never selected for a person, but an answers file takes it as `first`, because there is nothing else.
         last_resort: bool as Flag,
         /// The cluster already has its data.
@@ -67,6 +69,21 @@ outputs! {
         deploy_again: Vec<String>,
         #[serde(skip)]
         log_has_gap: bool as Flag,
+        /// What was set back on purpose.
+        #[serde(skip)]
+        undone: Vec<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        correction: Option<Correction>,
+    }
+
+    /// How to go back further than this session did.
+    #[derive(serde::Serialize)]
+    pub struct Correction {
+        how: String,
+        /// Commands of Firstlight, without `--cluster`.
+        commands: Vec<String>,
+        /// The changes to choose from.
+        earlier: Vec<String>,
     }
 
     /// An entry for the table of hosts.

@@ -173,6 +173,7 @@ pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<Pe
 /// A step that is usually confirmed with an earlier one gets a decision of its own, for the time after a resume.
 pub fn decision_of<'a>(state: &State, model: &'a Step) -> Option<&'a DecisionScreen> {
     static CONTINUE: DecisionScreen = DecisionScreen {
+        alert: None,
         headline: runbook::text::Text(String::new()),
         warns: false,
         means: None,

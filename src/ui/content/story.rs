@@ -107,7 +107,7 @@ fn decision_text(state: &State, model: &Step, typed: Option<&str>) -> Option<Str
     }
     let context = RenderContext::local(state);
     let headline = match &model.decision {
-        Some(decision) => context.display(&decision.headline),
+        Some(decision) => context.headline(decision),
         None => model.title.clone(),
     };
     let question = Doc::render_text(WIDTH, |doc| doc.fact("   ?  ", headline.trim_end()));

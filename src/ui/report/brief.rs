@@ -499,7 +499,7 @@ fn describe_next_decision(state: &State, model: &Step) -> String {
             offers.join(", or ")
         );
     };
-    let mut headline = context.display(&decision.headline);
+    let mut headline = context.headline(decision);
     // A headline that begins with the same verb says what the title says.
     if headline.split(' ').next() != title.split(' ').next() {
         headline = format!("{title}: {headline}");

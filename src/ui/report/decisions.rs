@@ -424,8 +424,7 @@ fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFac
     if let Some(decision) = &model.decision {
         let texts = [
             // Some headlines only repeat the step's title.
-            Some(context.display(&decision.headline))
-                .filter(|text| !text.starts_with(&model.title)),
+            Some(context.headline(decision)).filter(|text| !text.starts_with(&model.title)),
             decision.means.as_ref().map(|means| context.display(means)),
             context.render_known_lines(decision.costs.as_ref()),
         ];

@@ -70,6 +70,21 @@ pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
             );
         }
         page.list(amended.changes.iter().map(plain).collect());
+        if let Some(correction) = &amended.correction {
+            page.heading("If the mistake began earlier");
+            page.notice(
+                Tone::Warn,
+                strong("All later changes are then lost,").plain(" also those since this restore."),
+            );
+            page.text(plain(&correction.how));
+            let cluster = super::recommendation::shell_quote(&report.inventory);
+            let commands = correction
+                .commands
+                .iter()
+                .map(|command| format!("{command} --cluster {cluster}"));
+            page.push(ReportBlock::Lines(commands.collect()));
+            page.list(correction.earlier.iter().map(plain).collect());
+        }
     }
     page.heading("Still changed");
     write_remaining_changes(report, &mut page);

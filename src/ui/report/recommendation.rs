@@ -149,6 +149,6 @@ fn practice_place(state: &State) -> String {
 }
 
 /// Quotes a word for a shell.
-fn shell_quote(word: &str) -> String {
+pub(super) fn shell_quote(word: &str) -> String {
     quote(word).unwrap_or_else(|| word.to_owned())
 }

@@ -202,7 +202,7 @@ impl SessionSummary {
             uncounted: why_uncounted(state),
             cause: diagnoses(state)
                 .next()
-                .map(|(_, decision)| RenderContext::local(state).display(&decision.headline)),
+                .map(|(_, decision)| RenderContext::local(state).headline(decision)),
             outage: state
                 .outage()
                 .map(|(name, from, to)| (name.to_owned(), from.into(), to.map(Moment::from))),
@@ -296,7 +296,7 @@ fn why_uncounted(state: &State) -> Option<String> {
 fn diagnosis_text(state: &State) -> Option<String> {
     let context = RenderContext::local(state);
     let (step, decision) = diagnosis(state)?;
-    let headline = context.display(&decision.headline);
+    let headline = context.headline(decision);
     // The explanation was true only until the decision.
     Some(match &decision.means {
         Some(means) if !step.is_closed() => format!("{headline}. {}", context.display(means)),

@@ -235,13 +235,16 @@ fn write_situation(state: &State, pending: PendingDecision<'_>, doc: &mut Doc, e
         decision,
     } = pending;
     let context = RenderContext::local(state);
-    let role = if decision.warns || model.danger >= Danger::Destroys {
+    let role = if decision.warns
+        || context.render_if_known(decision.alert.as_ref()).is_some()
+        || model.danger >= Danger::Destroys
+    {
         TextRole::Bad
     } else {
         TextRole::Strong
     };
     if model.decision.is_some() {
-        doc.text(role, context.display(&decision.headline).trim_end());
+        doc.text(role, context.headline(decision).trim_end());
     } else {
         write_continuation(state, pending, doc);
     }

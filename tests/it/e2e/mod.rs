@@ -2,6 +2,7 @@
 //! cluster's state afterwards, not just the program's output.
 
 mod bad_input;
+mod busy;
 mod by_hand;
 pub mod cluster_checks;
 pub mod dead_host;

@@ -190,9 +190,37 @@ impl Rig {
         Self::create(scenario, schedulers, false)
     }
 
+    /// With a busy cluster that runs.
+    pub fn busy(scenario: Scenario) -> Self {
+        Self::create_from(
+            Options {
+                busy: true,
+                ..Options::new(crate::binary())
+            },
+            scenario,
+            3,
+            false,
+        )
+        .started()
+    }
+
     fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Self {
+        Self::create_from(
+            Options::new(crate::binary()),
+            scenario,
+            schedulers,
+            zookeeper,
+        )
+    }
+
+    fn create_from(
+        mut options: Options,
+        scenario: Scenario,
+        schedulers: usize,
+        zookeeper: bool,
+    ) -> Self {
         let mut rig = Self::bare();
-        let mut options = Options::new(crate::binary());
+
         options.dir = Some(rig.path("cluster"));
         options.scenario = scenario;
         options.schedulers = schedulers;

@@ -81,9 +81,9 @@ fn answered(rig: &Rig, answers: &str) {
 
 /// The outputs that the session stored in a register, from any host.
 pub fn outputs(rig: &Rig, register: &str) -> Value {
-    let dir = rig.session();
+    let dir = rig.sessions().pop().unwrap();
     let (records, _) = SessionStore::new(dir.parent().unwrap())
-        .open_read_only(&rig.id())
+        .open_read_only(dir.file_name().unwrap().to_str().unwrap())
         .unwrap();
     let state =
         State::from_events(records.into_iter().map(|record| (record.at, record.event))).unwrap();

@@ -16,7 +16,7 @@ use super::{
 use crate::aurora_commands::log_directories::LogDirectories;
 use aurora::{
     impact::{BackupSide, LiveSide, MasterAnswer, assess},
-    replay::{LogPayloads, ReplayOptions, Until, amend},
+    replay::{LogPayloads, ReplayOptions, Until, amend, rewind},
 };
 use aurora_kinds::client::mesos::fetch_first_state;
 use driver::{
@@ -24,13 +24,14 @@ use driver::{
     output::{print, print_json},
     page::TextPage,
 };
-use logs::replog::{ReadError, Reading};
+use logs::replog::{MemoryDir, ReadError, Reading, ReplicaSource, files_with_wal};
 
 #[derive(clap::Args)]
 pub struct ReplayArgs {
     /// The backup.
     file: String,
-    /// A copy of a replica's log directory. Repeat it for each replica. Without it, tasks can only be adopted.
+    /// A copy of a replica's log directory. Repeat it for each replica. Without it, tasks can only be adopted. The
+    /// copy in a session's evidence works, too.
     #[arg(long, value_name = "DIR", required_unless_present = "adopt")]
     log: Vec<String>,
     /// The quorum (`-native_log_quorum_size`). Without it, the majority of the directories, and at least 2.
@@ -42,6 +43,9 @@ pub struct ReplayArgs {
     /// Apply nothing after this position of the log, or after this time, such as 2026-03-01T04:05:00Z.
     #[arg(long, value_name = "POSITION|TIME", value_parser = parse_until)]
     until: Option<Until>,
+    /// Write the state just before this position. It comes from the log alone, so the backup may be newer.
+    #[arg(long, value_name = "POSITION", conflicts_with_all = ["until", "adopt"])]
+    before: Option<u64>,
     /// Ask this cluster's Mesos master which tasks run: its name, or the path of its inventory.
     #[arg(long, group = "live")]
     cluster: Option<String>,
@@ -97,15 +101,24 @@ pub(super) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
         }) => Some(state),
         _ => None,
     };
-    let (amended, report) = amend(
-        &backup,
-        &log,
-        &ReplayOptions {
-            until: args.until,
-            master,
-            adopt: &args.adopt,
-        },
-    )
+    let (amended, report) = match args.before.zip(log.first()) {
+        Some((position, log)) if position > log.end => {
+            return Err(bad_input(format!(
+                "the log ends at position {}: correct --before. Nothing was written",
+                log.end
+            )));
+        }
+        Some((position, log)) => rewind(&backup, log, position, master),
+        None => amend(
+            &backup,
+            &log,
+            &ReplayOptions {
+                until: args.until,
+                master,
+                adopt: &args.adopt,
+            },
+        ),
+    }
     .map_err(|error| {
         Exit::UnusableBackup.error(format!(
             "{error}. Nothing was written; you can still restore a backup as it is"
@@ -149,26 +162,48 @@ fn read_logs(dirs: &[String], quorum: Option<u16>) -> anyhow::Result<Vec<LogPayl
     if dirs.is_empty() {
         return Ok(Vec::new());
     }
+    let (saved, dirs): (Vec<_>, Vec<_>) = dirs
+        .iter()
+        .cloned()
+        .partition(|name| is_saved_log(Path::new(name)));
+    let mut copies = Vec::new();
+    for name in &saved {
+        let wal = fs::read(name).with_context(|| format!("reading {name}"))?;
+        let files = files_with_wal(wal)
+            .into_iter()
+            .map(|(file, bytes)| (file.to_owned(), bytes));
+        copies.push(MemoryDir::new(name, files.collect()));
+    }
     if let Some(dir) = dirs.iter().find(|dir| Path::new(dir).is_file()) {
         return Err(bad_input(format!(
             "{dir} is no directory. Correct the name, or leave it out. Nothing was written"
         )));
     }
-    let replicas = LogDirectories::open(dirs)?;
-    let read =
-        Reading::read(&replicas.inputs(), quorum.map(usize::from)).and_then(|mut reading| {
-            let histories = reading.payloads()?;
-            if histories.is_empty() {
-                Err(ReadError::NoEntries)
-            } else {
-                Ok(histories)
-            }
-        });
+    let replicas = LogDirectories::open(&dirs)?;
+    let mut inputs = replicas.inputs();
+    inputs.extend(
+        saved
+            .iter()
+            .zip(&copies)
+            .map(|(name, copy)| ReplicaSource::new(name, copy)),
+    );
+    let read = Reading::read(&inputs, quorum.map(usize::from)).and_then(|mut reading| {
+        let histories = reading.payloads()?;
+        if histories.is_empty() {
+            Err(ReadError::NoEntries)
+        } else {
+            Ok(histories)
+        }
+    });
     read.map_err(|error| {
         Exit::Unreadable.error(format!(
             "{error}. --log needs the directory with the file CURRENT. Nothing was written"
         ))
     })
+}
+
+fn is_saved_log(path: &Path) -> bool {
+    path.is_file() && path.extension().is_some_and(|end| end == "bin")
 }
 
 fn ask_master(args: &ReplayArgs) -> anyhow::Result<Option<LiveSide>> {

@@ -13,9 +13,9 @@ use super::{
     prediction::ImpactPrediction,
     sides::{LiveSide, MasterAnswer},
 };
+use crate::author::Author;
 use crate::mesos::state::{FrameworkStatus, MasterState, MesosFramework, TaskState};
 use crate::task_table::MasterTasks;
-use crate::types::ScheduleStatus;
 
 /// Maximum number of listed ids per list; the counts are always complete.
 pub const IDS_MAX: usize = 1000;
@@ -84,7 +84,7 @@ pub struct RestoreOutcome {
     /// Predicted to be kept, but on an unreachable agent: it is unknown whether they run.
     #[serde(default)]
     pub unreachable: TaskSample,
-    /// Tasks that should have been kept, but ended without a kill, according to a scheduler.
+    /// Tasks that Aurora's ordinary work or a person has ended, according to a scheduler.
     pub ended: u64,
     /// Predicted to be kept, but gone.
     pub gone_unpredicted: TaskSample,
@@ -114,6 +114,43 @@ impl RestoreOutcome {
 
 /// Compares the prediction with the running tasks.
 pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome {
+    compare_with_authors(prediction, live, &BTreeMap::new())
+}
+
+/// Returns the tasks that no longer run, and that something other than the restore may have ended.
+pub fn ends_to_explain(prediction: &ImpactPrediction, live: &LiveSide) -> Vec<String> {
+    let mut ids = Vec::new();
+    let own = prediction
+        .framework_id
+        .as_deref()
+        .and_then(|id| live.master.state()?.framework(id));
+    if let Some(framework) = own {
+        prediction.for_each_task(|_, id, fate| {
+            if may_end_otherwise(fate)
+                && !framework
+                    .tasks
+                    .find(id)
+                    .is_some_and(|task| task.state.is_alive())
+            {
+                ids.push(id.to_owned());
+            }
+        });
+    }
+    ids
+}
+
+fn may_end_otherwise(fate: TaskFate) -> bool {
+    fate.is_kept()
+        || fate.is_killed_early()
+        || matches!(fate, TaskFate::Assigned | TaskFate::Restarted)
+}
+
+/// As [`compare`]. `authors` says who has ended tasks, by their ids.
+pub fn compare_with_authors(
+    prediction: &ImpactPrediction,
+    live: &LiveSide,
+    authors: &BTreeMap<String, Author>,
+) -> RestoreOutcome {
     let mut outcome = RestoreOutcome {
         format: FORMAT,
         at_ms: live.at_ms,
@@ -153,6 +190,13 @@ pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome
             (_, true) if fate.is_kept() => outcome.kept += 1,
             (TaskFate::PendingRuns, true) => outcome.killed_later.add(id),
             (_, true) => outcome.unpredicted_alive += 1,
+            (_, false)
+                if may_end_otherwise(fate) && authors.get(id).is_some_and(Author::explains_end) =>
+            {
+                outcome.ended += 1;
+                remove_successor(&mut new, job, id);
+                return;
+            }
             (_, false) if fate.is_killed() => {
                 gone.add(job, id);
                 outcome.killed.add(id);
@@ -166,9 +210,6 @@ pub fn compare(prediction: &ImpactPrediction, live: &LiveSide) -> RestoreOutcome
                     outcome.restarted.add(id);
                 }
             }
-            // A waiting task that was running disappears after its new launch was rejected: first LOST, then
-            // killed.
-            (_, false) if fate.is_kept() && has_ended_by_itself(live, id) => outcome.ended += 1,
             (_, false) if fate.is_kept() => {
                 gone.add(job, id);
                 outcome.gone_unpredicted.add(id);
@@ -234,16 +275,6 @@ fn new_tasks(prediction: &ImpactPrediction, tasks: &MasterTasks) -> NewTasks {
         }
     }
     new
-}
-
-fn has_ended_by_itself(live: &LiveSide, id: &str) -> bool {
-    let task = live.scheduler_tasks().and_then(|tasks| tasks.find(id));
-    task.is_some_and(|task| {
-        matches!(
-            task.state,
-            ScheduleStatus::Finished | ScheduleStatus::Failed
-        )
-    })
 }
 
 impl RestoreOutcome {
@@ -333,8 +364,8 @@ impl RestoreOutcome {
             (self.kept, "was kept as predicted", "were kept as predicted"),
             (
                 self.ended,
-                "should have been kept, but ended by itself",
-                "should have been kept, but ended by themselves",
+                "was ended by Aurora's ordinary work or by a person",
+                "were ended by Aurora's ordinary work or by people",
             ),
         ];
         let mut sentences: Vec<String> = counts

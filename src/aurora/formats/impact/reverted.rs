@@ -161,6 +161,12 @@ fn by_job(tasks: &TaskTable) -> BTreeMap<&str, JobTasks<'_>> {
 
 fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: LiveSource<'_>) -> RevertedSection {
     let old = by_job(&backup.tasks);
+    // A cron job also exists between its runs.
+    let scheduled: BTreeSet<_> = backup
+        .cron_jobs
+        .iter()
+        .map(JobConfiguration::name)
+        .collect();
     let mut section = RevertedSection::new(old.len(), false);
     if let Some(tasks) = &scheduler.tasks {
         section.compared = true;
@@ -170,6 +176,7 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: LiveSource<'_>) 
                 .get(job)
                 .map(|before| job_differences(before, job_tasks))
             {
+                None if scheduled.contains(*job) => {}
                 None => section.add(
                     RevertedChange::Vanishes,
                     job,
@@ -194,7 +201,9 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: LiveSource<'_>) 
             *count += 1;
             *is_cut_off |= task.state == TaskState::Unreachable;
         }
-        for (job, (count, is_cut_off)) in current.iter().filter(|(job, _)| !old.contains_key(*job))
+        for (job, (count, is_cut_off)) in current
+            .iter()
+            .filter(|(job, _)| !old.contains_key(*job) && !scheduled.contains(**job))
         {
             let state = if *is_cut_off {
                 "running or unreachable"

@@ -7,10 +7,12 @@ mod adopt;
 mod entries;
 mod history;
 mod instances;
+mod kills;
 mod locks;
 mod moments;
 mod place;
 mod repair;
+mod series;
 mod setbacks;
 mod store;
 mod task;
@@ -18,9 +20,11 @@ mod task;
 pub use adopt::UnknownJob;
 pub use entries::LogPayloads;
 pub use history::Until;
+pub use kills::MassKill;
 pub use moments::{Deed, Moment, Moments};
 pub use place::HistoryAge;
-pub use setbacks::{Setback, Wanted};
+pub use series::{Series, UndoEffects};
+pub use setbacks::{Differences, Setback, Wanted};
 
 use crate::{
     consistency::Inconsistency,

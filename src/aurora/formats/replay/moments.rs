@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     ReplayError,
     entries::{Change, Entry, LogPayloads, decode},
+    kills::{self, Kill, MassKill},
     store::Store,
     task::RawTask,
 };
 use crate::{
+    author::Author,
     changes::TransactionWords,
     log_entry::{Op, op_id},
     types::{JobUpdateStatus, ScheduleStatus, Snapshot},
@@ -16,7 +18,7 @@ use crate::{
 use text::{clean, words::count};
 
 /// Kills of several jobs are one change if each follows the last within this time, as those of a script do.
-const SERIES_GAP_MS: i64 = 15_000;
+const ONE_CHANGE_MS: i64 = 15_000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Deed {
@@ -33,6 +35,14 @@ pub struct Moment {
     /// Quotas and cron jobs are saved without a time.
     pub at_ms: Option<i64>,
     pub deed: Deed,
+    /// The logins that have killed its tasks. Other changes are saved without one.
+    pub users: BTreeSet<String>,
+    /// The jobs that it changes, and the roles of its quotas.
+    pub subjects: BTreeSet<String>,
+    /// The last known time at or before its end.
+    pub(super) until_ms: Option<i64>,
+    /// The first known time at or after its start.
+    pub(super) from_ms: Option<i64>,
 }
 
 impl Deed {
@@ -60,146 +70,236 @@ impl Deed {
 pub struct Moments {
     /// The oldest first.
     pub all: Vec<Moment>,
+    /// The same list without regard to authors, as release 0.5.0 shows it. Answers files can name its entries.
+    pub unattributed: Vec<Moment>,
     /// The first time in the log.
     pub since_ms: Option<i64>,
-    last_kill_ms: Option<i64>,
+    pub mass_kill: Option<MassKill>,
+    pub(super) recent_kills: Vec<Kill>,
+    /// The number of tasks that updates have killed, by job.
+    pub(super) replaced: BTreeMap<String, u64>,
 }
 
 impl Moments {
     pub fn of(log: &LogPayloads) -> Result<Self, ReplayError> {
         let (mut moments, mut store) = (Self::default(), Store::new(Snapshot::default(), None));
+        let (mut all, mut unattributed, mut now_ms) = (List::default(), List::default(), None);
+        let mut has_whole_state = log.has_beginning;
         for (position, entry) in decode(log) {
             let at_ms = entry.time_ms();
-            moments.since_ms = moments.since_ms.or(at_ms);
+            (moments.since_ms, now_ms) = (moments.since_ms.or(at_ms), at_ms.or(now_ms));
             match entry {
-                Entry::Snapshot(snapshot) => store = snapshot.store,
+                Entry::Snapshot(snapshot) => {
+                    store = snapshot.into_store()?;
+                    has_whole_state = store.is_complete;
+                }
                 Entry::Hole(_) => {}
                 Entry::Transaction(changes) => {
-                    if let Some(deed) = apply(&mut store, changes)? {
-                        moments.add(Moment {
-                            position,
-                            at_ms,
-                            deed,
-                        });
+                    let done = Transaction::apply(&mut store, changes)?;
+                    let place = (position, at_ms, now_ms);
+                    all.add(done.moment(place, |_, author| !author.is_ordinary()));
+                    unattributed.add(done.moment(place, |job, _| {
+                        !done.restarted.contains(job) && !is_updating(&store, job)
+                    }));
+                    for (job, _) in done
+                        .killed
+                        .into_iter()
+                        .filter(|(_, author)| *author == Author::Update)
+                    {
+                        *moments.replaced.entry(job).or_default() += 1;
                     }
                 }
             }
+            let untimed = all
+                .moments
+                .iter_mut()
+                .rev()
+                .take_while(|moment| moment.from_ms.is_none());
+            untimed.for_each(|moment| moment.from_ms = at_ms);
         }
+        moments.recent_kills = kills::recent(&store);
+        moments.mass_kill = MassKill::of(&store, &moments.recent_kills).filter(|_| has_whole_state);
+        (moments.all, moments.unattributed) = (all.moments, unattributed.moments);
         Ok(moments)
     }
 
-    /// Returns the change that killed the most, or else the last one, and the position at which it probably began. Cron jobs
-    /// are removed without a time, so those right before a kill count as a part of it.
-    pub fn suspect(&self) -> Option<(&Moment, u64)> {
-        let largest = self.all.iter().max_by_key(|moment| moment.deed.kills())?;
-        let before = self
-            .all
-            .iter()
-            .rev()
-            .skip_while(|moment| moment.position >= largest.position);
-        let first = before
-            .take_while(|moment| {
-                largest.deed.kills() > 0 && matches!(moment.deed, Deed::CronJobRemoved(_))
-            })
-            .last();
-        Some((largest, first.unwrap_or(largest).position))
+    /// The mass kill, if it began before the log does.
+    pub fn kill_beyond_reach(&self) -> Option<&MassKill> {
+        self.mass_kill
+            .as_ref()
+            .filter(|kill| Some(kill.first_ms) < self.since_ms)
     }
+}
 
-    fn add(&mut self, moment: Moment) {
+#[derive(Default)]
+struct List {
+    moments: Vec<Moment>,
+    last_kill_ms: Option<i64>,
+}
+
+impl List {
+    fn add(&mut self, moment: Option<Moment>) {
+        let Some(moment) = moment else { return };
         if let Deed::Killed(more) = &moment.deed {
             // A task that only waits is removed without a time.
             let is_soon = moment
                 .at_ms
                 .zip(self.last_kill_ms)
-                .is_none_or(|(now, then)| now - then <= SERIES_GAP_MS);
+                .is_none_or(|(now, then)| now - then <= ONE_CHANGE_MS);
             self.last_kill_ms = moment.at_ms.or(self.last_kill_ms);
-            if let Some(Moment {
-                deed: Deed::Killed(jobs),
-                ..
-            }) = self.all.last_mut()
+            if let Some(last) = self.moments.last_mut()
+                && let Deed::Killed(jobs) = &mut last.deed
                 && is_soon
             {
                 for (job, tasks) in more {
                     *jobs.entry(job.clone()).or_default() += tasks;
                 }
+                last.users.extend(moment.users);
+                last.subjects.extend(moment.subjects);
+                last.until_ms = moment.at_ms.or(last.until_ms);
                 return;
             }
         }
-        self.all.push(moment);
+        self.moments.push(moment);
     }
 }
 
-/// Applies a transaction. Returns `None` if it is the scheduler's own work, such as a restart or a step of an update.
-fn apply<'a>(store: &mut Store<'a>, changes: Vec<Change<'a>>) -> Result<Option<Deed>, ReplayError> {
-    let (mut killed, mut started) = (
-        BTreeMap::<String, u64>::new(),
-        BTreeMap::<String, u64>::new(),
-    );
-    let (mut settings, mut automatic) = (Vec::new(), BTreeSet::new());
-    for change in changes {
-        match change {
-            Change::Task(task) => {
-                match (
-                    store.tasks.get(&task.id).map(RawTask::is_wanted),
-                    task.is_wanted(),
-                ) {
-                    (None, true) => *started.entry(task.job.clone()).or_default() += 1,
-                    (Some(true), false) if task.status == ScheduleStatus::Killing => {
-                        *killed.entry(task.job.clone()).or_default() += 1;
-                    }
-                    // Its successor is in the same transaction.
-                    (Some(_), false)
-                        if !task.status.is_active() && !killed.contains_key(&task.job) =>
-                    {
-                        automatic.insert(task.job.clone());
-                    }
-                    _ => {}
+/// What one transaction has done.
+#[derive(Default)]
+struct Transaction {
+    /// The job of each killed task.
+    killed: Vec<(String, Author)>,
+    /// The tasks that a person has added, by job.
+    started: BTreeMap<String, u64>,
+    /// The jobs with a task that has ended. Its successor is in the same transaction.
+    restarted: BTreeSet<String>,
+    settings: Vec<Op>,
+}
+
+impl Transaction {
+    fn apply<'a>(store: &mut Store<'a>, changes: Vec<Change<'a>>) -> Result<Self, ReplayError> {
+        let mut done = Self::default();
+        for change in changes {
+            match change {
+                Change::Task(task) => {
+                    done.note_task(store, &task);
+                    store.save(task);
                 }
-                store.save(task);
-            }
-            Change::Other(op) => {
-                match &op {
-                    Op::RemoveTasks(ids) => {
-                        for task in ids
-                            .iter()
-                            .filter_map(|id| store.tasks.get(id))
-                            .filter(|task| task.is_wanted())
-                        {
-                            *killed.entry(task.job.clone()).or_default() += 1;
-                        }
-                    }
-                    Op::SaveQuota { .. }
-                    | Op::RemoveQuota(_)
-                    | Op::SaveCronJob(_)
-                    | Op::RemoveJob(_)
-                    | Op::Other {
-                        id: op_id::SAVE_JOB | op_id::SAVE_UPDATE,
-                        ..
-                    } => settings.push(op.clone()),
-                    _ => {}
+                Change::Other(op) => {
+                    done.note_op(store, &op);
+                    store.apply(op)?;
                 }
-                store.apply(op)?;
             }
         }
+        // A task that only waits is removed without an event.
+        for (job, author) in done
+            .killed
+            .iter_mut()
+            .filter(|(_, author)| *author == Author::Unknown)
+        {
+            if is_updating(store, job) {
+                *author = Author::Update;
+            } else if store.has_cron_job(job) {
+                *author = Author::Cron;
+            }
+        }
+        done.started.retain(|job, _| {
+            !done.restarted.contains(job) && !is_updating(store, job) && !store.has_cron_job(job)
+        });
+        Ok(done)
     }
-    for jobs in [&mut killed, &mut started] {
-        jobs.retain(|job, _| !automatic.contains(job) && !is_updating(store, job));
+
+    fn note_task(&mut self, store: &Store<'_>, task: &RawTask<'_>) {
+        match (
+            store.tasks.get(&task.id).map(RawTask::is_wanted),
+            task.is_wanted(),
+        ) {
+            (None, true) => *self.started.entry(task.job.clone()).or_default() += 1,
+            (Some(true), false) if task.status == ScheduleStatus::Killing => {
+                let author = task.end().map_or(Author::Unknown, |(author, _)| author);
+                self.killed.push((task.job.clone(), author));
+            }
+            (Some(_), false)
+                if !task.status.is_active()
+                    && self.killed.iter().all(|(job, _)| *job != task.job) =>
+            {
+                self.restarted.insert(task.job.clone());
+            }
+            _ => {}
+        }
     }
-    started.retain(|job, _| !store.has_cron_job(job));
-    Ok(if !killed.is_empty() {
-        Some(Deed::Killed(killed))
-    } else if let [Op::RemoveJob(job)] = &settings[..] {
-        Some(Deed::CronJobRemoved(job.to_string()))
-    } else if !settings.is_empty() {
-        Some(Deed::Other(TransactionWords::of(settings.into_iter()).text))
-    } else {
-        started
-            .pop_first()
-            .map(|(job, tasks)| Deed::Other(format!("{} of {job} created", count(tasks, "task"))))
-    })
+
+    fn note_op(&mut self, store: &Store<'_>, op: &Op) {
+        match op {
+            Op::RemoveTasks(ids) => {
+                let wanted = ids
+                    .iter()
+                    .filter_map(|id| store.tasks.get(id))
+                    .filter(|task| task.is_wanted());
+                self.killed
+                    .extend(wanted.map(|task| (task.job.clone(), Author::Unknown)));
+            }
+            Op::SaveQuota { .. }
+            | Op::RemoveQuota(_)
+            | Op::SaveCronJob(_)
+            | Op::RemoveJob(_)
+            | Op::Other {
+                id: op_id::SAVE_JOB | op_id::SAVE_UPDATE,
+                ..
+            } => self.settings.push(op.clone()),
+            _ => {}
+        }
+    }
+
+    /// `counts` selects the kills.
+    fn moment(
+        &self,
+        (position, at_ms, until_ms): (u64, Option<i64>, Option<i64>),
+        counts: impl Fn(&str, &Author) -> bool,
+    ) -> Option<Moment> {
+        let (mut killed, mut users) = (BTreeMap::<String, u64>::new(), BTreeSet::new());
+        for (job, author) in self
+            .killed
+            .iter()
+            .filter(|(job, author)| counts(job, author))
+        {
+            *killed.entry(job.clone()).or_default() += 1;
+            if let Author::Person(user) = author {
+                users.insert(user.clone());
+            }
+        }
+        let TransactionWords {
+            text,
+            jobs: mut subjects,
+            ..
+        } = TransactionWords::of(self.settings.iter().cloned());
+        subjects.extend(killed.keys().chain(self.started.keys()).cloned());
+        subjects.extend(self.settings.iter().filter_map(|op| match op {
+            Op::SaveQuota { role, .. } | Op::RemoveQuota(role) => Some(role.clone()),
+            _ => None,
+        }));
+        let deed = match &self.settings[..] {
+            _ if !killed.is_empty() => Deed::Killed(killed),
+            [Op::RemoveJob(job)] => Deed::CronJobRemoved(job.to_string()),
+            [_, ..] => Deed::Other(text),
+            [] => {
+                let (job, tasks) = self.started.first_key_value()?;
+                Deed::Other(format!("{} of {job} created", count(*tasks, "task")))
+            }
+        };
+        Some(Moment {
+            position,
+            at_ms,
+            deed,
+            users,
+            subjects,
+            until_ms,
+            from_ms: None,
+        })
+    }
 }
 
-/// A paused update kills nothing, so a kill is a person's then.
+/// A paused update kills nothing.
 fn is_updating(store: &Store<'_>, job: &str) -> bool {
     let prefix = format!("{job} ");
     let mut updates = store

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{place::Settings, store::Store, task::RawTask};
-use crate::tbinary::TBinaryError;
+use crate::{author::Author, tbinary::TBinaryError};
 use text::digest::sha256_hex;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
@@ -15,6 +15,30 @@ pub enum Setback {
     Instances(String),
     Quota(String),
     CronJob(String),
+}
+
+impl Setback {
+    /// The job, or the role of the quota.
+    pub fn subject(&self) -> &str {
+        let (Self::Job(name)
+        | Self::RevivedJob(name)
+        | Self::Release(name)
+        | Self::Instances(name)
+        | Self::Quota(name)
+        | Self::CronJob(name)) = self;
+        name
+    }
+}
+
+/// How a cluster differs from an earlier state, after it has run for a while.
+#[derive(Debug, Default)]
+pub struct Differences {
+    /// The number of tasks that are gone, although nothing explains it.
+    pub lost_tasks: u64,
+    /// The other differences that nothing explains.
+    pub setbacks: BTreeSet<Setback>,
+    /// The number of tasks that each author has ended.
+    pub ended: BTreeMap<Author, u64>,
 }
 
 impl std::fmt::Display for Setback {
@@ -34,7 +58,8 @@ impl std::fmt::Display for Setback {
 /// The parts of a state that its users have set.
 #[derive(serde::Serialize, serde::Deserialize)]
 pub struct Wanted {
-    /// The ids of the tasks of services. Others end by themselves.
+    at_ms: Option<i64>,
+    /// The ids of the tasks. Cron removes a waiting run without a trace, so its tasks are left out.
     tasks: BTreeSet<String>,
     /// The number of instances of each job, and a digest of the command of its newest task.
     jobs: BTreeMap<String, (usize, String)>,
@@ -43,16 +68,51 @@ pub struct Wanted {
 
 impl Wanted {
     pub fn read(backup: &[u8]) -> Result<Self, super::ReplayError> {
-        let store = Store::read(backup)?;
-        if store.is_complete {
-            Ok(Self::of(&store)?)
-        } else {
-            Err(super::ReplayError::OnlyInSql)
-        }
+        Ok(Self::of(&complete_store(backup)?)?)
     }
 
-    pub fn tasks_missing_in(&self, later: &Self) -> u64 {
-        self.tasks.difference(&later.tasks).count() as u64
+    /// True if it has an active task or a schedule.
+    pub fn has_job(&self, job: &str) -> bool {
+        self.jobs.contains_key(job) || self.settings.cron_jobs.contains_key(job)
+    }
+
+    /// Compares it with a later backup, and also returns the state of that.
+    pub fn differences(&self, later: &[u8]) -> Result<(Self, Differences), super::ReplayError> {
+        let store = complete_store(later)?;
+        let (now, mut found, mut explained) =
+            (Self::of(&store)?, Differences::default(), BTreeSet::new());
+        for id in self.tasks.difference(&now.tasks) {
+            match store
+                .tasks
+                .get(id)
+                .and_then(|task| Some((task, task.end()?.0)))
+            {
+                Some((task, author)) if author.explains_end() => {
+                    explained.insert(task.job.as_str());
+                    *found.ended.entry(author).or_default() += 1;
+                }
+                _ => found.lost_tasks += 1,
+            }
+        }
+        // A task that a restore revives has an ancestor. One without it comes from a person or an update.
+        for task in now
+            .tasks
+            .difference(&self.tasks)
+            .filter_map(|id| store.tasks.get(id))
+        {
+            let is_new = task
+                .events_ms
+                .zip(self.at_ms)
+                .is_some_and(|((first, _), then)| first > then);
+            if is_new && task.decode()?.ancestor_id.is_none() {
+                explained.insert(&task.job);
+            }
+        }
+        found.setbacks = now.setbacks(self);
+        found.setbacks.retain(|setback| {
+            matches!(setback, Setback::CronJob(_)) || !explained.contains(setback.subject())
+        });
+        Ok((now, found))
     }
 
     pub fn describe(&self) -> String {
@@ -88,15 +148,17 @@ impl Wanted {
                 (instances.len(), sha256_hex(command.unwrap_or_default())),
             );
         }
+        let settings = Settings::of(store);
         Ok(Self {
+            at_ms: Some(store.timestamp_ms),
             tasks: store
                 .tasks
                 .values()
-                .filter(|task| task.is_wanted() && task.is_service)
+                .filter(|task| task.is_wanted() && !settings.cron_jobs.contains_key(&task.job))
                 .map(|task| task.id.clone())
                 .collect(),
             jobs,
-            settings: Settings::of(store),
+            settings,
         })
     }
 
@@ -120,6 +182,12 @@ impl Wanted {
         }
         all
     }
+}
+
+fn complete_store(backup: &[u8]) -> Result<Store<'_>, super::ReplayError> {
+    Some(Store::read(backup)?)
+        .filter(|store| store.is_complete)
+        .ok_or(super::ReplayError::OnlyInSql)
 }
 
 fn differing<'a, T: PartialEq>(

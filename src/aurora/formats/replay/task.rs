@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use crate::{
+    author::{Author, OWN_MARK},
     brief::{TaskBrief, job_parts},
     cursor::ThriftCursor,
     tbinary::{TBinaryError, decode_struct, encode_struct},
@@ -253,6 +254,10 @@ impl<'a> RawTask<'a> {
         Self::from_bytes(encode_struct(&task.to_struct()))
     }
 
+    pub fn end(&self) -> Option<(Author, i64)> {
+        Author::of_end(&self.decode().ok()?)
+    }
+
     pub fn decode(&self) -> Result<ScheduledTask, TBinaryError> {
         decode_struct(&self.bytes).map(ScheduledTask::from_struct)
     }
@@ -268,7 +273,7 @@ pub(super) fn with_status(
     let event = TaskEvent {
         timestamp_ms: at_ms,
         status,
-        message: Some(format!("Firstlight: {why}")),
+        message: Some(format!("{OWN_MARK}{why}")),
         ..TaskEvent::default()
     };
     task.status = status;

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use aurora::author::Author;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -1050,6 +1051,22 @@ fn the_outcome_is_compared_with_the_prediction() {
             &LiveSide::from_master(parsed(&state_json("1.6.1", vec![framework]))),
         )
     };
+    let none = LiveSide::from_master(parsed(&state_json(
+        "1.6.1",
+        vec![framework_json("1.6.1", FRAMEWORK, "Aurora", true, &[])],
+    )));
+    for (author, unexpected) in [(Author::Update, 0), (Author::Unknown, 1)] {
+        let authors = outcome::ends_to_explain(&prediction, &none)
+            .into_iter()
+            .map(|id| (id, author.clone()))
+            .collect();
+        assert_eq!(
+            outcome::compare_with_authors(&prediction, &none, &authors)
+                .gone_unpredicted
+                .count,
+            unexpected
+        );
+    }
     let outcome = seen(true, &after);
     assert!(outcome.is_as_predicted(), "{outcome:?}");
     assert_eq!(

@@ -269,7 +269,9 @@ pub(super) fn actual_lines(outcome: &OutcomeOutputs, prediction: &ImpactOutputs)
         describe_gone(outcome)
     ))];
     if let ended @ 1.. = counted.ended {
-        lines.push(plain(format!("{ended} ended without a kill")));
+        lines.push(plain(format!(
+            "{ended} ended by Aurora's ordinary work or by people"
+        )));
     }
     if let Some(others @ 1..) = prediction.other_tasks() {
         lines.push(plain(format!("“others” in the prediction: {others}; its table says why, for example that a task was just starting")));

@@ -117,7 +117,17 @@ outputs! {
     pub struct RecentChanges {
         moments: Vec<MomentEntry>,
         suspect: Option<Suspect>,
+        mistake: Option<Suspect>,
+        offer: Option<String>,
         reach: Option<String>,
+        damage: Option<String>,
+        beyond_reach: Option<String>,
+        before_kills: Option<EarlierBackup>,
+    }
+
+    pub struct EarlierBackup {
+        path: String,
+        what: String,
     }
 
     pub struct MomentEntry {
@@ -125,7 +135,10 @@ outputs! {
         time: String,
         change: String,
         name: String,
+        by: String,
         undoes: String,
+        series: Option<String>,
+        unlisted: Option<bool> as Flag,
         detail_members: Vec<String>,
     }
 
@@ -152,6 +165,14 @@ outputs! {
     pub struct ChosenOutputs {
         /// `None` if the choice comes after the stop.
         chosen: Option<Chosen> as Flat,
+        effects: EffectTexts as Flat,
+    }
+
+    /// What an undo means for the jobs, in sentences.
+    pub struct EffectTexts {
+        comes_back: Option<String>,
+        also_lost: Option<String>,
+        stays_dead: Option<String>,
     }
 }
 

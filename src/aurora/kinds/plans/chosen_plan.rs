@@ -7,14 +7,15 @@ use super::{
 use crate::{
     fetched_logs::{WhichLog, fetch_logs},
     impact::fetch_live_side,
-    outputs::{ChosenOutputs, PlansOutputs},
+    outputs::{ChosenOutputs, EffectTexts, PlansOutputs},
 };
 use actions::prelude::*;
 
 fields! {
     /// Records one plan for `recovery_plans: chosen`. It takes one of `plan`, `backup` and `moment`.
     ///
-    /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared.
+    /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared. With `moment`, the
+    /// sentences `comes_back`, `also_lost` and `stays_dead` name jobs and changes, if there are any.
     pub struct ChosenPlan {
         /// The register of `recovery_plans`.
         pub plans: String,
@@ -61,20 +62,27 @@ impl Spec for ChosenPlan {
 impl Probe for ChosenPlan {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let plans: PlansOutputs = context.first_result(&self.plans).unwrap_or_default();
-        let chosen = match &self.plan {
-            Some(name) => plans.choose(name.as_str()),
-            None => Some(self.build(context, plans).await?),
+        let (chosen, effects) = match &self.plan {
+            Some(name) => (plans.choose(name.as_str()), EffectTexts::default()),
+            None => self
+                .build(context, plans)
+                .await
+                .map(|(chosen, effects)| (Some(chosen), effects))?,
         };
         let seen = chosen.as_ref().map_or_else(
             || "none yet: you choose after the stop".to_owned(),
-            |chosen| chosen.plan.describe(),
+            |chosen| chosen.plan.describe() + &phrase(". ", &effects.comes_back, ""),
         );
-        Ok(Report::passes(seen).with_outputs(ChosenOutputs { chosen }.into()))
+        Ok(Report::passes(seen).with_outputs(ChosenOutputs { chosen, effects }.into()))
     }
 }
 
 impl ChosenPlan {
-    async fn build(&self, context: &Context<'_>, plans: PlansOutputs) -> Result<Chosen, String> {
+    async fn build(
+        &self,
+        context: &Context<'_>,
+        plans: PlansOutputs,
+    ) -> Result<(Chosen, EffectTexts), String> {
         let mut logs = saved_logs(context, plans.logs.as_deref(), |_| true).await;
         if logs.is_empty() {
             (logs, _) = fetch_logs(context, &self.replicas, WhichLog::Original).await;
@@ -131,7 +139,7 @@ impl ChosenPlan {
         }
         .map_err(error_text)?;
         let page = costs.lines().chain(unknown).collect();
-        Ok(Chosen {
+        let chosen = Chosen {
             base: Some(base.path.clone()),
             plan: costs.offer.shown(),
             was_best: false,
@@ -139,6 +147,7 @@ impl ChosenPlan {
             position,
             logs: plans.logs,
             page,
-        })
+        };
+        Ok((chosen, super::moments::describe_effects(&costs.offer)))
     }
 }

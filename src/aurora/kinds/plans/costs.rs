@@ -96,6 +96,14 @@ impl Costs {
             .into_iter()
             .chain(setbacks)
             .chain((more > 0).then(|| format!("- and {more} more")))
+            .chain(
+                self.offer
+                    .undo
+                    .iter()
+                    .flat_map(|undo| &undo.stay_dead)
+                    .take(NAMED_MAX)
+                    .map(|job| clean::line(format!("- {job} stays dead"))),
+            )
     }
 
     /// Says what it keeps that another plan loses.

@@ -2,7 +2,7 @@
 
 use super::costs::Costs;
 use crate::backups::{output_entry, read_report};
-use crate::outputs::{BackupEntry, ComparedCounts};
+use crate::outputs::{BackupEntry, ComparedCounts, SavedLog};
 use actions::prelude::*;
 use aurora::replay::{self, ReplayReport};
 use session::shared_outputs::Amendment;
@@ -109,6 +109,7 @@ impl PlanFile {
         context: &Context<'_>,
         base: &BackupEntry,
         plain: &Costs,
+        logs: &[SavedLog],
         details: &mut Vec<String>,
     ) -> Result<BackupEntry, String> {
         let mark = format!("{:.4}", sha256_hex(&self.bytes));
@@ -160,6 +161,15 @@ impl PlanFile {
             saves: self.costs.saves(plain),
             amended: Some(Amendment {
                 changes: self.page(),
+                undone: offer
+                    .undo
+                    .iter()
+                    .flat_map(|undo| undo.undone.clone())
+                    .collect(),
+                correction: offer
+                    .undo
+                    .as_ref()
+                    .and_then(|undo| super::moments::correction(undo, path, logs)),
                 deploy_again: offer.adopts.iter().map(clean::line).collect(),
                 log_has_gap: offer.holes_from_ms.is_some(),
             }),

@@ -7,7 +7,7 @@ use crate::{
     outputs::{Completeness, KillCount, PlanFacts, PlanRow, ShownPlan, Way},
 };
 use actions::prelude::*;
-use aurora::replay::Setback;
+use aurora::replay::{Setback, UndoEffects};
 use session::plans::{AgreedLosses, NamedLosses, Soundness};
 use text::words::{count, utc_time};
 
@@ -62,9 +62,23 @@ pub struct Offer {
     pub adopts: Vec<String>,
     /// The adopted jobs that may have been updated since.
     pub doubts: Vec<String>,
+    /// Only for a [`Way::Moment`].
+    pub undo: Option<UndoEffects>,
 }
 
 impl Offer {
+    /// The undone change is no loss. Neither are the steps of an update that goes on.
+    pub(super) fn set_undo(&mut self, effects: UndoEffects) {
+        self.setbacks.retain(|setback| match setback {
+            Setback::RevivedJob(_) => true,
+            Setback::Release(job) | Setback::Instances(job) if self.updates.contains(job) => {
+                effects.also_changed.contains(job)
+            }
+            _ => !effects.undone.contains(setback.subject()),
+        });
+        self.undo = Some(effects);
+    }
+
     pub fn completeness(&self) -> Completeness {
         match (self.has_holes, self.is_uncompared) {
             (_, true) => Completeness::Unknown,

@@ -35,8 +35,10 @@ fields! {
     /// - `file_on`: the hosts with the backup that the plan needs. A session recommends waiting for the last of them
     /// - `back`, `also_read`: the excluded hosts that were back, and those whose logs are part of the replay
     /// - `logs`: copies of the entries, in case a host dies or Aurora truncates its log
-    /// - with `undo`: `moments`, a list of the changes that people have made. `suspect` is the one that killed the most,
-    ///   and `reach` says how far back they go
+    /// - with `undo`: `moments`, a list of the changes that people have made. `reach` says how far back they go, and `offer`
+    ///   describes them. `suspect` has the `position` and the `change` of the series that killed the most, and `mistake` the
+    ///   same if it stands out. `damage` says that most tasks were just killed. If the log does not reach back to that,
+    ///   `beyond_reach` says so, and `before_kills` has the `path` of the last backup that does
     /// - with `chosen`: `stands` is `yes` if that plan needs no new decision, and otherwise `differs` says why.
     ///   `survivor` is `copy`, `repair` or `restore`
     /// - `setbacks`: with `save`, a file that tells `impact` which known changes each file lacks
@@ -516,7 +518,14 @@ impl RecoveryPlans {
                     .unwrap_or_default())
             });
             match found.await {
-                Ok(found) => outputs.recent = Some(moments::outputs(&found)),
+                Ok(found) => {
+                    let backups = super::sources::of_logs_framework(
+                        context,
+                        &self.replicas,
+                        listed_backups(context, &self.backups),
+                    );
+                    outputs.recent = Some(moments::outputs(&found, &backups));
+                }
                 Err(why) => built
                     .warnings
                     .push(format!("The recent changes cannot be listed: {why}.")),
@@ -578,13 +587,17 @@ impl RecoveryPlans {
             .iter()
             .map(|(entry, costs)| (entry.sha256.clone(), costs.offer.setbacks.clone()))
             .collect();
+        let chosen = context.optional_result::<ChosenOutputs>(self.chosen.as_ref());
+        let logs = chosen
+            .and_then(|outputs| outputs.chosen?.logs)
+            .unwrap_or_default();
         for (base, file) in files {
             let (own, lacks) = (
                 Some(file.costs.offer.way),
                 file.costs.offer.setbacks.clone(),
             );
             let mut entry = file
-                .save(context, base, plain, details)
+                .save(context, base, plain, &logs, details)
                 .await
                 .map_err(clean::line)?;
             entry.advised = Some(own == advised);

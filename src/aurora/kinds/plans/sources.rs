@@ -17,7 +17,7 @@ use actions::prelude::*;
 use aurora::{
     impact::{BackupSide, LiveSide, MasterAnswer},
     mesos::state::MasterState,
-    replay::{self, AppliedLog, LogPayloads, ReplayError, ReplayReport, Setback, Wanted},
+    replay::{self, AppliedLog, LogPayloads, Moments, ReplayError, ReplayReport, Setback, Wanted},
 };
 use hosts::lock;
 use logs::replog::Losses;
@@ -293,19 +293,19 @@ impl Sources {
         let backup = read_backup(context, base).await.map_err(Obstacle::Here)?;
         self.compute(context, move |sources| {
             let histories = sources.histories()?;
-            let (bytes, report) = replay::rewind(
-                &backup,
-                histories.first().ok_or(ReplayError::Truncated)?,
-                position,
-                sources.master(),
-            )?;
-            let costs = Costs::of(
+            let log = histories.first().ok_or(ReplayError::Truncated)?;
+            let moments = Moments::of(log)?;
+            let (bytes, report) = replay::rewind(&backup, log, position, sources.master())?;
+            let mut costs = Costs::of(
                 Way::Moment,
                 what,
                 &side_of(&bytes)?,
                 sources.setbacks_of(&bytes),
                 &sources.live,
             );
+            costs
+                .offer
+                .set_undo(moments.undo(position, &Wanted::read(&bytes)?));
             Ok(PlanFile {
                 bytes,
                 report,

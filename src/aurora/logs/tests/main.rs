@@ -6,6 +6,7 @@
     reason = "a test that cannot go on panics, in its helpers as well; a long one tells one story"
 )]
 
+mod busy;
 mod compare;
 mod damage;
 mod entries;

@@ -588,7 +588,7 @@ fn the_kill_of_every_job_is_one_change_and_can_be_undone() {
     use aurora::replay::{Moments, Wanted, rewind};
     let log = payloads(&[directory("disasters/every-job-killed/log")]);
     let moments = Moments::of(&log).unwrap();
-    let (_, position) = moments.suspect().unwrap();
+    let position = moments.mistake().unwrap().position();
     let (bytes, _) = rewind(
         &recorded("every-job-killed", "backup"),
         &log,
@@ -596,8 +596,8 @@ fn the_kill_of_every_job_is_one_change_and_can_be_undone() {
         None,
     )
     .unwrap();
-    let [restored, truth] =
-        [bytes, recorded("every-job-killed", "final")].map(|bytes| Wanted::read(&bytes).unwrap());
+    let [restored, truth] = [bytes.clone(), recorded("every-job-killed", "final")]
+        .map(|bytes| Wanted::read(&bytes).unwrap());
     assert_eq!(restored.setbacks(&truth), [].into(), "{moments:?}");
-    assert_eq!(truth.tasks_missing_in(&restored), 0);
+    assert_eq!(truth.differences(&bytes).unwrap().1.lost_tasks, 0);
 }
