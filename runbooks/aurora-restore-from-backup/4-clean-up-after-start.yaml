@@ -12,6 +12,7 @@
   danger: reads
   # Another scheduler may become leader during the wait for the first implicit reconciliation.
   holds_until: second-backup
+  reminder: "{{ outputs.plan.stays_dead }} If that was a mistake, too, deploy it again, or go back further."
   gates:
     - leader: {}
       register: last_leader

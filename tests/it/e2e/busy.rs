@@ -71,6 +71,11 @@ fn an_undo_passes_over_cron_and_the_reports_commands_correct_it() {
         "{report}"
     );
 
+    assert!(
+        report.contains("STAYS DEAD: ops/test/loadgen. If that"),
+        "{report}"
+    );
+
     let line = report
         .lines()
         .find(|line| line.contains("--before") && line.contains("backup replay"))

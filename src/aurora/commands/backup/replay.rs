@@ -153,7 +153,7 @@ pub(super) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
             "unknown. With --cluster or --master, the repairs use the running tasks, too",
         ),
     }
-    page.paragraph("To restore it, copy it into a scheduler's backup directory, readable for its user, with a name that begins with scheduler-backup-.");
+    page.paragraph("To restore it, name it with `firstlight start --backup`. Or copy it into a scheduler's backup directory, readable for its user, with a name that begins with scheduler-backup-.");
     print(page.text())?;
     Ok(Exit::Done)
 }

@@ -118,13 +118,20 @@ impl Wanted {
     pub fn describe(&self) -> String {
         let tasks = self.jobs.values().map(|(instances, _)| instances).sum();
         let [jobs, tasks, quotas, cron_jobs] = [
-            (self.jobs.len(), "job"),
+            (
+                self.jobs
+                    .keys()
+                    .chain(self.settings.cron_jobs.keys())
+                    .collect::<BTreeSet<_>>()
+                    .len(),
+                "job",
+            ),
             (tasks, "task"),
             (self.settings.quotas.len(), "quota"),
             (self.settings.cron_jobs.len(), "cron job"),
         ]
         .map(|(number, noun)| text::words::count(number as u64, noun));
-        format!("{jobs}, {tasks}, {quotas} and {cron_jobs}")
+        format!("{jobs} with {cron_jobs} among them, {tasks} and {quotas}")
     }
 
     pub(super) fn of(store: &Store<'_>) -> Result<Self, TBinaryError> {
