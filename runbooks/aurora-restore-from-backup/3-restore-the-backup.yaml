@@ -329,7 +329,7 @@
   danger: reads
   timeout: 300s
   do:
-    - impact: { backup: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}" }
+    - impact: { backup: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}", plans: replayed }
       register: impact
 
 - id: old-backup

@@ -178,11 +178,11 @@ pub(super) fn correction(
         .map(|log| format!("--log {}", quoted(&log.entries.path)))
         .joined(" ");
     Some(Correction {
-        how: format!(
+        how: String::from(
             "Run these commands where this session began, with the position of the first wrong change after --before. \
              Then choose “another backup”, and the only file whose host is “here”. That kills the tasks that this undo has \
              started, and starts them again: for a quota or a single job, a repair by hand costs less. The next last page lists \
-             the wrong change among the lost ones. Nobody should repeat it."
+             the wrong change among the lost ones. Nobody should repeat it.",
         ),
         commands: vec![
             format!(
