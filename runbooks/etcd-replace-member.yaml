@@ -300,6 +300,7 @@ phases:
         undo: { unneeded: "the member is supposed to run" }
         settles: [stop]
         do:
+          - etcd_restore: { own: { user: "{{ outputs.member.user }}" } }
           - service: { start: etcd }
         gates:
           - etcd_member: { up: {} }

@@ -33,7 +33,7 @@ needs:
   groups:
     members:
       vars: [member, client, data_dir, snapshots, ca_file, cert_file, key_file]
-      optional: [wal_dir, login_file]
+      optional: [wal_dir, login_file, log_file]
       remain: "1"
   services: [etcd]
 
@@ -71,6 +71,12 @@ conditions:
   has-only-v2-keys:
     say: "there are only v2 keys, and no snapshot"
     all: [{ text: "{{ outputs.diagnosis.only_v2_keys }}", is: "yes" }, { text: "{{ outputs.early.some }}", is: "no" }]
+  can-replay:
+    say: a damaged member's log continues a snapshot
+    all:
+      - { not: { text: "{{ outputs.early.replay.host }}", is: "" } }
+      - any: [{ not: { text: "{{ inputs.planned.what }}", known: true } }, { text: "{{ inputs.planned.what }}", is: surviving data }]
+  has-the-log: { say: this member has that log, text: "{{ host.name }}", is: "{{ outputs.early.replay.host }}" }
   can-choose: { say: the files can be compared before the stop, text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 defaults:
@@ -208,7 +214,7 @@ phases:
         may_skip: true
         timeout: 20min
         do:
-          - etcd_sources: { among: members, members: seen }
+          - etcd_sources: { among: members, members: seen, plans_replay: true }
             register: early
 
       - id: unlisted
@@ -239,7 +245,7 @@ phases:
               - { text: "{{ outputs.some.with_snapshots }}", less_than: "1" }
           outcome: >-
             nothing was changed: no member has its data, and no snapshot can be read. Copy a snapshot to the snapshot
-            directory of any member, and start again
+            directory of any member, and start again. Or name one on this machine with --backup FILE
 
       - id: diagnosis
         title: Find out what the cluster needs
@@ -379,8 +385,8 @@ phases:
       - id: can-start
         title: Check that the members can start again
         why: >-
-          An expired certificate, a leftover --force-new-cluster, or a manifest that someone has moved away also breaks the restored
-          cluster.
+          An expired certificate, a lost address, a stopped kubelet, a leftover --force-new-cluster, or a moved manifest also breaks
+          the restored cluster.
         expect: None of them, on any host.
         by_hand: openssl x509 -noout -enddate -in FILE, for each certificate; search the settings for force-new-cluster
         on: members
@@ -389,6 +395,7 @@ phases:
         gates:
           - etcd_member: { can_start: {} }
             say: its settings let it start
+            needs_repair: host
             within: 10s
 
       - id: trust
@@ -411,6 +418,7 @@ phases:
         on: members
         danger: reads
         may_skip: true
+        warning: "{{ outputs.diagnosis.owners }}"
         do:
           - etcd_restore: { room: { size: "{{ outputs.seen.size }}" } }
 
@@ -430,7 +438,9 @@ phases:
         decision:
           headline: Stop every member of {{ cluster.name }}
           means: Until the restore is finished, nobody can read or write. The old data is renamed and kept. {{ outputs.management.hint }}
-          costs: "{{ outputs.diagnosis.warning }}"
+          costs: |-
+            {{ outputs.diagnosis.warning }}
+            {{ outputs.diagnosis.owners }}
           evidence: [{ step: plan, as: plan }, { step: pause-management, as: tools }]
         if_reverted: "{{ outputs.management.if_reverted }}"
         danger: changes
@@ -491,6 +501,41 @@ phases:
           - process: { absent: etcd }
             say: the member itself was not started
 
+      - id: replay
+        title: Add the log's later changes to the snapshot
+        why: >-
+          The database of a member is damaged, but its write-ahead log continues a snapshot without a gap. etcd replays it on a
+          copy. The original data is not changed.
+        expect: A higher revision than that of the snapshot. If you skip this step, you can restore the snapshot alone.
+        by_hand: follow “A damaged database with an intact log” in firstlight manual etcd
+        on: members
+        when: can-replay
+        danger: changes
+        confirm: key
+        with: stop
+        idempotent: true
+        may_skip: true
+        timeout: 1h
+        guard:
+          - process: { absent: etcd }
+            say: etcd does not run
+        undo:
+          - files: { remove: { path: "{{ host.data_dir }}.base.db" } }
+        do:
+          - files:
+              copy:
+                from: "{{ outputs.early.replay.path }}"
+                from_host: "{{ outputs.early.replay.from_host }}"
+                to: "{{ host.data_dir }}.base.db"
+                sha256: "{{ outputs.early.replay.sha256 }}"
+            when: has-the-log
+          - etcd_restore: { replay: { file: "{{ host.data_dir }}.base.db", name: "{{ outputs.early.replay.name }}" } }
+            when: has-the-log
+            register: replayed
+        gates:
+          - process: { absent: etcd }
+            say: the member itself was not started
+
       - id: found
         title: List the data and snapshots that can be restored
         why: Nobody writes any more, so this comparison is final.
@@ -499,7 +544,7 @@ phases:
         danger: reads
         timeout: 20min
         do:
-          - etcd_sources: { among: members, members: seen, saved: survivor, chosen: plan }
+          - etcd_sources: { among: members, members: seen, saved: survivor, replayed: replayed, chosen: plan }
             register: found
 
   - id: restore
@@ -633,6 +678,7 @@ phases:
                 cluster: "{{ outputs.founders.cluster }}"
                 token: "{{ cluster.name }}-{{ session.id }}"
                 bump: "{{ inputs.source.restore.bump }}"
+                user: "{{ outputs.member.user }}"
             register: made
         gates:
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::survey::{
-    EtcdMember, SCRIPT as SCRIPT_OF_ETCD, SHOWN_VARIABLES, absent_members, draft_etcd_inventory,
+    EtcdMember, SHOWN_VARIABLES, absent_members, draft_etcd_inventory, remembered_members, script,
 };
 use crate::discover::{
     DiscoverArgs,
@@ -83,6 +83,8 @@ impl ColdStart for super::Etcd {
         }
         let absent = absent_members(&members)
             .into_keys()
+            .chain(remembered_members(&members))
+            .map(text::clean::line)
             .collect::<Vec<_>>()
             .join(", ");
         let lacks_hosts =
@@ -168,7 +170,7 @@ async fn search(
         }
         let stdout = match command_stdout(
             &*host,
-            &["sh", "-c", SUDO_WRAPPER, "sh", SCRIPT_OF_ETCD, sudo],
+            &["sh", "-c", SUDO_WRAPPER, "sh", &script(), sudo],
         )
         .await
         {
@@ -182,6 +184,8 @@ async fn search(
         if let Reach::Ssh(ssh) = &mut reach {
             ssh.same_machine = false;
             ssh.sudo = stdout.starts_with("SUDO").then(|| "root".to_owned());
+        } else if stdout.starts_with("SUDO") {
+            notes.push(format!("{name} is this machine, where a session uses no sudo: run `sudo firstlight` if only root can read etcd's data"));
         }
         let mut on_host = EtcdMember::parse_all(&reach, &stdout);
         on_host.retain(|member| {
@@ -191,7 +195,9 @@ async fn search(
         });
         if on_host.is_empty() {
             notes.push(format!(
-                "no etcd is running on {name}, and no file that starts one was found"
+                "no etcd is running on {name}, and no file that starts one was found. Firstlight has looked for units etcd*.service, \
+                 /etc/default/etcd, /etc/etcd/etcd.conf, /etc/etcd.env, and for etcd.yaml in /etc/kubernetes, /root, /home and /tmp. \
+                 Run it as root, or write the inventory by hand: `firstlight manual etcd`"
             ));
         } else if let Some(other) = alias
             && on_host.iter().any(|member| is_among(member, &members))

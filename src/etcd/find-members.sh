@@ -1,5 +1,7 @@
 #!/bin/sh
 # Prints the settings of the members on a host, from their processes, or else from the files that start them. Changes nothing.
+. ./kinds/scripts/find-settings.sh
+
 said() { tr '\0' '\n' | sed "s/^/$1 /"; }
 # Prints where the directories of a container are on this host. If several mounts have one, the nearest counts. Those that a
 # container runtime makes end with the container.
@@ -20,8 +22,8 @@ mounts() {
 # A configuration file has the flags for clients' certificates in a part of its own.
 configured() {
   awk -v file="$2" '/^[a-z]/ { part = $1 } /^ / && part != "client-transport-security:" { next }
-    match($0, /^ *[a-z0-9-]+: *[^ ]/) { gsub(/["\047]/, ""); sub(/^ */, ""); sub(/: */, "="); print "ARG --" $0 }
-    END { print "FILE " file }' "$1"
+    match($0, /^ *[a-z0-9-]+: *[^ ]/) { gsub(/["\047]/, ""); sub(/^ */, ""); sub(/: */, "="); print "SET " $0 }
+    END { print "FILE " file }' "$1" 2>/dev/null
 }
 # Prints the directories that a manifest mounts.
 volumes() {
@@ -31,16 +33,58 @@ volumes() {
     /^name:/ { name = $2 } /^mountPath:/ { inside = $2 } /^hostPath:/ { host = 1 } /^path:/ { path = $2 }
     END { put(); for (name in at) if (name in of) print "MOUNT", at[name], of[name] }' "$1"
 }
+# Prints the value of flag $2 or of variable $3, from the lines $1.
+value() { printf '%s\n' "$1" | sed -n "/^ARG --*$2\$/{n;s/^ARG //p;}; s/^ARG --*$2=//p; s/^SET $2=//p; s/^ENV $3=//p" | head -n 1; }
+# Prints the lines $1, after those of the configuration file that they name. $2 is the root of the member's files.
+settings() {
+  file=$(value "$1" config-file ETCD_CONFIG_FILE)
+  lines=$([ -z "$file" ] || configured "$2$file" "$file"; printf '%s\n' "$1")
+  printf '%s\n' "$lines"
+  # The flags of the first member do not name those that joined later. Free pages of the database also have former ones.
+  LC_ALL=C timeout 5 grep -saoE '"peerURLs":\["[^"]*"[^{}]*"name":"[^"]+"' "$2$(value "$lines" data-dir ETCD_DATA_DIR)/member/snap/db" |
+    sed 's/^"peerURLs":\["\([^"]*\)".*"name":"\([^"]*\)"$/PEER \2=\1/' | sort -u
+}
+from_manifest() {
+  echo "MEMBER $1"
+  settings "$(tr -d "\"'\r" <"$1" | sed -n 's/^ *- \(--[a-z].*\)$/ARG \1/p')" ''
+  volumes "$1"; echo "POD yes"; echo "FILE $manifest"
+}
+from_unit() {
+  unit=$(systemctl show "$1" -p ExecStart -p Environment -p EnvironmentFiles 2>/dev/null)
+  named=$(echo "$unit" | sed -n 's/^EnvironmentFiles*=\([^ ]*\).*/\1/p' | tac)
+  files=$(for file in ${named:-/etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env}; do [ ! -r "$file" ] || echo "$file"; done)
+  # The first value of a variable counts. The flags of a container runtime are not those of etcd.
+  lines=$({
+    for file in $files; do tac "$file"; done
+    echo "$unit" | sed -n 's/^Environment=//p' | tr ' ' '\n'
+    echo "$unit" | grep -vE 'path=[^ ]*/(docker|podman|rkt) ' | sed -n 's/^ExecStart=.*argv\[\]=\([^;]*\).*/RUN \1/p'
+  } | tr -d "\"'\r" | awk '
+    { sub(/^ *(export +)?/, "") }
+    match($0, /^[A-Za-z_0-9]+=/) { name = substr($0, 1, RLENGTH - 1); if (!(name in of)) of[name] = substr($0, RLENGTH + 1) }
+    /^RUN / {
+      for (rest = $0; match(rest, /[$][{]?[A-Za-z_0-9]+[}]?/); rest = substr(rest, RSTART + RLENGTH)) {
+        name = substr(rest, RSTART, RLENGTH); gsub(/[${}]/, "", name)
+        line = line substr(rest, 1, RSTART - 1) of[name] }
+      $0 = line rest
+      for (i = 2; i <= NF; i++) if (program) print "ARG", $i; else if ($i ~ /(^|\/)etcd$/) print "PROGRAM", (program = $i) }
+    END { for (name in of) if (name ~ /^ETCD_/) print "ENV", name "=" of[name] }')
+  [ -n "$lines$files" ] || return 0
+  echo "MEMBER ${files:-$1}" | head -n 1
+  settings "$lines" ''
+  echo "$unit" | sed -n 's/.*{ path=\([^ ]*\) .*/PROGRAM \1/p'
+  echo "UNIT $1"
+  for file in $files; do echo "FILE $file"; done
+}
+
 found=no manifest=/etc/kubernetes/manifests/etcd.yaml
 for process in /proc/[0-9]*; do
   [ "$(cat "$process/comm" 2>/dev/null)" = etcd ] || continue
   # A member that keeps crashing has no command line between two starts. Its settings are in the files.
-  started=$(said ARG <"$process/cmdline") && [ -n "$started" ] || continue
-  found=yes; echo "MEMBER running process ${process#/proc/}"; printf '%s\n' "$started"
+  started=$(said ARG <"$process/cmdline")
+  [ -n "$started" ] || continue
+  found=yes; echo "MEMBER running process ${process#/proc/}"
   printf '%s\n' "$started" | sed -n '1s/^ARG/PROGRAM/p'
-  file=$(tr '\0' '\n' <"$process/cmdline" | sed -n '/^--*config-file$/{n;p;}; s/^--*config-file=//p')
-  [ -z "$file" ] || configured "$process/root$file" "$file"
-  grep -z ^ETCD_ "$process/environ" | said ENV
+  settings "$(printf '%s\n' "$started"; grep -z ^ETCD_ "$process/environ" | said ENV)" "$process/root"
   mounts "$process"
   peer=$(printf '%s\n' "$started" | sed -n 's/^ARG \(--initial-advertise-peer-urls=.*\)/\1/p')
   if grep -q kubepods "$process/cgroup" || grep -qsF -e "${peer:-no address}" $manifest; then
@@ -52,15 +96,11 @@ for process in /proc/[0-9]*; do
   done
 done
 [ $found = no ] || exit 0
-if [ -r $manifest ]; then
-  echo "MEMBER $manifest"; sed -n 's/^ *- \(--[a-z].*\)$/ARG \1/p' $manifest
-  volumes $manifest; echo "POD yes"; echo "FILE $manifest"; exit 0
-fi
-for file in /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env; do
-  [ -r "$file" ] || continue
-  echo "MEMBER $file"; sed -n 's/^\(ETCD_[A-Z_]*\)="*\([^"]*\)"*$/ENV \1=\2/p' "$file"; echo "UNIT etcd.service"; echo "FILE $file"
-  # Other settings can be in the unit.
-  systemctl show etcd.service -p ExecStart 2>/dev/null | sed -n 's/.*{ path=\([^ ]*\) .*/PROGRAM \1/p'
-  systemctl show etcd.service -p Environment 2>/dev/null | tr ' ' '\n' | sed -n 's/^\(Environment=\)*\(ETCD_[A-Z_]*=.*\)/ENV \2/p'
-  exit 0
+[ ! -r $manifest ] || { from_manifest $manifest; exit 0; }
+for name in etcd.service $(systemctl list-unit-files --no-legend 'etcd*.service' 2>/dev/null | cut -d' ' -f1); do
+  text=$(from_unit "$name")
+  case $text in *peer-urls* | *PEER_URLS*) printf '%s\n' "$text"; exit 0 ;; esac
 done
+# A package that was only installed for its tools has a unit, too.
+moved=$(find_settings $manifest)
+if [ -r "$moved" ]; then from_manifest "$moved"; else from_unit etcd.service; fi

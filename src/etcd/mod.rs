@@ -29,7 +29,7 @@ pub struct DiscoverOptions {
     /// each member.
     #[arg(long, value_name = "HOST", conflicts_with_all = ["zookeeper", "serverset", "scheduler", "ansible"])]
     pub etcd: Vec<String>,
-    /// With --etcd: the directory with snapshots on the members' hosts.
+    /// With --etcd: the directory with snapshots on the members' hosts, one such file, or `none`.
     #[arg(long, value_name = "DIR", requires = "etcd")]
     pub snapshots: Option<String>,
 }
@@ -57,6 +57,20 @@ impl System for Etcd {
 
     fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
         Some(&Self)
+    }
+
+    fn why_unusable(
+        &self,
+        inventory: &runbook::inventory::Inventory,
+        backup: &str,
+    ) -> Option<String> {
+        inventory.services.get(NAME)?;
+        match File::open(backup) {
+            Ok(file) => etcd_formats::database::Database::read(file)
+                .err()
+                .map(|error| format!("it {error}")),
+            Err(error) => Some(error.to_string()),
+        }
     }
 
     fn drills(&self) -> Option<&'static dyn DrillRules> {

@@ -13,8 +13,13 @@ use crate::discover::{
 };
 use runbook::inventory::{Reach, SshConfig, UNSEEN};
 
-/// Prints the settings of the members on a host, from their processes, or else from the files that start them. Changes nothing.
-pub const SCRIPT: &str = include_str!("find-members.sh");
+/// Prints the settings of the members on a host.
+pub fn script() -> String {
+    include_str!("find-members.sh").replace(
+        ". ./kinds/scripts/find-settings.sh\n",
+        etcd_kinds::FIND_SETTINGS,
+    )
+}
 
 // Values that the user has to fill in if they are not found.
 const MEMBER: Variable = (
@@ -25,7 +30,7 @@ const CLIENT_URL: Variable = ("client", "its client URL");
 const DATA_DIR: Variable = ("data_dir", "its --data-dir");
 const SNAPSHOTS: Variable = (
     "snapshots",
-    "the directory of its snapshots; an empty one if there are none",
+    "the directory of its snapshots, one such file, or `none`",
 );
 const UNIT: Variable = (
     "unit",
@@ -87,10 +92,12 @@ pub struct EtcdMember {
     /// Directories of its container, each followed by a blank and its path on the host.
     mounts: Vec<String>,
     start_method: Option<StartMethod>,
+    /// The members that its database names, perhaps also former ones, as `NAME=PEER`.
+    peers: Vec<String>,
 }
 
 impl EtcdMember {
-    /// Reads the output of [`SCRIPT`].
+    /// Reads the output of [`script`].
     pub fn parse_all(reach: &Reach, stdout: &str) -> Vec<Self> {
         let mut members: Vec<Self> = Vec::new();
         for line in stdout.lines() {
@@ -106,6 +113,7 @@ impl EtcdMember {
                     file: None,
                     mounts: Vec::new(),
                     start_method: None,
+                    peers: Vec::new(),
                 });
             } else if let Some(member) = members.last_mut() {
                 member.add_line(word, rest.to_owned());
@@ -129,7 +137,14 @@ impl EtcdMember {
                     self.settings.push((name, value.to_owned()));
                 }
             }
-            "PROGRAM" => self.program = rest.starts_with('/').then_some(rest),
+            "SET" => self.settings.extend(
+                rest.split_once('=')
+                    .map(|(name, value)| (name.to_owned(), value.to_owned())),
+            ),
+            "PEER" => self.peers.push(rest),
+            "PROGRAM" if self.program.is_none() => {
+                self.program = rest.starts_with('/').then_some(rest);
+            }
             "UNIT" => self.start_method = Some(StartMethod::Unit(rest)),
             // The member reads the first one.
             "FILE" if self.file.is_none() => self.file = Some(rest),
@@ -155,8 +170,11 @@ impl EtcdMember {
     }
 
     fn setting(&self, name: &str) -> Option<&str> {
-        let (_, value) = self.settings.iter().find(|(known, _)| known == name)?;
-        (!value.is_empty()).then_some(value)
+        let (_, value) = self
+            .settings
+            .iter()
+            .find(|(known, value)| known == name && !value.is_empty())?;
+        Some(value)
     }
 
     /// Returns a path setting, translated from the member's container to its host.
@@ -360,6 +378,24 @@ pub fn absent_members(members: &[EtcdMember]) -> BTreeMap<&str, &str> {
         .flat_map(|list| list.split(','))
         .filter_map(|entry| entry.split_once('='))
         .filter(|(name, _)| !name.is_empty() && members.iter().all(|member| member.name() != *name))
+        .collect()
+}
+
+/// Returns the other members that only the data names. Their hosts may belong to another cluster by now.
+pub fn remembered_members(members: &[EtcdMember]) -> BTreeSet<&str> {
+    let absent = absent_members(members);
+    let is_known =
+        |name| absent.contains_key(name) || members.iter().any(|member| member.name() == name);
+    let entries = members
+        .iter()
+        .flat_map(|member| &member.peers)
+        .map(String::as_str);
+    entries
+        .filter(|entry| {
+            entry
+                .split_once('=')
+                .is_some_and(|(name, _)| !is_known(name))
+        })
         .collect()
 }
 

@@ -161,6 +161,19 @@ impl Diagnosis {
         };
     }
 
+    /// Only the engineer knows whether the members of that snapshot were replaced by these.
+    pub fn mention_new_machines(&mut self, snapshot: &str) {
+        if matches!(
+            self.course,
+            Course::Nothing | Course::Restore | Course::Undecided
+        ) {
+            self.advice = format!(
+                "{} If these are new machines for the cluster of {snapshot}, restore it. Kubernetes also needs that cluster's certificates and keys.",
+                self.advice
+            );
+        }
+    }
+
     /// With a newer snapshot of unknown origin, nobody can recommend leaving the data as it is.
     pub fn doubt(&mut self, snapshot: &str) {
         if self.course != Course::Restore {
@@ -297,7 +310,7 @@ impl<'a> ComparedMembers<'a> {
         };
         let mut reasons = BTreeMap::<_, Side<'_>>::new();
         for member in self.members {
-            if let Some(why) = &member.damage {
+            for why in member.damage.iter().chain(&member.hindrance) {
                 reasons.entry(why).or_default().push(member);
             }
         }
@@ -307,8 +320,26 @@ impl<'a> ComparedMembers<'a> {
         Diagnosis {
             course,
             headline,
-            advice: reasons.chain([advice]).chain(self.uncompared()).collect(),
+            advice: reasons
+                .chain([advice])
+                .chain(self.last_error())
+                .chain(self.uncompared())
+                .collect(),
         }
+    }
+
+    /// The details of each member have the others.
+    fn last_error(&self) -> Option<String> {
+        let error = self
+            .members
+            .iter()
+            .find_map(|member| member.last_error.as_ref())?;
+        let hosts = hosts_of(
+            self.members
+                .iter()
+                .filter(|member| member.last_error.as_ref() == Some(error)),
+        );
+        Some(format!(" Last error of {hosts}: “{error}”."))
     }
 
     /// Names the members that serve, but whose hash could be compared with no other one.
@@ -367,7 +398,7 @@ impl<'a> ComparedMembers<'a> {
             (
                 Course::Repair,
                 "etcd REFUSES WRITES, because its database is full".to_owned(),
-                "Compact and defragment it: `firstlight manual etcd` has the commands.".to_owned(),
+                "Compact and defragment it. After “do not restore”, the last page has the commands.".to_owned(),
             )
         } else if !down.is_empty() {
             (

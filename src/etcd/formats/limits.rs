@@ -15,7 +15,7 @@ const LOG_MB: u64 = 130;
 pub const COPIES: u64 = 3;
 /// etcd's own value of `--quota-backend-bytes`.
 pub const DEFAULT_QUOTA: u64 = 2 << 30;
-/// From this release on, a member does not start with the database of a later one.
+/// From this release on, the database of a later one is unsupported. A member may still start with it.
 const CHECKS_ITS_DATA: (u64, u64) = (3, 5);
 
 /// A directory with a file system of its own.
@@ -117,7 +117,7 @@ impl HostLimits {
             && (CHECKS_ITS_DATA..written).contains(&own)
         {
             found.push(format!(
-                "etcd {}.{} does not start with the data of {}.{}",
+                "etcd {}.{} does not support the data of {}.{}",
                 own.0, own.1, written.0, written.1
             ));
         }

@@ -114,7 +114,7 @@ impl MemberData {
     }
 }
 
-/// A fault in the settings of a member. It would break a restored cluster, too.
+/// A fault in the settings or the host of a member. It would break a restored cluster, too.
 #[derive(Debug, Clone, PartialEq, Eq, Error, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Obstacle {
@@ -126,6 +126,22 @@ pub enum Obstacle {
         "--force-new-cluster removes all other members at every start. Delete it from the settings, and restart the member"
     )]
     ForceNewCluster,
+    #[error(
+        "the API server's certificate {0} has expired. Renew it (kubeadm certs renew all, with kubeadm), and restart the API server"
+    )]
+    ExpiredApiCertificate(String),
+    #[error(
+        "etcd listens on {0}, an address that the host no longer has. Give it back, or change it in etcd's settings, its certificates and the inventory"
+    )]
+    MissingAddress(String),
+    #[error(
+        "kubelet does not run, so no manifest starts or stops etcd. Run: systemctl start kubelet"
+    )]
+    StoppedKubelet,
+    #[error(
+        "the disk of {0} is full. Free some space, but delete nothing in etcd's directory. Then start the member"
+    )]
+    FullDisk(String),
 }
 
 /// The answer to `endpoint hashkv`, for a revision that all members have.
@@ -148,7 +164,16 @@ pub struct EtcdMemberFacts {
     pub data: MemberData,
     /// Why it cannot start with its data.
     pub damage: Option<String>,
+    /// True if its database is damaged, and it has a write-ahead log.
+    pub has_only_log: bool,
     pub obstacles: Vec<Obstacle>,
+    /// Another reason why it does not start, with the repair. It says nothing about the need for a restore.
+    pub hindrance: Option<String>,
+    pub last_error: Option<String>,
+    /// The owner of its directory, only if the user that it runs as is unknown.
+    pub kept_owner: Option<String>,
+    /// The commands that end the alarm NOSPACE on its host.
+    pub frees_space: Vec<String>,
     pub revision: Option<u64>,
     pub keys: Option<u64>,
     pub version: Option<String>,
@@ -220,7 +245,7 @@ impl EtcdMemberFacts {
 
     pub fn describe_state(&self) -> &'static str {
         match self.state {
-            _ if self.damage.is_some() => "cannot start",
+            _ if self.damage.is_some() || self.hindrance.is_some() => "cannot start",
             MemberState::Unknown => "was not reached",
             MemberState::Stopped => "is stopped",
             MemberState::Silent => "is running, but does not answer",
@@ -255,6 +280,12 @@ impl EtcdMemberFacts {
             .into_iter()
             .chain(self.damage.clone())
             .chain(obstacles)
+            .chain(self.hindrance.clone())
+            .chain(
+                self.last_error
+                    .iter()
+                    .map(|error| format!("its last error: {error}")),
+            )
             .chain(self.notes.clone());
         parts.collect::<Vec<_>>().join("; ")
     }

@@ -121,7 +121,7 @@ impl Origin {
                 "It has OTHER MEMBERS: it is of another cluster, or of this one on its former hosts. Its members: {members}"
             )),
             Self::Foreign => Some(format!(
-                "It is a snapshot of ANOTHER CLUSTER. Its members: {members}"
+                "It is a snapshot of ANOTHER CLUSTER. That is right only if these machines replace its members: {members}"
             )),
         }
     }

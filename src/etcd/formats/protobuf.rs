@@ -13,13 +13,7 @@ impl<'a> Message<'a> {
     pub fn parse(mut rest: &'a [u8]) -> Option<Self> {
         let mut message = Self::default();
         while !rest.is_empty() {
-            let tag = varint(&mut rest).filter(|tag| tag >> 3 != 0)?;
-            let (field, number) = ((tag >> 3) as usize, varint(&mut rest)?);
-            let bytes = match tag & 7 {
-                0 => &[],
-                2 => rest.split_off(..usize::try_from(number).ok()?)?,
-                _ => return None,
-            };
+            let (field, number, bytes) = next_field(&mut rest)?;
             if field < FIELDS {
                 *message.numbers.get_mut(field)? = number;
                 *message.bytes.get_mut(field)? = bytes;
@@ -37,6 +31,24 @@ impl<'a> Message<'a> {
     pub fn bytes(&self, field: usize) -> &'a [u8] {
         self.bytes.get(field).copied().unwrap_or_default()
     }
+}
+
+/// Returns each value of the fields with these numbers.
+pub fn repeated<'a>(mut rest: &'a [u8], wanted: &[usize]) -> impl Iterator<Item = &'a [u8]> {
+    std::iter::from_fn(move || next_field(&mut rest))
+        .filter(|(field, ..)| wanted.contains(field))
+        .map(|(.., bytes)| bytes)
+}
+
+fn next_field<'a>(rest: &mut &'a [u8]) -> Option<(usize, u64, &'a [u8])> {
+    let tag = varint(rest).filter(|tag| tag >> 3 != 0)?;
+    let number = varint(rest)?;
+    let bytes = match tag & 7 {
+        0 => &[],
+        2 => rest.split_off(..usize::try_from(number).ok()?)?,
+        _ => return None,
+    };
+    Some(((tag >> 3) as usize, number, bytes))
 }
 
 fn varint(rest: &mut &[u8]) -> Option<u64> {

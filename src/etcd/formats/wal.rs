@@ -3,6 +3,7 @@
 use crate::{
     protobuf::Message,
     raft_state::{RaftChange, RaftState},
+    replay::KeyWrite,
 };
 
 const METADATA: u64 = 1;
@@ -26,21 +27,29 @@ pub struct WalFile {
     /// The lowest index of an entry. From there on, it replaces the entries of earlier files.
     pub first_entry: Option<u64>,
     pub changes: Vec<(u64, RaftChange)>,
+    pub member_id: u64,
+    /// Only from [`WalReader::for_replay`]: the index and the writes of every entry, also of overwritten ones.
+    pub entries: Option<Vec<(u64, Vec<KeyWrite>)>>,
 }
 
 /// A new leader overwrites entries that were not committed.
-fn drop_from(changes: &mut Vec<(u64, RaftChange)>, index: u64) {
+pub(crate) fn drop_from<T>(changes: &mut Vec<(u64, T)>, index: u64) {
     changes.truncate(changes.partition_point(|(at, _)| *at < index));
 }
 
 impl WalFile {
     fn add(&mut self, kind: u64, record: &Message<'_>) {
         match kind {
-            METADATA => self.cluster_id = Some(record.number(2)),
+            METADATA => {
+                (self.member_id, self.cluster_id) = (record.number(1), Some(record.number(2)));
+            }
             ENTRY => {
                 let index = record.number(3);
                 self.last_index = self.last_index.max(index);
                 self.first_entry = Some(self.first_entry.unwrap_or(index).min(index));
+                if let Some(entries) = &mut self.entries {
+                    entries.push((index, KeyWrite::of_entry(record)));
+                }
                 drop_from(&mut self.changes, index);
                 self.changes
                     .extend(RaftChange::of_entry(record).map(|change| (index, change)));
@@ -135,12 +144,43 @@ pub struct WalReader {
     crc: u32,
     file: WalFile,
     is_damaged: bool,
+    /// Where the zeros should begin in the window, once the last record was read.
+    end: Option<usize>,
 }
 
 impl WalReader {
+    /// Also keeps the writes, and takes anything after the first zeros for damage. etcd would silently stop there.
+    pub fn for_replay() -> Self {
+        Self {
+            file: WalFile {
+                entries: Some(Vec::new()),
+                ..WalFile::default()
+            },
+            ..Self::default()
+        }
+    }
+
     /// Returns false if the rest of the file is not needed.
     pub fn feed(&mut self, piece: &[u8]) -> bool {
         self.window.extend_from_slice(piece);
+        self.end = self.end.or_else(|| self.read_records());
+        let Some(end) = self.end else { return true };
+        let needs_rest = self.file.entries.is_some();
+        let zeros = [0; SECTOR_BYTES];
+        self.is_damaged |= needs_rest
+            && !self
+                .window
+                .split_at(end)
+                .1
+                .chunks(SECTOR_BYTES)
+                .all(|part| zeros.starts_with(part));
+        self.window.clear();
+        self.end = Some(0);
+        needs_rest && !self.is_damaged
+    }
+
+    /// Returns the end of the records, if the window has it.
+    fn read_records(&mut self) -> Option<usize> {
         let mut rest = self.window.as_slice();
         while let Some((frame, after)) = rest.split_first_chunk::<8>() {
             let frame = u64::from_le_bytes(*frame);
@@ -148,7 +188,7 @@ impl WalReader {
             // etcd fills a new file with zeros.
             if frame == 0 || len > RECORD_BYTES_MAX {
                 self.is_damaged = frame != 0;
-                return false;
+                return Some(self.window.len() - after.len());
             }
             let Some((padded, after)) = after.split_at_checked(len + padding) else {
                 break;
@@ -160,7 +200,7 @@ impl WalReader {
             });
             let Some(record) = record else {
                 self.is_damaged = !is_torn(padded, self.offset + 8);
-                return false;
+                return Some(self.window.len() - after.len());
             };
             self.crc = record.number(2) as u32;
             if let Some(contents) = Message::parse(record.bytes(3)) {
@@ -171,7 +211,7 @@ impl WalReader {
         }
         let used = self.window.len() - rest.len();
         self.window.drain(..used);
-        true
+        None
     }
 
     /// The error is the offset of the damage.

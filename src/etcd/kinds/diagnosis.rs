@@ -18,7 +18,7 @@ fields! {
     /// Outputs:
     /// - `course`: `nothing`, `repair` (by hand), `replace`, `restore` or `undecided`
     /// - `headline`, `advice`: the finding and the way on. `instead`: what to do without a restore, in a few words
-    /// - `next_runbook`, `next_advice`: for the last page of a session that ends here
+    /// - `next_runbook`, `next_advice`, `next_commands`: for the last page of a session that ends here
     /// - `quorum`: `yes` if the cluster serves
     /// - `v2_keys`: `yes` if a member has keys of the v2 API. `only_v2_keys`: `yes` if none has any other
     /// - `hosts`, `majority`, `with_a_leader`, `with_their_data`, `perhaps_with_data`, `api_servers`: numbers of hosts
@@ -26,6 +26,7 @@ fields! {
     /// - `best_on`: without a quorum, the hosts with the newest data. A session recommends waiting for the last of them
     /// - `most`, `size`: the highest revision, and the largest data in MB
     /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds v2 keys, unlisted members and unfit snapshots
+    /// - `owners`: a note, only if the user that etcd runs as is unknown on a host
     /// - `rows`: an entry for each host, with `host`, `state`, `data`, `fit`, `revision` and `keys`
     /// - `facts`: for `etcd_sources`
     pub struct EtcdDiagnosis {
@@ -67,6 +68,8 @@ outputs! {
         instead: String,
         next_runbook: Option<String>,
         next_advice: Option<String>,
+        next_commands: Vec<String>,
+        owners: Option<String>,
         quorum: bool,
         v2_keys: bool,
         only_v2_keys: bool,
@@ -129,6 +132,9 @@ impl Probe for EtcdDiagnosis {
         if let Some(snapshot) = sources.perhaps_ahead.as_deref() {
             diagnosis.doubt(snapshot);
         }
+        if let Some(snapshot) = &sources.from_elsewhere {
+            diagnosis.mention_new_machines(snapshot);
+        }
         diagnosis.mind_v2_keys(&members);
         let UnlistedOutputs { unlisted, .. } = context
             .optional_result(self.unlisted.as_ref())
@@ -146,7 +152,13 @@ impl Probe for EtcdDiagnosis {
             clean::line(diagnosis.headline),
             clean::line(diagnosis.advice),
         );
-        let report = Report::passes(&headline).with_details(vec![advice.clone()]);
+        let next_commands = members
+            .iter()
+            .map(|member| member.frees_space.clone())
+            .find(|all| !all.is_empty())
+            .unwrap_or_default();
+        let report = Report::passes(&headline)
+            .with_details([vec![advice.clone()], next_commands.clone()].concat());
         let shrinks = shrink_warning(context, &self.among);
         let unfit = sources.unfit.as_deref();
         let v2_keys = count(|member| member.has_v2_keys) > 0;
@@ -176,11 +188,14 @@ impl Probe for EtcdDiagnosis {
             next_advice: match diagnosis.course {
                 Course::Replace => Some("replace the member".to_owned()),
                 Course::Restore | Course::Undecided => Some("restore the cluster".to_owned()),
-                Course::Repair => Some(format!("{advice} Then check the cluster")),
+                Course::Repair if !next_commands.is_empty() => Some("Run these commands, which the report has, too. Each member pauses during its defrag. Leave this session before the last one".to_owned()),
+Course::Repair => Some(format!("{advice} Then leave this session, and check the cluster")),
                 Course::Nothing => None,
             },
             headline,
             advice,
+            next_commands,
+            owners: describe_kept_owners(&members),
             quorum: cluster.has_quorum(),
             v2_keys,
             only_v2_keys: v2_keys
@@ -222,6 +237,24 @@ impl Probe for EtcdDiagnosis {
         };
         Ok(report.with_outputs(outputs.into()))
     }
+}
+
+fn describe_kept_owners(members: &[EtcdMemberFacts]) -> Option<String> {
+    let kept = members
+        .iter()
+        .filter_map(|member| {
+            Some(format!(
+                "{} on {}",
+                member.kept_owner.as_ref()?,
+                member.host
+            ))
+        })
+        .joined(", ");
+    (!kept.is_empty()).then(|| {
+        format!(
+            "The user that etcd runs as is unknown, so the new data keeps the old owner: {kept}."
+        )
+    })
 }
 
 fn row(cluster: &ComparedMembers<'_>, member: &EtcdMemberFacts) -> MemberRow {

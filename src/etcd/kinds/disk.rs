@@ -69,6 +69,8 @@ fn logs<'a>(facts: &'a Printed, name: &'a str) -> Vec<(u64, &'a str)> {
 /// Reads the files of a member that does not answer, and makes the checks that etcd makes when it starts.
 pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
     let applied = read_database(host, facts, member).await;
+    member.has_only_log =
+        facts.has("wal") && (member.data == MemberData::Damaged || facts.has("empty-database"));
     let checked = read_raft_files(host, facts, applied, member).await;
     member.id = host.listed().find_in(&member.list).map(|listed| listed.id);
     if member.data == MemberData::Yes || member.has_v2_keys && member.revision.is_some() {
@@ -140,21 +142,13 @@ async fn read_raft_files(
     applied: Option<u64>,
     member: &mut EtcdMemberFacts,
 ) -> Result<(Option<u64>, Option<&'static str>), String> {
-    let indexes = |ending| {
-        facts
-            .all("snap")
-            .filter_map(|file| index_in_name(file, ending))
-            .collect()
-    };
-    let mut files = RaftFiles {
-        applied,
-        snapshots: indexes(".snap"),
-        databases: indexes(".snap.db"),
-        log: Vec::new(),
-    };
-    let directory = Some(host.var("wal_dir"))
-        .filter(|dir| !dir.is_empty())
-        .unwrap_or_else(|| host.var("data_dir") + "/member/wal");
+    let (mut files, directory) = (
+        RaftFiles {
+            applied,
+            ..snapshot_files(facts)
+        },
+        log_directory(host),
+    );
     let mut damage = None;
     for (first, file) in logs(facts, "wal").into_iter().rev() {
         if files.reaches_start() || damage.is_some() {
@@ -187,6 +181,43 @@ async fn read_raft_files(
         files.log.first().and_then(|(_, file)| file.cluster_id),
         damage,
     ))
+}
+
+fn snapshot_files(facts: &Printed) -> RaftFiles {
+    let indexes = |ending| {
+        facts
+            .all("snap")
+            .filter_map(|file| index_in_name(file, ending))
+            .collect()
+    };
+    RaftFiles {
+        snapshots: indexes(".snap"),
+        databases: indexes(".snap.db"),
+        ..RaftFiles::default()
+    }
+}
+
+fn log_directory(host: &MemberHost<'_>) -> String {
+    Some(host.var("wal_dir"))
+        .filter(|dir| !dir.is_empty())
+        .unwrap_or_else(|| host.var("data_dir") + "/member/wal")
+}
+
+/// Reads every file of the log to its end, for a replay.
+pub async fn read_whole_log(host: &MemberHost<'_>, facts: &Printed) -> Result<RaftFiles, String> {
+    let (mut files, directory) = (snapshot_files(facts), log_directory(host));
+    for (first, file) in logs(facts, "wal") {
+        let mut reader = WalReader::for_replay();
+        host.stream(&format!("{directory}/{file}"), |piece| reader.feed(piece))
+            .await?;
+        files.log.push((
+            first,
+            reader
+                .finish()
+                .map_err(|offset| format!("it has a gap at byte {offset} of {file}"))?,
+        ));
+    }
+    Ok(files)
 }
 
 /// The log of a young cluster begins with nothing, at index 0.

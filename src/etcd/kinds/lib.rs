@@ -1,6 +1,7 @@
 //! Actions and checks for etcd. The scripts in `scripts` run on the hosts, and report facts or make one change.
 //! `etcd_formats` judges the facts.
 
+mod causes;
 mod diagnosis;
 mod disk;
 mod etcdctl;
@@ -14,6 +15,7 @@ mod observe;
 mod plan;
 pub mod ranking;
 mod replace;
+mod replay;
 mod restore;
 mod sources;
 mod survey;
@@ -21,6 +23,7 @@ mod unlisted;
 
 pub use diagnosis::DiagnosisOutputs;
 pub use files::serve_helper_request;
+pub use member_host::FIND_SETTINGS;
 pub use observe::{facts_output, observe_all, recorded as recorded_members};
 pub use plan::Choice;
 pub use sources::{SourceEntry, SourcesOutputs, report as compare_sources};

@@ -67,24 +67,37 @@ pub async fn refresh(context: &Context<'_>, members: &mut [EtcdMemberFacts]) {
     join_all(reading).await;
 }
 
-/// The start command that `discover` writes for a static pod takes the manifests from one directory. It does nothing
-/// if someone has moved them to another one.
-pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> {
+/// For a static pod: the directory in which its manifest waits while it is stopped.
+pub fn parking_directory<'a>(host: &MemberHost<'a>) -> Option<&'a str> {
     let start = &host.context.env.inventory.services.get("etcd")?.start;
     let mut words = start
         .iter()
         .flat_map(|part| part.as_str().split([' ', '/', '\n']));
-    let parked = words.find(|word| word.starts_with("manifests."))?;
+    words.find(|word| word.starts_with("manifests."))
+}
+
+/// The start command that `discover` writes for a static pod takes the manifests from one directory. It does nothing
+/// if someone has moved them to another one.
+pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> {
+    let parked = parking_directory(host)?;
     let place = match facts.get("manifest").map(hosts::parent_dir) {
         Some(directory) if ["manifests", parked].contains(&file_name(directory)) => return None,
         Some(directory) => clean::line(directory),
         None if facts.has("running") => return None,
         None => "an unknown place".to_owned(),
     };
-    Some(format!(
-        "someone has moved the manifest of etcd to {place}, so the start command would not start it. Move it to {parked} next \
-         to the directory manifests, with the other manifests that were moved"
-    ))
+    let settings = host.var("settings_file");
+    let above = settings
+        .split_once("/manifests/")
+        .map_or("/etc/kubernetes", |(above, _)| above);
+    let (from, to) = (
+        quoted(facts.get("manifest").unwrap_or("FILE")),
+        quoted(&format!("{above}/{parked}")),
+    );
+    Some(clean::line(format!(
+        "someone has moved the manifest of etcd to {place}, so the start command would not start it. Run `mkdir -p {to} && \
+         mv {from} {to}/etcd.yaml`, and put the other moved manifests there, too"
+    )))
 }
 
 /// Recognizes the stop command that an earlier `discover` wrote for a static pod.

@@ -24,10 +24,12 @@ pub(crate) enum Extent<'a> {
     /// The writes after this revision were not read.
     UpToRevision(u64),
     Uncompared,
+    /// It has all that the log of its host has committed.
+    EndOfLog,
     /// It may be of another cluster, and no member has data.
     PerhapsForeign,
-    /// It may be of another cluster, and would replace the data of this one.
-    PerhapsEverything,
+    /// It may be of another cluster, and replaces the data of this one, with this many keys.
+    Everything(Option<u64>),
 }
 
 impl JudgedSource<'_> {
@@ -85,9 +87,14 @@ impl JudgedSource<'_> {
             Extent::PerhapsForeign => format!(
                 "every change after revision {revision}; and the snapshot may be of another cluster"
             ),
-            Extent::PerhapsEverything => {
-                "ALL DATA of this cluster, if the snapshot is of another one".to_owned()
-            }
+            Extent::EndOfLog => format!(
+                "no write that the log of {} confirms; it is unknown whether there were others",
+                source.host
+            ),
+            Extent::Everything(keys) => format!(
+                "the {} that these members had before the restore, and every change after the snapshot",
+                keys.map_or("keys".to_owned(), |keys| text::words::count(keys, "key"))
+            ),
         };
         text_if(self.loss.has_v2_keys, "ALL v2 KEYS; of the v3 keys, ")
             + &keys

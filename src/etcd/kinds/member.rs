@@ -21,6 +21,7 @@ fields! {
     /// - `leader`, `well`, `gone`: `yes` if it has a leader, if it is not corrupt either, and if it has no usable data
     /// - `needed`: the size of a quorum. `size`: its data in MB
     /// - `in_image`: `yes` if etcd's programs are not installed on the host
+    /// - `user`: from `state`, the `UID:GID` that etcd runs as; empty if that is unknown
     /// - `facts`: for `etcd_diagnosis`
     pub enum EtcdMember {
         /// Report its state. If it does not answer, read its files. It fails only for a mistake in the inventory.
@@ -34,8 +35,8 @@ fields! {
             /// A group. Its members that answer must be in the same cluster, and have the same hash.
             among: Option<String> = default,
         },
-        /// Check that no certificate has expired, that `--force-new-cluster` is not set, and that the start command finds
-        /// the manifest of a static pod.
+        /// Check that no certificate has expired, that the host has its address, and that `--force-new-cluster` is not set. For a
+        /// static pod, kubelet must run, and the start command must find the manifest.
         CanStart {},
     }
 }
@@ -64,6 +65,7 @@ outputs! {
         size: String,
         seen: String,
         in_image: bool,
+        user: String,
         facts: observe::MemberFacts as Flat,
     }
 }
@@ -113,7 +115,7 @@ impl Spec for EtcdMember {
 impl Probe for EtcdMember {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = MemberHost::own(context)?;
-        let depth = if matches!(self, Self::State {}) {
+        let depth = if matches!(self, Self::State {} | Self::CanStart {}) {
             Depth::Thorough
         } else {
             Depth::Quick
@@ -127,7 +129,7 @@ impl Probe for EtcdMember {
                 found.is_empty(),
                 found.iter().joined_or(
                     "; ",
-                    "found no expired certificate, and no --force-new-cluster",
+                    "found no expired certificate, no missing address, and no --force-new-cluster",
                 ),
             ));
         }
@@ -175,6 +177,7 @@ impl Probe for EtcdMember {
             needed: needed.to_string(),
             size: member.megabytes.to_string(),
             seen,
+            user: clean::line(facts.get("user").unwrap_or_default()),
             in_image: facts.has("not-installed"),
             facts: observe::facts_output(alone),
         };

@@ -19,17 +19,24 @@ pub const VARS: &[&str] = &[
     "cert_file",
     "key_file",
     "login_file",
+    "log_file",
     "api_cert_file",
     "api_key_file",
 ];
 const REQUIRED_VARS: [&str; 3] = ["member", "client", "data_dir"];
 const OUTPUT_BYTES_MAX: usize = 64 << 20;
 
+/// The shell function that finds a moved manifest.
+pub const FIND_SETTINGS: &str = include_str!("scripts/find-settings.sh");
+
 /// The hosts have no files of ours, so the text of each replaces the line that includes it.
-const INCLUDED: [(&str, &str); 5] = [
+const INCLUDED: [(&str, &str); 8] = [
+    (". ./causes.sh\n", include_str!("scripts/causes.sh")),
+    (". ./user.sh\n", include_str!("scripts/user.sh")),
     (". ./limits.sh\n", include_str!("scripts/limits.sh")),
     (". ./old-data.sh\n", include_str!("scripts/old-data.sh")),
     (". ./settings.sh\n", include_str!("scripts/settings.sh")),
+    (". ./find-settings.sh\n", FIND_SETTINGS),
     (". ./programs.sh\n", include_str!("scripts/programs.sh")),
     (". ./api-server.sh\n", include_str!("scripts/api-server.sh")),
 ];
@@ -131,6 +138,21 @@ impl<'a> MemberHost<'a> {
         self.var("data_dir") + ".survived.db"
     }
 
+    /// Its unit of systemd, if the inventory has one for all hosts.
+    fn unit(&self) -> Option<String> {
+        let managed = self
+            .context
+            .env
+            .inventory
+            .services
+            .get("etcd")?
+            .managed
+            .as_ref()?;
+        (managed.manager == runbook::inventory::ServiceManager::Systemd
+            && !managed.unit.0.contains("{{"))
+        .then(|| managed.unit.0.clone())
+    }
+
     fn command(&self, script: &str, args: &[&str]) -> Run {
         let script = INCLUDED
             .iter()
@@ -146,7 +168,10 @@ impl<'a> MemberHost<'a> {
         run.env = VARS
             .iter()
             .map(|name| (name.to_uppercase(), self.var(name)))
-            .chain([("SESSION".to_owned(), session.unwrap_or_default())])
+            .chain([
+                ("SESSION".to_owned(), session.unwrap_or_default()),
+                ("UNIT".to_owned(), self.unit().unwrap_or_default()),
+            ])
             .collect();
         run.stdout_limit = OUTPUT_BYTES_MAX;
         run

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    disk,
+    causes, disk,
     etcdctl::{CallError, Refusal, Reply},
     limits,
     member_host::{MemberHost, Printed},
@@ -47,6 +47,7 @@ pub fn obstacles(host: &MemberHost<'_>, facts: &Printed) -> Vec<Obstacle> {
         .map(|file| Obstacle::ExpiredCertificate(clean::line(file)));
     expired
         .chain(is_forced.then_some(Obstacle::ForceNewCluster))
+        .chain(causes::obstacles(host, facts))
         .collect()
 }
 
@@ -71,6 +72,10 @@ pub async fn observe(
     let mut member = EtcdMemberFacts {
         obstacles: obstacles(host, facts),
         limits: limits::from_facts(facts),
+        kept_owner: facts
+            .get("owner")
+            .filter(|_| !facts.has("user"))
+            .map(clean::line),
         has_api_server: facts.has("api-server"),
         has_v2_keys: facts.has("v2-keys"),
         megabytes: facts
@@ -82,6 +87,9 @@ pub async fn observe(
     match status(host, depth).await {
         Ok(status) => {
             take_status(host, &mut member, status).await;
+            if let Some(revision) = member.revision.filter(|_| member.is_full) {
+                member.frees_space = causes::commands_to_free_space(host, facts, revision);
+            }
             compare_with_inventory(host, &mut member)?;
             if depth == Depth::Thorough && !facts.has("member-dir") {
                 return Err(format!(
@@ -130,6 +138,7 @@ pub async fn observe(
                     .notes
                     .push("its files could not be checked in time".to_owned());
             }
+            causes::explain(host, facts, &mut member).await;
         }
     }
     member

@@ -116,13 +116,14 @@ impl Probe for EtcdPlan {
                     .first_result::<SourcesOutputs>(sources)
                     .unwrap_or_default()
                     .files;
-                let choice = files
+                let (choice, shown) = files
                     .into_iter()
-                    .filter_map(|entry| entry.choice)
-                    .find(|one| [&one.id, &one.name].contains(&&file.0));
-                let seen = choice.as_ref().map_or_else(
+                    .filter_map(|entry| Some((entry.choice?, entry.file)))
+                    .find(|(one, _)| [&one.id, &one.name].contains(&&file.0))
+                    .unzip();
+                let seen = choice.as_ref().zip(shown).map_or_else(
                     || "none yet: you choose after the stop".to_owned(),
-                    |one| format!("restore {}: you lose {}", one.name, one.loss),
+                    |(one, shown)| format!("restore {shown}: you lose {}", one.loss),
                 );
                 Ok(Report::passes(seen).with_outputs(Chosen { choice }.into()))
             }

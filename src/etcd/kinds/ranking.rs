@@ -24,6 +24,8 @@ pub enum SourceKind {
     MemberData,
     /// The database of a member, without the last writes in its write-ahead log.
     MemberDatabase,
+    /// A snapshot with the later changes in a member's log. Until it has run, its database is that of the snapshot.
+    Replay,
     Snapshot,
 }
 
@@ -422,12 +424,19 @@ impl<'a> Baseline<'a> {
                 .as_ref()
                 .and_then(KeyDifferences::volume_warning),
         );
-        if !source.has_keys {
+        if !source.has_keys && source.kind != SourceKind::Replay {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
         let extent = match (reference, self.newer_snapshot) {
             _ if origin == Origin::OtherMembers && self.current.is_none() => Extent::PerhapsForeign,
-            _ if origin >= Origin::OtherMembers => Extent::PerhapsEverything,
+            _ if origin >= Origin::OtherMembers => {
+                Extent::Everything(reference.map(|reference| reference.database.keys.len() as u64))
+            }
+            (_, None)
+                if source.kind == SourceKind::Replay && Some(database.revision) >= self.had =>
+            {
+                Extent::EndOfLog
+            }
             (None, _) => Extent::Uncompared,
             (Some(reference), _) if is_complete => Extent::Complete {
                 reference,

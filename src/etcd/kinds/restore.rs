@@ -67,6 +67,19 @@ fields! {
             /// database is used.
             had: Text,
         },
+        /// Write a snapshot with the later changes in the stopped member's log to `DATA_DIR.survived.db`. Outputs `name`, or
+        /// `problem` if the log has a gap or another history, or if etcd cannot replay it.
+        Replay {
+            /// The snapshot, on this host.
+            file: Text,
+            /// The name of the result in the list.
+            name: Text,
+        },
+        /// Give the member's directories to the user that etcd runs as. Files in them keep their owner.
+        Own {
+            /// The output `user` of `etcd_member`. If it is empty, the unit decides, or nothing changes.
+            user: Text,
+        },
         /// List the members of the new cluster: the hosts that are not excluded. Outputs: `cluster` for
         /// `--initial-cluster`, `members` in words, and the warning `shrinks` if hosts are excluded. It comes after the copy, so
         /// `copied_to` names the same hosts.
@@ -84,6 +97,8 @@ fields! {
             token: Text,
             /// The value of `--bump-revision`.
             bump: Text,
+            /// The owner of the new data, as for `own`.
+            user: Option<Text> = default,
         },
         /// Clear the alarms that came with the restored data, and prove with a lease that etcd accepts writes.
         Write {},
@@ -164,7 +179,10 @@ impl Spec for EtcdRestore {
                 is_temporary: true,
                 ..script("copies programs")
             }),
-            Self::SaveData { .. } => Some(script("writes a copy of the data")),
+            Self::Own { .. } => Some(script("changes the owner of the data directory")),
+            Self::SaveData { .. } | Self::Replay { .. } => {
+                Some(script("writes a copy of the data"))
+            }
             Self::Load { .. } => Some(script("replaces the data of a member")),
             Self::Write {} => Some(ChangeSpec::new("clears alarms")),
         }
@@ -173,6 +191,7 @@ impl Spec for EtcdRestore {
     fn outputs(&self) -> OutputType {
         match self {
             Self::SaveData { .. } => OutputType::of::<SavedData>(),
+            Self::Replay { .. } => OutputType::of::<crate::replay::Replayed>(),
             Self::Members { .. } => OutputType::of::<NewMembers>(),
             Self::Load { .. } => OutputType::of::<Loaded>(),
             Self::WaitForKubernetes { .. } => OutputType::of::<kubernetes_ready::Readiness>(),
@@ -198,12 +217,17 @@ impl Spec for EtcdRestore {
                 "replay the write-ahead log on a copy of the data, with etcd --force-new-cluster"
                     .to_owned()
             }
+            Self::Replay { file, .. } => format!(
+                "replay the write-ahead log on a copy of {file}, with etcd --force-new-cluster"
+            ),
+            Self::Own { .. } => "give the data directory to the user that etcd runs as".to_owned(),
             Self::Members { among } => format!("list the {among} that are not excluded"),
             Self::Load {
                 file,
                 cluster,
                 token,
                 bump,
+                ..
             } => {
                 format!(
                     "restore {file} for the members {cluster}, with the token {token}; raise the revision by {bump} if the host's program can"
@@ -337,12 +361,14 @@ impl ActionImpl for EtcdRestore {
                 cluster,
                 token,
                 bump,
+                user,
             } => {
+                let user = user.clone().unwrap_or_default();
                 let printed = host
                     .change(
                         context,
                         include_str!("scripts/restore.sh"),
-                        &[file, cluster, token, bump].map(Text::as_str),
+                        &[file, cluster, token, bump, &user].map(Text::as_str),
                     )
                     .await?;
                 let (tool, is_raised) = (
@@ -356,6 +382,18 @@ impl ActionImpl for EtcdRestore {
                 );
                 Ok(Report::passes(clean::line(seen))
                     .with_outputs(Loaded { marked: is_raised }.into()))
+            }
+            Self::Replay { file, name } => {
+                crate::replay::run(context, &host, file.as_str(), name.as_str()).await
+            }
+            Self::Own { user } => {
+                let printed = host
+                    .change(context, include_str!("scripts/own.sh"), &[user.as_str()])
+                    .await?;
+                Ok(Report::passes(clean::line(format!(
+                    "changed the owner of {}",
+                    printed.all("given").joined_or(", ", "nothing")
+                ))))
             }
             Self::Write {} => write(&host).await,
             _ => not_an_action(),

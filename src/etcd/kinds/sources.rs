@@ -5,7 +5,7 @@ use crate::{
     member_host::{MemberHost, VARS, visit_vars},
     observe,
     plan::Choice,
-    ranking::JudgedSource,
+    ranking::{JudgedSource, SourceKind},
     survey::data_name,
 };
 use actions::{declare::register_names, prelude::*};
@@ -25,7 +25,7 @@ const DETAILS: [&str; 6] = [
 ];
 
 fields! {
-    /// Reads the snapshots of all hosts, and compares each with the newest data of a member. It keeps no value of a key.
+    /// Reads the snapshots of all hosts and of `--backup`, and compares each with the newest data of a member. It keeps no value of a key.
     ///
     /// Outputs:
     /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
@@ -35,6 +35,7 @@ fields! {
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
     /// - `some`: `yes` if there is a snapshot
+    /// - `from_elsewhere`: the name of a snapshot with other members, if no snapshot is ours
     /// - `highest`: the highest revision that was seen
     /// - `ahead`: the name of a snapshot that is newer than every member, or `perhaps_ahead` if its origin is unknown
     /// - `members`: for `etcd_unlisted`, those of our newest snapshot, if it is newer than the data of every member
@@ -51,6 +52,11 @@ fields! {
         pub saved: Option<String> = default,
         /// The register of `etcd_plan: choose`.
         pub chosen: Option<String> = default,
+        /// Without `saved`: true if it also offers a snapshot with the later changes in the log of a damaged member. The output
+        /// `replay` then has that `host`, the entry's `name`, and the snapshot's `from_host`, `path` and `sha256`.
+        pub plans_replay: bool = default,
+        /// With `saved`: the register of `etcd_restore: replay`.
+        pub replayed: Option<String> = default,
     }
 }
 
@@ -130,6 +136,8 @@ outputs! {
         members: Vec<ListedMember> as Serde,
         ahead: Option<String>,
         perhaps_ahead: Option<String>,
+        replay: Option<crate::replay::ReplayPlan>,
+        from_elsewhere: Option<String>,
     }
 }
 
@@ -148,6 +156,7 @@ impl Spec for EtcdSources {
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
             lists_files_of_hosts: true,
+            reads_local_backups: true,
             ..KindFacts::default()
         }
     }
@@ -168,7 +177,7 @@ impl Spec for EtcdSources {
     }
 
     fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.members, &[&self.saved, &self.chosen])
+        register_names(&self.members, &[&self.saved, &self.chosen, &self.replayed])
     }
 }
 
@@ -189,23 +198,30 @@ impl Probe for EtcdSources {
         let later = match &self.saved {
             Some(register) => {
                 survey.add_saved(context, register).await?;
+                if let Some(register) = &self.replayed {
+                    survey.add_replayed(context, register).await?;
+                }
                 if survey.sources.is_empty() {
                     let problems = phrase(" (", survey.problems.first(), ")");
                     let place = context.hosts_of(&self.among).into_iter().find_map(|host| {
                         Some(format!(
                             "{} on {host}",
-                            MemberHost::named(context, &host).ok()?.var("snapshots")
+                            Some(MemberHost::named(context, &host).ok()?.var("snapshots"))
+                                .filter(|dir| dir.starts_with('/'))?
                         ))
                     });
                     let place = phrase(", such as ", place, "");
                     return Ok(Report::fails(format!(
-                        "nothing is left to restore{problems}. Copy a snapshot to the snapshot directory of a member{place}, and try again"
+                        "nothing is left to restore{problems}. Copy a snapshot to the snapshot directory of a member{place}, and try again. Or abort, and start with --backup FILE"
                     )));
                 }
                 Vec::new()
             }
             None => {
                 survey.add_current(context).await;
+                if self.plans_replay {
+                    survey.plan_replay(context).await;
+                }
                 later_entries(context, &survey)?
             }
         };
@@ -321,6 +337,11 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         some: snapshots().next().is_some(),
         perhaps_ahead: ranking.perhaps_ahead.map(|source| source.name.clone()),
         highest: ranking.highest,
+        replay: survey.replay.clone(),
+        from_elsewhere: snapshots()
+            .next()
+            .filter(|first| first.origin >= Origin::Unknown && first.source.has_keys)
+            .map(|first| first.source.name.clone()),
         members: ranking.lost_members.to_vec(),
         ahead: ranking.ahead.map(|source| source.name.clone()),
     };
@@ -357,6 +378,17 @@ fn entry(
     let keys = (!database.encryption_keys.is_empty())
         .then(|| database.encryption_keys.iter().joined(", "));
     let (what, title) = match (source.is_snapshot(), database.has_checksum) {
+        _ if source.kind == SourceKind::Replay => (
+            Content::SurvivingData,
+            format!(
+                "the {}{}",
+                source.name,
+                text_if(
+                    source.has_keys,
+                    format!(" ({})", words::count(database.keys.len() as u64, "key"))
+                )
+            ),
+        ),
         (false, _) => (
             Content::SurvivingData,
             format!("surviving data of {}", source.host),
@@ -430,7 +462,14 @@ fn entry(
         choice: Some(choice.clone()),
         path: source.path.clone(),
         sha256: database.sha256.clone(),
-        detail_members: DETAILS.map(str::to_owned).into(),
+        // A replay has its revision only after it has run.
+        detail_members: DETAILS
+            .into_iter()
+            .filter(|member| {
+                *member != "revision" || source.has_keys || source.kind != SourceKind::Replay
+            })
+            .map(str::to_owned)
+            .collect(),
         name: source.name.clone(),
         rank,
         never_first: !judged.may_be_default,

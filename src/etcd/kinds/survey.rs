@@ -33,6 +33,7 @@ pub struct SourceSurvey {
     pub packed: Option<(i64, String)>,
     pub members: Vec<EtcdMemberFacts>,
     pub inventory: Vec<ListedMember>,
+    pub replay: Option<crate::replay::ReplayPlan>,
 }
 
 impl SourceSurvey {
@@ -77,6 +78,12 @@ impl SourceSurvey {
                     .map(|problem| clean::line(format!("{name}: {problem}"))),
             );
         }
+        for path in &context.env.inventory.local_backups {
+            match local_snapshot(context, path).await {
+                Ok(source) => all.sources.push(source),
+                Err(why) => all.problems.insert(0, clean::line(format!("{path} {why}"))),
+            }
+        }
         all
     }
 
@@ -90,9 +97,11 @@ impl SourceSurvey {
             host.var("snapshots"),
             host.ask(include_str!("scripts/snapshots.sh"), &[]).await?,
         );
-        if printed.has("missing") {
-            return Err(format!("{directory} does not exist"));
-        }
+        found.problems.extend(
+            printed
+                .get("problem")
+                .map(|problem| format!("{directory} {problem}")),
+        );
         let files: Vec<_> = printed
             .all("file")
             .filter_map(|line| line.split_once(' '))
@@ -109,11 +118,7 @@ impl SourceSurvey {
                 ));
                 break;
             }
-            let short = clean::line(
-                path.strip_prefix(&directory)
-                    .unwrap_or(path)
-                    .trim_start_matches('/'),
-            );
+            let short = clean::line(short_name(path, &directory));
             let written_ms = seconds
                 .parse::<f64>()
                 .ok()
@@ -231,12 +236,48 @@ impl SourceSurvey {
     }
 }
 
+fn short_name<'a>(path: &'a str, directory: &str) -> &'a str {
+    let below = path
+        .strip_prefix(directory)
+        .filter(|rest| !rest.is_empty() && !directory.is_empty());
+    let of_kubeadm = || {
+        path.split('/')
+            .find(|part| part.starts_with("kubeadm-backup-etcd"))
+    };
+    below
+        .or_else(of_kubeadm)
+        .unwrap_or(runbook::kind::file_name(path))
+        .trim_start_matches('/')
+}
+
+/// Reads a file of `--backup`.
+async fn local_snapshot(context: &Context<'_>, path: &str) -> Result<RestoreSource, String> {
+    let name = HostName::from(runbook::model::LOCAL);
+    let host = MemberHost {
+        context: context.for_host(&name, context.env.host(&name)?),
+    };
+    let read = host.read_database(path).await.map_err(error_text)?;
+    if read.database.revision <= 1 {
+        return Err("is EMPTY".to_owned());
+    }
+    Ok(RestoreSource {
+        name: clean::line(short_name(path, "")),
+        written_ms: host
+            .context
+            .host
+            .stat(path)
+            .await?
+            .map(|stat| stat.modified_ms),
+        ..source(&host, path.to_owned(), SourceKind::Snapshot, read)
+    })
+}
+
 /// The name of a member's data in a list.
 pub(crate) fn data_name(host: &str) -> String {
     format!("data of {host}")
 }
 
-fn source(
+pub(crate) fn source(
     host: &MemberHost<'_>,
     path: String,
     kind: SourceKind,

@@ -114,6 +114,7 @@ outputs! {
         /// Names an answer that contradicts the evidence.
         challenge: Option<String> as OrEmpty,
         next_advice: Option<String>,
+        next_commands: Vec<String>,
         next_runbook: Option<String>,
     }
 

@@ -117,6 +117,10 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
         page.text(
             strong("The session is over.").plain(format!(" {}.", capitalized(&summary.ending))),
         );
+        if let Some(next) = &summary.next {
+            page.text(strong("Next:").plain(format!(" {}", next.advice)));
+            page.push(ReportBlock::Lines(next.commands.clone()));
+        }
         for reminder in &summary.reminders {
             page.notice(Tone::Warn, strong("To do:").plain(format!(" {reminder}")));
         }

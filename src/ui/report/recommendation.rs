@@ -60,9 +60,11 @@ fn named_by_a_step(state: &State) -> Option<Recommendation> {
     if !is_early || state.has_changed_anything() {
         return None;
     }
-    let (advice, next_runbook) = state
+    let (advice, first, next_runbook) = state
         .all_results()
-        .filter_map(|found: Advice| Some((found.next_advice?, found.next_runbook)))
+        .filter_map(|found: Advice| {
+            Some((found.next_advice?, found.next_commands, found.next_runbook))
+        })
         .last()?;
     let cluster = shell_quote(&state.session.opened.inventory_name);
     let command = match &next_runbook {
@@ -74,7 +76,11 @@ fn named_by_a_step(state: &State) -> Option<Recommendation> {
     };
     Some(Recommendation {
         advice: text::clean::line(advice),
-        commands: vec![text::clean::line(command)],
+        commands: first
+            .into_iter()
+            .chain([command])
+            .map(text::clean::line)
+            .collect(),
         place: state.inventory().practice.then(|| practice_place(state)),
     })
 }

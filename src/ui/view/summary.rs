@@ -229,7 +229,7 @@ fn write_early_end(summary: &SessionSummary, doc: &mut Doc) {
         &format!("{}:", next.advice),
     );
     for command in &next.commands {
-        doc.labelled("         ", TextRole::Strong, command);
+        doc.code(9, command);
     }
     if let Some(place) = &next.place {
         doc.labelled("         ", TextRole::Dim, place);

@@ -136,7 +136,7 @@ fn a_snapshot_is_compared_with_each_limit_that_is_known() {
         ),
         (
             release("3.6.14"),
-            "On m1, m2, etcd 3.6 does not start with the data of 3.7",
+            "On m1, m2, etcd 3.6 does not support the data of 3.7",
         ),
         (release("3.7.1"), ""),
         (

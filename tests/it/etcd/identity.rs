@@ -14,7 +14,7 @@ use testing::needs;
 const ALL: [&str; 3] = ["m1", "m2", "m3"];
 
 impl Drill {
-    fn shell(&self, line: &str) {
+    pub(super) fn shell(&self, line: &str) {
         let ran = Command::new("sh")
             .args(["-ec", line])
             .env("ETCDCTL_API", "3")
@@ -39,7 +39,7 @@ impl Drill {
             .for_each(|text| assert!(said.contains(text), "{text}: {said}"));
     }
 
-    fn complete(&self, runbook: &str, answers: &str) -> String {
+    pub(super) fn complete(&self, runbook: &str, answers: &str) -> String {
         let (code, said) = self.run_runbook(runbook, answers);
         assert_eq!(code, Some(0), "{said}");
         said

@@ -309,7 +309,7 @@ fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
     };
     let sources = [former("only", 2), source("data", hourly(3))];
     assert!(loss(&sources[..1], lost).ends_with("may be of another cluster"));
-    assert!(loss(&sources, one_left).starts_with("ALL DATA"));
+    assert!(loss(&sources, one_left).contains("keys that these members had before the restore"));
 }
 
 #[test]

@@ -8,7 +8,9 @@ mod identity;
 mod judgement;
 mod membership;
 mod plans;
+mod replay;
 mod snapshots;
+mod unprepared;
 
 use std::{
     path::{Path, PathBuf},

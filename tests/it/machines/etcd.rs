@@ -512,7 +512,7 @@ fn one_host_name_leads_to_the_diagnosis() {
     let (_, said) =
         crate::driver::plain::answered_seeing(&mut command, |said| match said.lines().last()? {
             line if line.starts_with("hosts [") => Some("s2 s3"),
-            "snapshots?" => Some("/var/backups"),
+            "snapshots?" => Some("none"),
             line => (line.ends_with('?')
                 || said.contains("(recommended)")
                 || line.ends_with("Choose a number"))

@@ -21,6 +21,7 @@ echo "wal-dir $wal"
 [ ! -d "$DATA_DIR/member" ] || echo "member-dir yes"
 echo "force-new-cluster $(setting force-new-cluster)"
 echo "force-new-cluster $(in_text "$files" force-new-cluster)"
+[ ! -e "$DATA_DIR/member/snap/db" ] || [ -s "$DATA_DIR/member/snap/db" ] || echo "empty-database yes"
 names snap "$DATA_DIR/member/snap"
 names wal "${WAL_DIR:-$DATA_DIR/member/wal}"
 names default-wal "$DATA_DIR/member/wal"
@@ -61,6 +62,7 @@ fi
 echo "manifest $(find_settings "${SETTINGS_FILE:-/etc/kubernetes/manifests/etcd.yaml}")"
 if [ -n "${1:-}" ]; then
   . ./limits.sh
+  . ./causes.sh
 fi
 
 # A member that keeps crashing can end during these checks.

@@ -1,17 +1,16 @@
 #!/bin/sh
-# restore.sh FILE CLUSTER TOKEN BUMP: restores a file to a new directory, and then moves the result into the data directory.
+# restore.sh FILE CLUSTER TOKEN BUMP USER: restores a file to a new directory, and then moves the result into the data directory.
 . ./settings.sh
 . ./programs.sh
+. ./user.sh
 
 file=$1 cluster=$2 token=$3 bump=$4 new=$DATA_DIR.new
 # If only `member` was renamed, the undo recognises the empty directory that was left.
 rm -rf "$new" "${DATA_DIR:?}/member"/*
 if [ ! -d "$DATA_DIR" ]; then
-  # It belongs to the user of the service, or else to the owner of the directory above.
   mkdir -m 700 "$DATA_DIR" && chown --reference="$(dirname "$DATA_DIR")" "$DATA_DIR" || exit 1
-  user=$(systemctl show etcd -p User 2>/dev/null); user=${user#User=}
-  [ -z "$user" ] || [ -z "$(usual_files)" ] || chown "$user:" "$DATA_DIR"
 fi
+give_directories "$5" || exit 1
 if [ "$(od -An -N2 -tx1 "$file" | tr -d ' ')" = 1f8b ]; then
   trap 'rm -f "$new.db"' EXIT
   (umask 077 && gzip -dc <"$file" >"$new.db") || exit 1

@@ -1,5 +1,6 @@
 #!/bin/sh
-# save-data.sh DATA: DATA is what the diagnosis said about it.
+# save-data.sh DATA [SNAPSHOT INDEX]: DATA is what the diagnosis said about it. SNAPSHOT takes the place of the database, and
+# etcd then starts from the file .snap with this INDEX.
 # Writes the data of a stopped member to DATA_DIR.survived.db. The last writes are only in the write-ahead log, so etcd starts on a
 # copy, isolated from the other members, and replays that log. If it cannot, the database is used alone.
 . ./settings.sh
@@ -9,13 +10,13 @@
 logs=${WAL_DIR:-$DATA_DIR/member/wal} copy=$DATA_DIR.replay pid=''
 case $logs in "$DATA_DIR"/*) ;; *) [ ! -d "$logs" ] || echo "apart yes" ;; esac
 rm -rf "$DATA_DIR.survived.db" "$copy"
-[ -s "$DATA_DIR/member/snap/db" ] || exit 0
+[ -s "${2:-$DATA_DIR/member/snap/db}" ] || exit 0
 mkdir -m 700 "$copy" && cd "$copy" || exit 1
 # Only the etcd that starts here is stopped. Other members can run on this host.
 trap '[ -z "$pid" ] || kill "$pid" 2>/dev/null; cd /; rm -rf "$copy"' EXIT
 
 replay() {
-  [ "$logs" = "$DATA_DIR/member/wal" ] || { rm -rf member/wal && cp -a "$logs" member/wal; } || exit 1
+  [ "$logs" = "$DATA_DIR/member/wal" ] || { rm -rf member/wal && cp -aL "$logs" member/wal; } || exit 1
   echo "replaying the write-ahead log …" >&2
   # This etcd has no certificates.
   unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
@@ -34,7 +35,13 @@ replay() {
 }
 
 echo "copying the data …" >&2
-cp -a "$DATA_DIR/member" . || exit 1
+# Through a link, etcd would change the original.
+cp -aL "$DATA_DIR/member" . || exit 1
+if [ -n "${2:-}" ]; then
+  find member/snap -mindepth 1 ! -name "*-$3.snap" -delete && gzip -dcf <"$2" >member/snap/db || exit 1
+  # That removes the checksum.
+  truncate -s /512 member/snap/db || exit 1
+fi
 if ! ls "$logs"/*.wal >/dev/null 2>&1; then problem="it is gone"
 elif [ "${1:-}" = damaged ]; then problem="etcd cannot use it"
 elif ! command -v etcd >/dev/null; then problem="this host has no etcd to read it"

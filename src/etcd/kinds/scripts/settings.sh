@@ -4,6 +4,9 @@
 # A minimal host has no pgrep. These scripts only use `pgrep -x NAME`.
 command -v pgrep >/dev/null || pgrep() { grep -lsxF -e "$2" /proc/[0-9]*/comm | cut -d/ -f3; }
 
+# programs.sh can put a directory of a container first.
+systemctl() { env PATH="${installed:-$PATH}" systemctl "$@"; }
+
 # Prints the value of flag $2 on the command line of process $1. A flag without a value is "true".
 on_line() {
   tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | awk -v flag="$2" '
@@ -40,17 +43,12 @@ process() {
   done
 }
 
-# Prints the path of a settings file. While a static pod is stopped, its manifest is in a directory next to the usual one.
-find_settings() {
-  for file in "$1" "${1%/*}.firstlight/${1##*/}" "${1%/*}.stopped/${1##*/}" "${1%/*}"*/"${1##*/}"; do
-    [ ! -f "$file" ] || { echo "$file"; return; }
-  done
-}
+. ./find-settings.sh
 
 # Prints the settings in the usual files, unless they are about another member.
 usual_files() {
   text=$({ cat /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env /etc/kubernetes/manifests/etcd.yaml
-    systemctl show etcd -p ExecStart -p Environment; } 2>/dev/null | grep -v '^ *#')
+    systemctl show "${UNIT:-etcd}" -p ExecStart -p Environment; } 2>/dev/null | grep -v '^ *#')
   case $text in *"$DATA_DIR"*) echo "$text" ;; esac
 }
 named_file() { [ -z "$SETTINGS_FILE" ] || grep -sv '^ *#' "$(find_settings "$SETTINGS_FILE")"; }

@@ -1,0 +1,216 @@
+//! Proves that a write-ahead log continues a snapshot without a gap.
+//!
+//! etcd checks neither: it applies the entries after the snapshot's index to whatever database it finds. The ids of the
+//! members prove little, because a cluster that is set up or restored again with the same flags gets the same ones. So
+//! the log's writes up to that index have to be those in the snapshot.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use thiserror::Error;
+
+use crate::{
+    database::{Database, key_name},
+    protobuf::{Message, repeated},
+    wal::{RaftFiles, drop_from},
+};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum KeyWrite {
+    /// The log does not say which branch of a transaction ran.
+    Put {
+        key: Vec<u8>,
+        value_crc: u32,
+        is_certain: bool,
+    },
+    /// A deletion, or a lease that can expire. `end` is as in etcd's ranges.
+    MayRemove { key: Vec<u8>, end: Vec<u8> },
+}
+
+impl KeyWrite {
+    pub(crate) fn of_entry(entry: &Message<'_>) -> Vec<Self> {
+        // A put, a deletion and a transaction have consecutive fields, in a request and in a branch.
+        const IN_REQUEST: usize = 4;
+        const IN_BRANCH: usize = 2;
+        let (mut writes, mut requests) = (Vec::new(), vec![(entry.bytes(4), IN_REQUEST)]);
+        while let Some((request, first)) = requests.pop() {
+            let (request, is_certain) = (
+                Message::parse(request).unwrap_or_default(),
+                first == IN_REQUEST,
+            );
+            // A change of the members, or a request of the v2 API.
+            if entry.number(1) != 0 || is_certain && !request.bytes(2).is_empty() {
+                break;
+            }
+            let part = |field| {
+                Message::parse(request.bytes(field)).filter(|part| !part.bytes(1).is_empty())
+            };
+            if let Some(put) = part(first) {
+                let key = || put.bytes(1).to_vec();
+                let (keeps_value, has_lease) =
+                    (put.number(5) != 0, put.number(3) != 0 || put.number(6) != 0);
+                writes.extend((!keeps_value).then(|| Self::Put {
+                    key: key(),
+                    value_crc: crc32c::crc32c(put.bytes(2)),
+                    is_certain,
+                }));
+                writes.extend(has_lease.then(|| Self::MayRemove {
+                    key: key(),
+                    end: Vec::new(),
+                }));
+            }
+            writes.extend(part(first + 1).map(|range| Self::MayRemove {
+                key: range.bytes(1).to_vec(),
+                end: range.bytes(2).to_vec(),
+            }));
+            requests.extend(
+                repeated(request.bytes(first + 2), &[2, 3]).map(|branch| (branch, IN_BRANCH)),
+            );
+        }
+        writes
+    }
+}
+
+/// Each message is about the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum NoReplay {
+    #[error("it has a gap, or does not reach back to the snapshot")]
+    Gap,
+    #[error("it belongs to another history")]
+    OtherHistory,
+    #[error("it lacks the snapshot's last write, so it may belong to another history")]
+    Unproven,
+    #[error("it has no later change")]
+    NothingLater,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProvenReplay {
+    /// The index of the only file `.snap` that etcd may see; 0 for none. It refuses a database that is older than that file.
+    pub start: u64,
+    /// The last entry that is applied.
+    pub end: u64,
+}
+
+/// `files` has the whole log, from `WalReader::for_replay`.
+pub fn prove(files: &RaftFiles, snapshot: &Database) -> Result<ProvenReplay, NoReplay> {
+    let log = || files.log.iter().map(|(_, file)| file);
+    if !log().all(|file| {
+        snapshot
+            .members
+            .iter()
+            .any(|member| member.id == file.member_id)
+    }) {
+        return Err(NoReplay::OtherHistory);
+    }
+    // The entries after the last gap.
+    let mut entries: Vec<(u64, &[KeyWrite])> = Vec::new();
+    for (index, writes) in log().flat_map(|file| file.entries.iter().flatten()) {
+        drop_from(&mut entries, *index);
+        if entries.last().is_some_and(|(last, _)| last + 1 != *index) {
+            entries.clear();
+        }
+        entries.push((*index, writes));
+    }
+    let ((first, _), (last, _)) = entries.first().zip(entries.last()).ok_or(NoReplay::Gap)?;
+    let applied = snapshot.applied_index.ok_or(NoReplay::Unproven)?;
+    let recorded = || {
+        log()
+            .flat_map(|file| &file.snapshots)
+            .copied()
+            .filter(|index| *index > 0)
+    };
+    let start = recorded()
+        .filter(|index| *index <= applied && files.snapshots.contains(index))
+        .max()
+        .unwrap_or(0);
+    let end = log().map(|file| file.committed).max().unwrap_or(0);
+    if first.saturating_sub(1) > start
+        || files
+            .snapshots
+            .iter()
+            .chain([&end])
+            .any(|index| index > last)
+    {
+        return Err(NoReplay::Gap);
+    }
+    let writing = || entries.iter().filter(|(_, writes)| !writes.is_empty());
+    if !writing().any(|(index, _)| *index > applied && *index <= end) {
+        return Err(NoReplay::NothingLater);
+    }
+    // A restore records a raft snapshot before the first write.
+    let began_empty = *first == 1
+        && writing()
+            .next()
+            .is_some_and(|(index, _)| recorded().all(|at| at >= *index));
+    compare(
+        writing()
+            .take_while(|(index, _)| *index <= applied)
+            .flat_map(|(_, writes)| *writes),
+        snapshot,
+        began_empty,
+    )?;
+    Ok(ProvenReplay { start, end })
+}
+
+/// What the log allows a key to be.
+#[derive(Default)]
+struct Expected {
+    values: BTreeSet<u32>,
+    is_certain: bool,
+    may_be_gone: bool,
+}
+
+fn compare<'a>(
+    writes: impl Iterator<Item = &'a KeyWrite>,
+    snapshot: &Database,
+    began_empty: bool,
+) -> Result<(), NoReplay> {
+    let mut keys: BTreeMap<&[u8], Expected> = BTreeMap::new();
+    for write in writes {
+        match write {
+            KeyWrite::Put {
+                key,
+                value_crc,
+                is_certain,
+            } => {
+                let expected = keys.entry(key).or_default();
+                if *is_certain {
+                    *expected = Expected {
+                        is_certain: true,
+                        ..Expected::default()
+                    };
+                }
+                expected.values.insert(*value_crc);
+            }
+            KeyWrite::MayRemove { key, end } => {
+                let range = keys.range_mut(key.as_slice()..).take_while(|(one, _)| {
+                    **one == key.as_slice() || **one < end.as_slice() || *end == [0]
+                });
+                range.for_each(|(_, expected)| expected.may_be_gone = true);
+            }
+        }
+    }
+    let (mut agreeing, mut differing, mut newest) = (0, 0, None);
+    for (key, expected) in keys {
+        match snapshot.keys.get(&key_name(key)) {
+            Some(found)
+                if found
+                    .value_crc
+                    .is_some_and(|crc| expected.values.contains(&crc)) =>
+            {
+                agreeing += 1;
+                newest = newest.max(Some(found.revision));
+            }
+            None if expected.may_be_gone => {}
+            _ if expected.is_certain => return Err(NoReplay::OtherHistory),
+            _ => differing += 1,
+        }
+    }
+    if differing > agreeing || began_empty && agreeing < snapshot.keys.len() {
+        Err(NoReplay::OtherHistory)
+    } else if newest.is_none() || newest < snapshot.keys.values().map(|key| key.revision).max() {
+        Err(NoReplay::Unproven)
+    } else {
+        Ok(())
+    }
+}

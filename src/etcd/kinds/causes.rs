@@ -1,0 +1,120 @@
+//! Says why a member does not start or serve, apart from its data. `causes.sh` has the facts.
+
+use std::net::Ipv4Addr;
+
+use crate::{
+    limits,
+    member_host::{MemberHost, Printed},
+};
+use actions::prelude::*;
+use etcd_formats::{
+    last_error::last_error,
+    limits::Place,
+    member::{EtcdMemberFacts, MemberData, Obstacle},
+};
+use text::units::host::of_url;
+
+/// etcd reserves a file of this size for its log when it starts.
+const START_MB: u64 = 64;
+
+pub fn obstacles(host: &MemberHost<'_>, facts: &Printed) -> Vec<Obstacle> {
+    let listening = facts
+        .all("listens")
+        .flat_map(|urls| urls.split(','))
+        .filter_map(of_url);
+    let address = listening
+        .map(|url| url.host)
+        .find(|address| is_missing(facts, address));
+    let kubelet = facts.has("no-kubelet") && limits::parking_directory(host).is_some();
+    let certificates = facts
+        .all("api-expired")
+        .map(|file| Obstacle::ExpiredApiCertificate(clean::line(file)));
+    certificates
+        .chain(address.map(Obstacle::MissingAddress))
+        .chain(kubelet.then_some(Obstacle::StoppedKubelet))
+        .collect()
+}
+
+fn is_missing(facts: &Printed, address: &str) -> bool {
+    address
+        .parse::<Ipv4Addr>()
+        .is_ok_and(|ip| !ip.is_loopback() && !ip.is_unspecified())
+        && facts.has("address")
+        && facts.all("address").all(|own| own != address)
+}
+
+/// For a member that does not answer, after its files were read.
+pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
+    if let Ok(log) = host.ask(include_str!("scripts/log.sh"), &[]).await {
+        member.last_error = last_error(&log.all("line").collect::<Vec<_>>());
+    }
+    let free = &member.limits.free;
+    let has_own_disk = free.iter().any(|free| free.place == Place::Data);
+    let full = free
+        .iter()
+        .find(|free| free.megabytes < START_MB && !(has_own_disk && free.place == Place::Above));
+    member
+        .obstacles
+        .extend(full.map(|free| Obstacle::FullDisk(free.path.clone())));
+    let wrong_owner = facts
+        .get("wrong-owner")
+        .zip(facts.get("user"))
+        .filter(|_| member.data == MemberData::Yes);
+    let wrong_owner = wrong_owner.map(|(owner, user)| {
+        let dirs = ["data_dir", "wal_dir"].map(|name| host.var(name));
+        clean::line(format!(
+            "its data belongs to {owner}, but etcd runs as {}. Run `chown -R {user} {}`",
+            facts.get("user-name").unwrap_or(user),
+            dirs.iter()
+                .filter(|dir| !dir.is_empty())
+                .map(|dir| quoted(dir))
+                .joined(" ")
+        ))
+    });
+    member.hindrance = wrong_owner.or_else(|| {
+        let parked = limits::parking_directory(host).filter(|_| member.data == MemberData::Yes)?;
+        let manifest = facts.get("manifest")?;
+        (!["manifests", parked].contains(&runbook::kind::file_name(hosts::parent_dir(manifest))))
+            .then(|| {
+                clean::line(format!(
+                    "its manifest was moved to {manifest}. Move it back"
+                ))
+            })
+    });
+}
+
+/// In a container, etcdctl is reached through the member's process.
+pub fn commands_to_free_space(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    revision: u64,
+) -> Vec<String> {
+    let Some(program) = facts.get("etcdctl") else {
+        return Vec::new();
+    };
+    let given = |var| {
+        Some(host.var(var))
+            .filter(|value| !value.is_empty())
+            .map(|value| quoted(&value))
+    };
+    let flags = [
+        ("endpoints", "client"),
+        ("cacert", "ca_file"),
+        ("cert", "cert_file"),
+        ("key", "key_file"),
+    ];
+    let flags = flags
+        .into_iter()
+        .filter_map(|(flag, var)| Some(format!("--{flag}={}", given(var)?)))
+        .joined(" ");
+    let login = phrase("ETCDCTL_USER=\"$(head -n 1 ", given("login_file"), ")\" ");
+    vec![
+        format!("# On {}, as root:", host.name()),
+        format!(
+            "ctl() {{ {login}ETCDCTL_API=3 {} {flags} --command-timeout=10m \"$@\"; }}",
+            quoted(program)
+        ),
+        format!("ctl compact --physical {revision}"),
+        "ctl defrag --cluster && ctl alarm disarm".to_owned(),
+    ]
+}

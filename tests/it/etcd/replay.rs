@@ -1,0 +1,129 @@
+//! A snapshot with the later changes of a log, on a real etcd.
+
+use std::fs;
+
+use super::{Drill, clusters::RESTORE, installed};
+use etcd_formats::{
+    database::Database,
+    replay::{NoReplay, prove},
+    wal::{RaftFiles, WalFile, WalReader, index_in_name},
+};
+
+impl Drill {
+    /// Writes as Kubernetes does, with transactions.
+    fn write_keys(&self, keys: std::ops::Range<u32>, value: &str) {
+        self.ctl("m1", &["endpoint", "health"]);
+        for key in keys {
+            self.shell(&format!(r#". m1/settings; printf 'mod("/k/{key}") = "0"\n\nput /k/{key} {value}\n\n\n' | etcdctl --endpoints $CLIENT txn"#));
+        }
+    }
+
+    fn snapshot(&self) -> Database {
+        let path = self.cluster().join("m3/snapshots/nightly.db");
+        self.ctl("m1", &["snapshot", "save", path.to_str().unwrap()]);
+        Database::read(fs::File::open(path).unwrap()).unwrap()
+    }
+
+    fn all_values(&self) -> String {
+        self.ctl("m1", &["get", "--prefix", "/"])
+    }
+}
+
+fn read(log: &[u8]) -> Result<WalFile, usize> {
+    let mut reader = WalReader::for_replay();
+    _ = log.chunks(70_000).all(|piece| reader.feed(piece));
+    reader.finish()
+}
+
+#[test]
+#[ignore = "long"]
+fn the_replay_has_the_true_keys_and_a_named_source_stays_as_it_is() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.recreate_with_flags("--snapshot-count 12");
+    drill.write_keys(0..15, "old");
+    drill.snapshot();
+    let in_snapshot = drill.all_values();
+    drill.write_keys(15..35, "new");
+    drill.ctl("m1", &["del", "--prefix", "/k/1"]);
+    drill.ctl("m1", &["put", "/k/3", "changed"]);
+    let truth = drill.all_values();
+    let stop = "for m in m1 m2 m3; do ./member stop $m; done";
+    drill.shell(&format!(
+        "{stop}; gzip m3/snapshots/nightly.db; mv m1/data damaged
+        dd if=/dev/zero of=damaged/member/snap/db bs=4096 seek=2 count=20 conv=notrunc"
+    ));
+    for (input, expected) in [
+        ("", &truth),
+        (", source: nightly.db.gz", &in_snapshot),
+        (", planned: nightly.db.gz", &in_snapshot),
+    ] {
+        drill.shell(&format!(
+            "{stop}; rm -rf m?/data m?/data.aside-*; cp -a damaged m1/data"
+        ));
+        let said = drill.complete(
+            "etcd-restore",
+            &RESTORE.replace("course: restore", &format!("course: restore{input}")),
+        );
+        drill.shell("for m in m1 m2 m3; do ./member start $m; done; diff -r damaged m1/data.aside-*/; ! ls m1/*.db");
+        assert_eq!(drill.all_values(), *expected, "{said}");
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_log_with_a_gap_or_of_another_history_is_refused() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    // The same flags give the same ids.
+    let [earlier_life, own] = ["one", "two"].map(|value| {
+        drill.recreate_with_flags("--snapshot-count 12");
+        drill.write_keys(0..10, value);
+        drill.snapshot()
+    });
+    assert_eq!(earlier_life.members, own.members);
+    drill.write_keys(10..30, "later");
+    let last = drill.snapshot();
+    drill.shell("./member stop m1");
+    let member = drill.cluster().join("m1/data/member");
+    let mut bytes = fs::read(member.join("wal/0000000000000000-0000000000000000.wal")).unwrap();
+    let names = fs::read_dir(member.join("snap")).unwrap();
+    let snapshots: Vec<_> = names
+        .filter_map(|file| index_in_name(file.unwrap().file_name().to_str()?, ".snap"))
+        .collect();
+    let (whole, applied) = (read(&bytes).unwrap(), own.applied_index.unwrap());
+    for (snapshot, missing, expected) in [
+        (&own, 0..0, None),
+        (&own, 0..10, None),
+        (&own, 0..applied + 2, Some(NoReplay::Gap)),
+        (&own, applied + 5..applied + 6, Some(NoReplay::Gap)),
+        (&own, applied + 5..u64::MAX, Some(NoReplay::Gap)),
+        (&earlier_life, 0..0, Some(NoReplay::OtherHistory)),
+        (&earlier_life, 0..10, Some(NoReplay::OtherHistory)),
+        (
+            &super::snapshots::hourly(1),
+            0..0,
+            Some(NoReplay::OtherHistory),
+        ),
+        (&last, 0..0, Some(NoReplay::NothingLater)),
+    ] {
+        let mut file = whole.clone();
+        file.entries
+            .as_mut()
+            .unwrap()
+            .retain(|(index, _)| !missing.contains(index));
+        let files = RaftFiles {
+            snapshots: snapshots.clone(),
+            log: vec![(0, file)],
+            ..RaftFiles::default()
+        };
+        assert_eq!(prove(&files, snapshot).err(), expected, "{missing:?}");
+    }
+    let sector = bytes.windows(5).position(|key| key == b"/k/20").unwrap() / 512 * 512;
+    bytes[sector..sector + 512].fill(0);
+    assert!(read(&bytes).is_err(), "zeros with entries after them");
+}
