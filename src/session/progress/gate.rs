@@ -23,7 +23,12 @@ pub fn gate_view(gate: &Gate, gate_state: &GateState, since: Stamp, now: Stamp) 
     let (has_passed, reason) = evaluate_gate(gate, gate_state, now);
     // However short the limit is, the first check gets the time that it may take.
     let limit_ms = match &gate_state.observation {
-        Some(seen) if gate.needs_repair.is_some() && seen.finding == Finding::Fails => {
+        // One failure can come from a service that was just starting or ending.
+        Some(seen)
+            if gate.needs_repair.is_some()
+                && seen.finding == Finding::Fails
+                && seen.checked_at.since(seen.since) > 0 =>
+        {
             gate.within_ms.min(gate.every_ms)
         }
         Some(_) => gate.within_ms,

@@ -12,6 +12,7 @@ mod overrides;
 mod picks;
 mod plans;
 mod question;
+mod repairs;
 mod resume;
 mod serves;
 pub mod sim;
