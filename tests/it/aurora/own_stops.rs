@@ -146,6 +146,16 @@ async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2]
         .iter()
         .map(|(from, to)| (QUARTER_PAST_MS + from, QUARTER_PAST_MS + to))
         .collect();
+    let mut later = Environment::with_stub(world.inventory.clone(), Secrets::default(), Some(stub));
+    later.earlier_stops.clone_from(&stops);
+    let in_later_session = outputs_of(
+        &later,
+        "aurora1",
+        json!({ "elections": { "logs": "logs" } }),
+        &known,
+    )
+    .await;
+    assert_eq!(in_later_session["leadership"], "stable");
     known.insert(
         Register::from(OWN_STOPS_REGISTER),
         BTreeMap::from([(HostName::from("aurora3"), json!(stops))]),
