@@ -356,7 +356,7 @@
   why: A scheduler can only stage a file from its own backup directory.
   expect: >-
     The file is copied under a temporary name, compared by its SHA-256, and then renamed. If the same file is
-    there already, it stays as it is.
+    there already, it stays as it is. Another backup of the same minute is kept under a longer name.
   by_hand: scp {{ inputs.backup.host }}:{{ inputs.backup.path }} {{ outputs.leader.name }}:{{ host.backup_dir }}/{{ inputs.backup.name }}
   on: { host: "{{ outputs.leader.name }}" }
   unless: writes_whole_log
@@ -374,6 +374,7 @@
           to: "{{ host.backup_dir }}/{{ inputs.backup.name }}"
           sha256: "{{ inputs.backup.sha256 }}"
           owner: "{{ cluster.scheduler_user }}"
+          rename_other: true
       when: { not: { text: "{{ inputs.backup.host }}", is: ["{{ outputs.leader.name }}"] } }
   gates:
     - files: { same: { path: "{{ host.backup_dir }}/{{ inputs.backup.name }}", sha256: "{{ inputs.backup.sha256 }}" } }

@@ -1003,6 +1003,7 @@ async fn copy_gets_its_final_name_only_when_verified() {
     let copy = |sha256: &str, to: &str| {
         Kind::from(Files::Copy {
             owner: None,
+            rename_other: false,
             from: bench.text("from"),
             from_host: Some(Text::from("s1")),
             to: bench.text(to),
@@ -1064,6 +1065,27 @@ async fn copy_gets_its_final_name_only_when_verified() {
             .any(|name| name.to_string_lossy().contains("firstlight-tmp")),
         "{names:?}"
     );
+}
+
+#[tokio::test]
+async fn copy_can_keep_a_different_file_under_a_longer_name() {
+    let bench = Bench::new();
+    fs::write(bench.path("from"), "new").unwrap();
+    fs::write(bench.path("to"), "content").unwrap();
+    let copy = Kind::from(Files::Copy {
+        owner: None,
+        rename_other: true,
+        from: bench.text("from"),
+        from_host: None,
+        to: bench.text("to"),
+        sha256: None,
+    });
+    let done = bench.done(copy.clone()).await;
+    assert!(done.seen.ends_with("/to-ed7002b4"), "{done:?}");
+    assert_eq!(done.outputs["copied"], "yes");
+    assert_eq!(bench.done(copy).await.outputs["copied"], "no");
+    let read = |name| fs::read_to_string(bench.path(name)).unwrap();
+    assert_eq!([read("to"), read("to-ed7002b4")], ["new", "content"]);
 }
 
 const DEFAULTS: &str = "# Aurora scheduler\nCLUSTER_NAME=\"west\"\nZK_ENDPOINTS=\"a:2181,b:2181\"\nMESOS_MASTER=\"zk://${ZK_ENDPOINTS}/mesos\"\n\n# more\nEXTRA_SCHEDULER_ARGS=\"-gc_executor_path=/x -max_registration_delay=1mins\"\nGLOG_v=0\n";

@@ -138,6 +138,12 @@ fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
             "already exists with other content",
         ),
         (vec![], &copy_it, 22, "already exists with other content"),
+        (
+            vec![],
+            "{ files: { copy: { from: DIR/new, to: DIR/list, rename_other: true } } }",
+            0,
+            "would copy",
+        ),
         // A file is copied, moved or created by a command, and then needed.
         (
             vec!["{ files: { copy: { from: DIR/new, to: DIR/x } } }"],

@@ -44,7 +44,12 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    pub async fn copy_file(&self, expected: Option<&Text>, owner: Option<&Text>) -> ActionResult {
+    pub async fn copy_file(
+        &self,
+        expected: Option<&Text>,
+        owner: Option<&Text>,
+        rename_other: bool,
+    ) -> ActionResult {
         let Self {
             context,
             from,
@@ -78,24 +83,33 @@ impl<'a> Transfer<'a> {
             ))
             .map_err(|error: ActionError| error.with_cause(session::Cause::UnusableFile));
         }
+        let existing = target_site
+            .stat
+            .as_ref()
+            .map(|stat| file_digest(stat, &target_site.entries));
+        let is_there = existing == Some(Some(&digest));
         let outputs = super::Copied {
             to: to.to_owned(),
             sha256: Some(digest.clone()),
             bytes: original.len,
-            copied: Some(target_site.stat.is_none()),
+            copied: Some(!is_there),
         }
         .into();
-        if let Some(existing) = &target_site.stat {
-            if file_digest(existing, &target_site.entries) != Some(&digest) {
-                return refused(format!(
-                    "{to} already exists with other content: it was not replaced"
-                ));
-            }
+        if is_there {
             return Ok(
                 Report::passes(format!("{to} already exists with the same content"))
                     .with_outputs(outputs),
             );
         }
+        let aside = match existing {
+            None => None,
+            Some(Some(other)) if rename_other => Some(format!("{to}-{other:.8}")),
+            Some(_) => {
+                return refused(format!(
+                    "{to} already exists with other content: it was not replaced. Rename it, and try again"
+                ));
+            }
+        };
         let other_owner = owner.filter(|owner| {
             target_site
                 .target
@@ -124,6 +138,9 @@ impl<'a> Transfer<'a> {
             stop: context.stop.clone(),
             bytes_read: &AtomicU64::new(0),
         };
+        if let Some(aside) = &aside {
+            context.host.rename(to, aside).await?;
+        }
         let written = context
             .host
             .write_atomic(to, &mut reader, &attributes, Some(&digest))
@@ -134,13 +151,17 @@ impl<'a> Transfer<'a> {
         }
         let written = written?;
         let summary = format!(
-            "copied {from} from {from_host} to {to} ({} bytes, SHA-256 {})",
-            written.len, written.sha256
+            "copied {from} from {from_host} to {to} ({} bytes, SHA-256 {}){}",
+            written.len,
+            written.sha256,
+            aside
+                .map(|aside| format!("; the file that was there is now {aside}"))
+                .unwrap_or_default()
         );
         Ok(Report::passes(summary).with_outputs(outputs))
     }
 
-    pub async fn predict_file(&self, expected: Option<&Text>) -> PredictResult {
+    pub async fn predict_file(&self, expected: Option<&Text>, rename_other: bool) -> PredictResult {
         let Self {
             context,
             from,
@@ -167,12 +188,14 @@ impl<'a> Transfer<'a> {
             ));
         }
         if target_site.stat.is_some() {
-            if context.host.sha256(to).await.map_err(nothing_changed)? != digest {
+            if context.host.sha256(to).await.map_err(nothing_changed)? == digest {
+                return Ok(feasible(format!(
+                    "{to} already exists with the same content"
+                )));
+            }
+            if !rename_other {
                 return failed(format!("{to} already exists with other content"));
             }
-            return Ok(feasible(format!(
-                "{to} already exists with the same content"
-            )));
         }
         new_file_attributes(directory, target_site.target, &original)?;
         needs::require(context, &[Need::Write(directory)]).await?;

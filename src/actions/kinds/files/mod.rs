@@ -57,6 +57,9 @@ fields! {
             sha256: Option<Text> = default,
             /// The user who gets the file, if Firstlight is root there. Otherwise the owner of the directory.
             owner: Option<Text> = default,
+            /// If a different file has the target's name, add the start of its SHA-256 to its name. An undo leaves it so.
+            /// Without this, the copy is refused.
+            rename_other: bool = default,
         },
         /// Copy the contents of a directory into an empty or new one. The files get their names only after their digests
         /// were checked. Equal files stay as they are; anything else in the target is refused. So are sockets and devices in
@@ -236,12 +239,14 @@ impl Spec for Files {
                 from_host,
                 to,
                 sha256,
+                rename_other,
                 ..
             } => {
                 let host = phrase("", from_host, ":");
                 format!(
-                    "copy {host}{from} to {to}{}",
-                    phrase(", SHA-256 ", sha256, "")
+                    "copy {host}{from} to {to}{}{}",
+                    phrase(", SHA-256 ", sha256, ""),
+                    text_if(*rename_other, "; rename a different file of that name")
                 )
             }
             Self::CopyDir {
@@ -451,9 +456,10 @@ impl ActionImpl for Files {
                 to,
                 sha256,
                 owner,
+                rename_other,
             } => {
                 Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
-                    .copy_file(sha256.as_ref(), owner.as_ref())
+                    .copy_file(sha256.as_ref(), owner.as_ref(), *rename_other)
                     .await
             }
             Self::CopyDir {
@@ -506,10 +512,11 @@ impl ActionImpl for Files {
                 from_host,
                 to,
                 sha256,
+                rename_other,
                 ..
             } => {
                 Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
-                    .predict_file(sha256.as_ref())
+                    .predict_file(sha256.as_ref(), *rename_other)
                     .await
             }
             Self::CopyDir {
