@@ -114,4 +114,6 @@ async fn kills_that_the_log_has_forgotten_lead_to_the_backup_before_them() {
         &answers_text(Scenario::KilledJobs).replace("undo a mistake", "before the kills"),
     );
     assert!(outputs(&rig, "after")["tasks"].as_u64() > Some(40));
+    let warning = outputs(&rig, "plans")["beyond_reach"].to_string();
+    assert!(warning.contains("a later backup lacks"), "{warning}");
 }

@@ -112,10 +112,10 @@ pub(super) fn outputs(moments: &Moments, backups: &[BackupEntry]) -> RecentChang
             )
         }),
         beyond_reach: moments.kill_beyond_reach().map(|_| {
-            "The log no longer reaches back to the first kill.".to_owned()
+            "The log no longer reaches back to the first kill, and a later backup lacks the killed tasks.".to_owned()
                 + &text_if(
                     before_kills.is_none(),
-                    " No usable backup does: name an older one with `start --backup`.",
+                    " No usable backup is older: name one with `start --backup`.",
                 )
         }),
         before_kills,
