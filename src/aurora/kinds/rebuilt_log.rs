@@ -285,7 +285,7 @@ async fn predict_impact(
     let tasks = inspection.tasks();
     let side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
     (
-        unknown_tasks::kills_at_start(&side, &live),
+        unknown_tasks::kills_at_start(context, &side, &live),
         count_restarts(&live.master, framework.as_deref(), tasks),
     )
 }

@@ -95,7 +95,7 @@ impl Probe for UnknownTasks {
             Ok((framework, held)) => {
                 let live = fetch_live_side(context, self.master.as_str()).await;
                 let side = BackupSide::from_log(framework, &live, |id| held.status(id));
-                kills_at_start(&side, &live)
+                kills_at_start(context, &side, &live)
             }
             Err(why) => unknown_kills(&why),
         };
@@ -191,11 +191,19 @@ pub(crate) async fn read_tasks_on_host(
     })
 }
 
-pub(super) fn kills_at_start(side: &BackupSide, live: &LiveSide) -> KillsAtStart {
-    let impact = &assess(side, live);
+pub(super) fn kills_at_start(
+    context: &Context<'_>,
+    side: &BackupSide,
+    live: &LiveSide,
+) -> KillsAtStart {
+    let mut impact = assess(side, live);
+    impact.site_release = crate::site_release(&context.env.inventory);
     let reason = match impact.framework.fate {
         _ if impact.stops.is_empty() => {
-            return kills_in_own_framework(impact, live.orphans_with(side.framework_id.as_deref()));
+            return kills_in_own_framework(
+                &impact,
+                live.orphans_with(side.framework_id.as_deref()),
+            );
         }
         FrameworkFate::NotInBackup => {
             "the log has no framework id: the scheduler registers as a new framework"

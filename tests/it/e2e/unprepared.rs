@@ -83,6 +83,8 @@ fn an_old_release_ends_well_while_its_unknown_tasks_still_run() {
         "{report}"
     );
     assert!(!report.contains("`aurora update"), "{report}");
+    let at_start = super::scenarios::outputs(&rig, "unknown")["costs"].to_string();
+    assert!(at_start.contains("by the GC executor"), "{at_start}");
 }
 
 /// `docker` is a stand-in that controls a practice scheduler.
