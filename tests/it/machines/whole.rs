@@ -42,22 +42,20 @@ fn assert_restored(site: &Site, rig: &Rig, before: &Before) {
 
 /// Chooses to block outside traffic, and moves the cursor back up from that question.
 fn block_traffic(terminal: &mut Terminal) {
-    let press_until = |terminal: &mut Terminal, key: &str, seen: &str| {
-        for _ in 0..12 {
-            if terminal.text().contains(seen) {
-                return;
-            }
-            terminal.press(key);
-        }
-        panic!("{seen} is not reached: {}", terminal.text());
-    };
     terminal.wait("Enter accepts 5 consequences");
-    press_until(terminal, DOWN, "▸ ? Block traffic");
-    for (key, seen) in [("\r", "▸ no"), (UP, "▸ yes"), ("\r", "while you work? yes")] {
+    for (key, seen) in [
+        (DOWN, "▸ ? How old"),
+        (DOWN, "▸ ? Block traffic"),
+        ("\r", "▸ no"),
+        (UP, "▸ yes"),
+        ("\r", "while you work? yes"),
+    ] {
         terminal.press(key);
         terminal.wait(seen);
     }
-    press_until(terminal, UP, "▸ Accept");
+    // The cursor stops at the first line.
+    terminal.press(&UP.repeat(3));
+    terminal.wait("▸ Accept");
 }
 
 /// One machine loses power while all logs are moved aside. Its firewall rules are lost and are set again, its scheduler is
