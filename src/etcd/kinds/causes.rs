@@ -73,13 +73,12 @@ pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMe
     });
     member.hindrance = wrong_owner.or_else(|| {
         let parked = limits::parking_directory(host).filter(|_| member.data == MemberData::Yes)?;
-        let manifest = facts.get("manifest")?;
-        (!["manifests", parked].contains(&runbook::kind::file_name(hosts::parent_dir(manifest))))
-            .then(|| {
-                clean::line(format!(
-                    "its manifest was moved to {manifest}. Move it back"
-                ))
-            })
+        let manifest = facts
+            .get("manifest")
+            .filter(|file| !limits::start_looks_in(hosts::parent_dir(file), parked))?;
+        Some(clean::line(format!(
+            "its manifest was moved to {manifest}. Move it back"
+        )))
     });
 }
 

@@ -76,12 +76,17 @@ pub fn parking_directory<'a>(host: &MemberHost<'a>) -> Option<&'a str> {
     words.find(|word| word.starts_with("manifests."))
 }
 
+/// True if the start command of a static pod finds a manifest in this directory.
+pub fn start_looks_in(directory: &str, parked: &str) -> bool {
+    ["manifests", parked].contains(&file_name(directory))
+}
+
 /// The start command that `discover` writes for a static pod takes the manifests from one directory. It does nothing
 /// if someone has moved them to another one.
 pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> {
     let parked = parking_directory(host)?;
     let place = match facts.get("manifest").map(hosts::parent_dir) {
-        Some(directory) if ["manifests", parked].contains(&file_name(directory)) => return None,
+        Some(directory) if start_looks_in(directory, parked) => return None,
         Some(directory) => clean::line(directory),
         None if facts.has("running") => return None,
         None => "an unknown place".to_owned(),
