@@ -142,13 +142,11 @@ async fn read_raft_files(
     applied: Option<u64>,
     member: &mut EtcdMemberFacts,
 ) -> Result<(Option<u64>, Option<&'static str>), String> {
-    let (mut files, directory) = (
-        RaftFiles {
-            applied,
-            ..snapshot_files(facts)
-        },
-        log_directory(host),
-    );
+    let mut files = RaftFiles {
+        applied,
+        ..snapshot_files(facts)
+    };
+    let directory = log_directory(host);
     let mut damage = None;
     for (first, file) in logs(facts, "wal").into_iter().rev() {
         if files.reaches_start() || damage.is_some() {

@@ -8,7 +8,12 @@ use crate::{
     survey::source,
 };
 use actions::prelude::*;
-use etcd_formats::{diagnosis::ComparedMembers, origin::Origin, replay::prove, wal::RaftFiles};
+use etcd_formats::{
+    diagnosis::ComparedMembers,
+    origin::Origin,
+    replay::{NoReplay, prove},
+    wal::RaftFiles,
+};
 
 /// An older snapshot needs more of the log, so it only helps if the newer ones are of another history.
 const SNAPSHOTS_MAX: usize = 10;
@@ -33,6 +38,24 @@ outputs! {
 
 async fn read_log(host: &MemberHost<'_>) -> Result<RaftFiles, String> {
     disk::read_whole_log(host, &host_facts(host, Depth::Quick).await?).await
+}
+
+/// Returns the last index of the replay, and the newest snapshot that the log continues. An error is about `newest`.
+fn continued_snapshot<'a>(
+    log: &RaftFiles,
+    newest: &'a RestoreSource,
+    older: &'a [RestoreSource],
+) -> Result<(u64, &'a RestoreSource), NoReplay> {
+    let with = |snapshot: &'a RestoreSource| {
+        prove(log, &snapshot.database).map(|replay| (replay.end, snapshot))
+    };
+    match with(newest) {
+        Err(why) if why != NoReplay::NothingLater => older
+            .iter()
+            .find_map(|snapshot| with(snapshot).ok())
+            .ok_or(why),
+        result => result,
+    }
 }
 
 impl SourceSurvey {
@@ -66,18 +89,8 @@ impl SourceSurvey {
             let proof = async {
                 let host = MemberHost::named(context, name)?;
                 let log = read_log(&host).await?;
-                let with = |snapshot: &RestoreSource| {
-                    prove(&log, &snapshot.database)
-                        .map(|replay| (replay.end, name, host.saved_path(), snapshot.clone()))
-                };
-                with(newest)
-                    .or_else(|why| match why {
-                        etcd_formats::replay::NoReplay::NothingLater => Err(why),
-                        _ => older
-                            .iter()
-                            .find_map(|snapshot| with(snapshot).ok())
-                            .ok_or(why),
-                    })
+                continued_snapshot(&log, newest, older)
+                    .map(|(end, snapshot)| (end, name, host.saved_path(), snapshot.clone()))
                     .map_err(error_text)
             };
             match proof.await {
