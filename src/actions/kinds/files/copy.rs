@@ -154,9 +154,7 @@ impl<'a> Transfer<'a> {
             "copied {from} from {from_host} to {to} ({} bytes, SHA-256 {}){}",
             written.len,
             written.sha256,
-            aside
-                .map(|aside| format!("; the file that was there is now {aside}"))
-                .unwrap_or_default()
+            phrase("; the file that was there is now ", aside, "")
         );
         Ok(Report::passes(summary).with_outputs(outputs))
     }
