@@ -328,7 +328,7 @@ impl<'a> ComparedMembers<'a> {
         }
     }
 
-    /// The details of each member have the others.
+    /// Quotes only one error. Different errors are in the details of their members.
     fn last_error(&self) -> Option<String> {
         let error = self
             .members

@@ -1,4 +1,4 @@
-//! What a host allows a restored member, and why a file does not fit there.
+//! Checks a file against a host's limits, and says why it cannot be restored there.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,9 @@
 //! Proves that a write-ahead log continues a snapshot without a gap.
 //!
-//! etcd checks neither: it applies the entries after the snapshot's index to whatever database it finds. The ids of the
-//! members prove little, because a cluster that is set up or restored again with the same flags gets the same ones. So
-//! the log's writes up to that index have to be those in the snapshot.
+//! etcd does not check this. It applies the entries after the snapshot's index to any database.
+//!
+//! Member ids prove little: a cluster gets the same ids if it is set up or restored with the same flags. The proof
+//! therefore compares the log's earlier writes with the keys in the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,7 +71,7 @@ impl KeyWrite {
     }
 }
 
-/// Each message is about the log.
+/// The reason why a log cannot be replayed. "It" in each message is the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum NoReplay {
     #[error("it has a gap, or does not reach back to the snapshot")]
@@ -152,7 +153,7 @@ pub fn prove(files: &RaftFiles, snapshot: &Database) -> Result<ProvenReplay, NoR
     Ok(ProvenReplay { start, end })
 }
 
-/// What the log allows a key to be.
+/// The possible states of a key, according to the log.
 #[derive(Default)]
 struct Expected {
     values: BTreeSet<u32>,

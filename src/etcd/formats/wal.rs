@@ -144,7 +144,7 @@ pub struct WalReader {
     crc: u32,
     file: WalFile,
     is_damaged: bool,
-    /// Where the zeros should begin in the window, once the last record was read.
+    /// The position in the window after the last record, once it was read. Only zeros should follow.
     end: Option<usize>,
 }
 

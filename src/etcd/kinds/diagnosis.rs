@@ -189,7 +189,7 @@ impl Probe for EtcdDiagnosis {
                 Course::Replace => Some("replace the member".to_owned()),
                 Course::Restore | Course::Undecided => Some("restore the cluster".to_owned()),
                 Course::Repair if !next_commands.is_empty() => Some("Run these commands, which the report has, too. Each member pauses during its defrag. Leave this session before the last one".to_owned()),
-Course::Repair => Some(format!("{advice} Then leave this session, and check the cluster")),
+                Course::Repair => Some(format!("{advice} Then leave this session, and check the cluster")),
                 Course::Nothing => None,
             },
             headline,

@@ -1,4 +1,4 @@
-//! What a restore loses apart from the compared keys, and the one place that words a loss.
+//! Describes the loss of a restore, including losses that a comparison of keys does not show.
 
 use crate::ranking::{JudgedSource, RestoreSource};
 use actions::prelude::*;
