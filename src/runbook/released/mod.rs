@@ -29,6 +29,8 @@ pub enum Release {
     Fourth,
     /// Commit `969f22da`, version 0.5.0.
     Fifth,
+    /// Commit `a9a3e022`, version 0.6.0.
+    Sixth,
 }
 
 /// The keys that each release added to the runbook language.
@@ -74,7 +76,7 @@ macro_rules! packed {
 }
 
 /// The shipped runbooks of each release, with their scripts.
-const RUNBOOKS: [(Release, &str, &[u8]); 13] = [
+const RUNBOOKS: [(Release, &str, &[u8]); 16] = [
     packed!(First, "b8edef4", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "etcd-restore"),
@@ -88,15 +90,19 @@ const RUNBOOKS: [(Release, &str, &[u8]); 13] = [
     packed!(Fifth, "969f22da", "aurora-restore-from-backup"),
     packed!(Fifth, "969f22da", "etcd-restore"),
     packed!(Fifth, "969f22da", "etcd-replace-member"),
+    packed!(Sixth, "a9a3e022", "aurora-restore-from-backup"),
+    packed!(Sixth, "a9a3e022", "etcd-restore"),
+    packed!(Sixth, "a9a3e022", "etcd-replace-member"),
 ];
 
 impl Release {
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::First,
         Self::Second,
         Self::Third,
         Self::Fourth,
         Self::Fifth,
+        Self::Sixth,
     ];
 
     /// Returns the text of the shipped runbook with this id, if the release had it.

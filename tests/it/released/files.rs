@@ -33,6 +33,7 @@ impl Files {
             Release::Third => include_bytes!("../../data/released/38965406.json.gz"),
             Release::Fourth => include_bytes!("../../data/released/594a4f28.json.gz"),
             Release::Fifth => include_bytes!("../../data/released/969f22da.json.gz"),
+            Release::Sixth => include_bytes!("../../data/released/a9a3e022.json.gz"),
         };
         let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
         Self(serde_json::from_str(&text).unwrap())
@@ -290,26 +291,28 @@ fn a_runbook_with_a_newer_key_has_no_digest_of_a_release() {
         .map(|release| release.digest(data("every-kind.yaml").as_bytes(), &inventory, None));
     assert_eq!(
         digests.map(|digest| digest.is_some()),
-        [false, false, true, true, true]
+        [false, false, true, true, true, true]
     );
 }
 
-/// Together they have `include`, `instructions`, `watch`, `agreed` and the short form.
+/// Together they have `include`, `instructions`, `watch`, `agreed`, a second route and the short form.
 #[test]
-fn own_runbooks_of_the_fifth_release_keep_their_digests() {
-    let (rig, files) = (Rig::bare(), Files::of(Release::Fifth));
+fn own_runbooks_of_releases_keep_their_digests() {
+    assert_own_digests(Release::Fifth, &["move", "sale"]);
+    assert_own_digests(Release::Sixth, &["move", "sale", "routes"]);
+}
+
+/// Checks the runbooks for the inventory `shop`, and the two imported pages, which need none.
+fn assert_own_digests(release: Release, for_shop: &[&str]) {
+    let (rig, files) = (Rig::bare(), Files::of(release));
     fs::create_dir(rig.path("move")).unwrap();
     for (path, text) in files.below("runbooks/") {
         rig.file(path, text);
     }
     let shop = files.put(&rig, "inventories/shop.yaml");
     let in_shop = ["--cluster", shop.as_str()];
-    for (name, cluster) in [
-        ("move", &in_shop[..]),
-        ("sale", &in_shop),
-        ("failover", &[]),
-        ("keys", &[]),
-    ] {
+    let for_shop = for_shop.iter().map(|name| (*name, &in_shop[..]));
+    for (name, cluster) in for_shop.chain([("failover", &[][..]), ("keys", &[])]) {
         let runbook = rig.path(&format!("{name}.yaml")).display().to_string();
         let plan = ["plan", &runbook, "--mode", "recovery", "--digest"];
         let printed = rig.run(&[&plan[..], cluster].concat()).expect(0).out;

@@ -9,6 +9,7 @@ use testing::needs;
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/released");
 const FOURTH: &str = "594a4f28";
 const FIFTH: &str = "969f22da";
+const SIXTH: &str = "a9a3e022";
 const UNSHARE: &str = "unshare --mount --net --pid --fork --kill-child --mount-proc";
 /// The program and the test's `PATH` may be in the real `/tmp`.
 const SET_UP: &str = r#"
@@ -78,8 +79,13 @@ fn a_runbook_in_the_short_form_is_completed_after_a_failed_check() {
 #[test]
 fn a_runbook_with_includes_and_a_watch_is_completed_after_a_failed_check() {
     let check = "grep -c list=winter shop/a/shop.ini shop/b/shop.ini";
-    if let Some(found) = resume(FIFTH, "20261231-030307-shop-d2jw", "move", check) {
-        assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
+    for (release, id) in [
+        (FIFTH, "20261231-030307-shop-d2jw"),
+        (SIXTH, "20270101-015618-shop-n5k9"),
+    ] {
+        if let Some(found) = resume(release, id, "move", check) {
+            assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
+        }
     }
 }
 
@@ -110,16 +116,14 @@ fn etcd_is_restored_after_the_copy_of_a_compressed_snapshot_was_interrupted() {
 
 #[test]
 #[ignore = "long"]
-fn aurora_is_restored_with_the_replay_that_was_chosen() {
-    let id = "20261227-153135-practice-fh0c";
-    if let Some(brief) = resume(
-        FOURTH,
-        id,
-        "aurora-pinned",
-        &format!("firstlight brief {id}"),
-    ) {
+fn etcd_is_restored_from_a_local_file_after_the_renaming_was_interrupted() {
+    assert_etcd_is_restored(SIXTH, "20270101-020347-practice-etcd-x53a", "etcd-planned");
+}
+
+fn assert_aurora_is_restored(release: &str, id: &str, answers: &str, tasks: &str) {
+    if let Some(brief) = resume(release, id, answers, &format!("firstlight brief {id}")) {
         assert!(
-            brief.contains("practice is UP") && brief.contains("No task was lost"),
+            brief.contains("practice is UP") && brief.contains(tasks),
             "{brief}"
         );
     }
@@ -127,12 +131,25 @@ fn aurora_is_restored_with_the_replay_that_was_chosen() {
 
 #[test]
 #[ignore = "long"]
+fn aurora_is_restored_with_the_replay_that_was_chosen() {
+    let id = "20261227-153135-practice-fh0c";
+    assert_aurora_is_restored(FOURTH, id, "aurora-pinned", "No task was lost");
+}
+
+#[test]
+#[ignore = "long"]
 fn a_mistake_is_undone_after_the_renaming_of_the_logs_was_interrupted() {
-    let id = "20261231-024048-practice-vh5y";
-    if let Some(brief) = resume(FIFTH, id, "mistake", &format!("firstlight brief {id}")) {
-        assert!(
-            brief.contains("practice is UP") && brief.contains("44 tasks"),
-            "{brief}"
-        );
+    for (release, id) in [
+        (FIFTH, "20261231-024048-practice-vh5y"),
+        (SIXTH, "20270101-022539-practice-49z0"),
+    ] {
+        assert_aurora_is_restored(release, id, "mistake", "44 tasks");
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn the_direct_route_is_completed_after_one_host_got_the_new_log() {
+    let id = "20270101-021934-practice-bqv0";
+    assert_aurora_is_restored(SIXTH, id, "direct", "7 tasks");
 }
