@@ -166,7 +166,12 @@ conditions:
   writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
   chose_log:
     say: you chose the log
-    any: [{ text: "{{ inputs.course }}", is: [log] }, { all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first] }]
+    all:
+      - seems_recoverable
+      - { text: "{{ outputs.plans.first.way }}", known: true }
+      - any: [{ text: "{{ inputs.course }}", is: [log] }, { all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first] }]
+  # An answers file with `restore` chooses between the log and a backup only after the stop.
+  may_keep_log: { say: your plan could recover the log, all: [seems_recoverable, { text: "{{ inputs.course }}", is: [restore, log] }] }
   copied_by_hand: { say: you have copied the log by hand, text: "{{ inputs.survivor }}", is: [copied] }
   keeps_recovered_log:
     say: the log is recovered
@@ -178,6 +183,7 @@ conditions:
       - all: [chose_log, { not: { text: "{{ outputs.final.decision }}", known: true } }]
       - all: [chose_log, can_recover_log, { not: { text: "{{ inputs.survivor }}", known: true } }]
   takes_direct_route: { say: you chose the direct route, text: "{{ inputs.route }}", is: [direct] }
+  chose_official_route: { say: you chose a backup and the official route, not: { any: [takes_direct_route, chose_log] } }
   writes_whole_log: { say: "the log is recovered, or you chose the direct route", any: [takes_direct_route, keeps_recovered_log] }
   plans_whole_log: { say: a whole log is written, any: [plans_with_log, takes_direct_route] }
   installs_log:
@@ -189,7 +195,11 @@ conditions:
   has_new_hosts: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }
   has_local_backups: { say: you named a file with --backup, text: "{{ session.local_backups }}", is: ["yes"] }
   waits_for_gc: { say: a GC executor has tasks to kill, all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }] }
-  lacks_login: { say: you went on without a login, all: [takes_direct_route, { text: "{{ outputs.routes.no_login }}", known: true }] }
+  cannot_back_up:
+    say: Firstlight cannot have a backup written
+    any:
+      - all: [writes_whole_log, { text: "{{ outputs.routes.no_login }}", known: true }]
+      - { text: "{{ outputs.routes.unwritable }}", known: true }
   memory_is_short: { say: the memory may not be enough, text: "{{ outputs.memory.warning }}", known: true }
   start_has_failed: { say: the direct restore does not start, all: [takes_direct_route, { text: "{{ outputs.started.registered }}", is: ["no"] }] }
   none_has_registered: { say: no scheduler can have registered, all: [takes_direct_route, { text: "{{ outputs.failed.never }}", is: ["yes"] }] }
@@ -423,6 +433,7 @@ outline:
 # Words for the conditions without a name, for `firstlight plan`.
 branches:
   - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
+  - { when: { text: "{{ outputs.early_log.kills }}", is: [unknown] }, say: the master may refuse the log }
   - { when: { not: never_reconciles }, say: Aurora is 0.9 or newer }
   - { when: { not: runs_to_the_end }, say: the procedure has ended early }
   - { when: { not: logs_conflict }, say: at most one log conflicts with it }

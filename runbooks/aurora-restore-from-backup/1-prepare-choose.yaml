@@ -219,6 +219,8 @@
     step if you will bring a backup from somewhere else.
   by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
   when: master_may_refuse
+  # The kills of a log are counted only if the master accepts its framework.
+  unless: { all: [chose_log, { not: { text: "{{ outputs.early_log.kills }}", is: [unknown] } }] }
   danger: reads
   may_skip: true
   timeout: 120s
@@ -325,11 +327,13 @@
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers
   danger: reads
+  warning: "{{ outputs.routes.unwritable }}"
+  reminder: "{{ outputs.routes.unwritable }}"
   gates:
     - possible:
         steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
       say: each host has what the later steps need
-      when: { not: takes_direct_route }
+      when: chose_official_route
       needs_repair: host
       every: 5s
       within: 30s
@@ -370,7 +374,7 @@
       within: 30s
     - aurora_login: {}
       say: no problem with the login to Aurora is known
-      when: { not: takes_direct_route }
+      when: chose_official_route
       needs_repair: host
       every: 5s
       within: 30s
@@ -380,19 +384,26 @@
       needs_repair: host
       every: 5s
       within: 30s
+    - possible: { steps: [stop-schedulers, hold, stage-log, set-lost-aside, copy-log] }
+      say: each host has what a recovered log needs
+      when: { all: [chose_log, { not: takes_direct_route }] }
+      needs_repair: host
+      every: 5s
+      within: 30s
     - port: { reachable: {} }
       say: nothing is known to block the way to its port
       needs_repair: host
       every: 5s
       within: 30s
-    - scheduler_dirs: { usable: { listed: early } }
+    - scheduler_dirs: { readable: { listed: early } }
       say: nothing is known to keep it from its backups
+      when: { not: { any: [takes_direct_route, may_keep_log] } }
       needs_repair: host
       every: 5s
       within: 30s
-    - scheduler_dirs: { usable: { chosen: "{{ inputs.other_backup.path }}" } }
+    - scheduler_dirs: { readable: { chosen: "{{ inputs.other_backup.path }}" } }
       say: no problem with the scheduler's access to the chosen backup is known
-      when: wants_other_backup
+      when: { all: [wants_other_backup, chose_official_route] }
       needs_repair: host
       every: 5s
       within: 30s

@@ -267,7 +267,8 @@
       register: master_fits
     - { port: { reachable: {} }, may_fail: true, register: port }
     - { scheduler_dirs: { look: {} }, may_fail: true, register: dirs }
-    - { scheduler_dirs: { usable: { listed: early } }, may_fail: true, register: access }
+    - { scheduler_dirs: { readable: { listed: early } }, may_fail: true, register: access }
+    - { scheduler_dirs: { usable: {} }, may_fail: true, register: writable }
 
 - id: compare-routes
   title: Compare the routes
@@ -276,6 +277,7 @@
   by_hand: Take the official route, unless the flags cannot be edited or the API refuses you.
   danger: reads
   timeout: 120s
+  warning: "{{ outputs.routes.official_lacks }}"
   do:
     - { config_management: {}, register: tools }
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
@@ -287,7 +289,9 @@
         login: login
         dirs: dirs
         inventory: [running_fits, file_fits]
-        shared: [accepted, master_fits, port, access]
+        shared: [accepted, master_fits, port]
+        readable: access
+        writable: writable
         management: tools
         backups: early
         service: scheduler

@@ -264,3 +264,31 @@
     - id: survivor-considered
       text: I know that the log can be recovered, and I want a backup instead.
   confirm: { type: "restore a backup although a survivor exists" }
+
+- id: official-is-open
+  title: Check that a backup can be restored
+  why: A recovered log needs no changed flags, no login and no backup file. You now restore a backup, which needs them.
+  expect: No problem on any host. No log has been changed, so you can still go back and recover the log.
+  by_hand: firstlight doctor {{ cluster.name }}
+  on: schedulers
+  when: may_keep_log
+  unless: writes_whole_log
+  stands_for: [way-is-open]
+  danger: reads
+  gates:
+    - possible: { steps: [block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup] }
+      say: each host has what the later steps need
+      when: chose_log
+      needs_repair: host
+      every: 5s
+      within: 30s
+    - aurora_login: {}
+      say: no problem with the login to Aurora is known
+      needs_repair: host
+      every: 5s
+      within: 30s
+    - scheduler_dirs: { readable: { listed: early } }
+      say: nothing is known to keep it from its backups
+      needs_repair: host
+      every: 5s
+      within: 30s

@@ -201,6 +201,7 @@
   on: schedulers
   when: writes_whole_log
   danger: reads
+  reminder: "{{ outputs.routes.official_lacks }}"
   timeout: 300s
   do:
     - replica: {}

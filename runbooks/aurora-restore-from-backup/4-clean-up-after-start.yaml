@@ -58,7 +58,7 @@
   expect: One scheduler is active. If none is, the last page says what to do.
   by_hand: aurora_admin get_scheduler {{ cluster.name }}
   when: { all: [{ any: [ends_recovered, has_committed] }, quorum_has_state, { not: logs_conflict }] }
-  unless: { any: [start_has_failed, lacks_login] }
+  unless: { any: [start_has_failed, cannot_back_up] }
   danger: reads
   may_skip: true
   timeout: 120s
@@ -67,10 +67,10 @@
 
 - id: backup-later
   title: Find the leader, to ask for a backup
-  why: Without a login, Firstlight cannot have one written. The newest backup is from before this recovery.
+  why: Firstlight lacks a login, or a scheduler cannot write backups. The newest backup is from before this recovery.
   expect: The last page reminds you.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  when: { all: [lacks_login, { any: [ends_recovered, has_committed] }, quorum_has_state] }
+  when: { all: [cannot_back_up, { any: [ends_recovered, has_committed] }, quorum_has_state] }
   unless: start_has_failed
   danger: reads
   may_skip: true

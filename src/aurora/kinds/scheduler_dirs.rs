@@ -17,6 +17,8 @@ fields! {
         Create(Dirs),
         /// Check: the user can write new backups, and read those that a restore would use.
         Usable(Dirs),
+        /// Check: the user can read the backups that a restore would use.
+        Readable(Dirs),
     }
 }
 
@@ -31,9 +33,9 @@ fields! {
         pub user: Text,
         /// For `look`: the scheduler's log file. If neither it nor the replicated log exists, there is the output `never_ran`.
         pub log_file: Option<Text> = default,
-        /// For `usable`: the register of `backups`. The newest usable one of this host must be readable.
+        /// For `usable` and `readable`: the register of `backups`. The newest usable one of this host must be readable.
         pub listed: Option<String> = default,
-        /// For `usable`: another file that must be readable if this host has it.
+        /// For `usable` and `readable`: another file that must be readable if this host has it.
         pub chosen: Option<Text> = default,
     }
 }
@@ -87,13 +89,27 @@ impl Spec for SchedulerDirs {
                 format!("create {log} and {backups} for {user}, if they are missing")
             }
             Self::Usable(_) => format!("{user} can read and write backups in {backups}"),
+            Self::Readable(_) => format!("{user} can read the backups in {backups}"),
         }
     }
 }
 
 impl SchedulerDirs {
+    /// The check that a user can write backups into a directory.
+    pub fn writable(backups: &str, user: &str) -> Self {
+        Self::Usable(Dirs {
+            log: Text::default(),
+            backups: backups.into(),
+            user: user.into(),
+            log_file: None,
+            listed: None,
+            chosen: None,
+        })
+    }
+
     fn dirs(&self) -> &Dirs {
-        let (Self::Look(dirs) | Self::Create(dirs) | Self::Usable(dirs)) = self;
+        let (Self::Look(dirs) | Self::Create(dirs) | Self::Usable(dirs) | Self::Readable(dirs)) =
+            self;
         dirs
     }
 
@@ -134,6 +150,7 @@ impl ActionImpl for SchedulerDirs {
             match self {
                 Self::Look(_) => "look",
                 Self::Usable(_) => "usable",
+                Self::Readable(_) => "readable",
                 Self::Create(_) => return not_a_check(),
             },
         );
@@ -145,22 +162,30 @@ impl ActionImpl for SchedulerDirs {
                 .map(|path| quoted(path))
                 .joined(" "),
         );
+        let verb = match self {
+            Self::Readable(_) => "read",
+            Self::Usable(Dirs {
+                listed: None,
+                chosen: None,
+                ..
+            }) => "write",
+            _ => "read and write",
+        };
         Ok(match (self, &ran.end) {
-(Self::Look(dirs), ProgramEnd::Exited(0)) => {
- let file = dirs.log_file.as_ref().filter(|file| file.0.starts_with('/') && !file.0.contains(['*', '?']));
- let never_ran = match file {
-    Some(file) => context.host.stat(&dirs.log.0).await?.is_none() && context.host.stat(&file.0).await?.is_none(),
-    None => false,
- };
- let missing = (!paths.is_empty()).then_some(paths);
- Report::passes(format!("{}directories to create: {}", text_if(never_ran, "no log file, as on a new host; "), missing.as_deref().unwrap_or("none")))
-    .with_outputs(DirsOutputs { missing, never_ran: never_ran.then_some(true) }.into())
-}
-            (_, ProgramEnd::Exited(0)) if paths.is_empty() => Report::passes(format!("{user} can read and write backups")),
-            (_, ProgramEnd::Exited(0)) => Report::fails(format!(
-                "{user} cannot read or write backups. Run there: sudo chown {user} {paths} && sudo chmod u+rwX {paths}"
-            )).with_cause(Cause::PermissionDenied),
-            (_, ProgramEnd::Exited(UNTESTED)) => Report::passes(format!("not tested, because this login cannot become {user}")),
+            (Self::Look(dirs), ProgramEnd::Exited(0)) => {
+                report_missing(context, dirs, paths).await?
+            }
+            (_, ProgramEnd::Exited(0)) if paths.is_empty() => {
+                Report::passes(format!("{user} can {verb} backups"))
+            }
+            (_, ProgramEnd::Exited(0)) => {
+                let repair = format!("sudo chown {user} {paths} && sudo chmod u+rwX {paths}");
+                Report::fails(format!("{user} cannot {verb} backups. Run there: {repair}"))
+                    .with_cause(Cause::PermissionDenied)
+            }
+            (_, ProgramEnd::Exited(UNTESTED)) => Report::passes(format!(
+                "not tested, because this login cannot become {user}"
+            )),
             _ => Report::unknown(describe_exit(&ran, &run)),
         })
     }
@@ -190,4 +215,29 @@ impl ActionImpl for SchedulerDirs {
         actions::needs::require(context, &[actions::needs::Need::User(&user.0)]).await?;
         Ok(Some(feasible(format!("would {}", self.describe()))))
     }
+}
+
+async fn report_missing(context: &Context<'_>, dirs: &Dirs, paths: String) -> CheckResult {
+    let file = dirs
+        .log_file
+        .as_ref()
+        .filter(|file| file.0.starts_with('/') && !file.0.contains(['*', '?']));
+    let never_ran = match file {
+        Some(file) => {
+            context.host.stat(&dirs.log.0).await?.is_none()
+                && context.host.stat(&file.0).await?.is_none()
+        }
+        None => false,
+    };
+    let missing = (!paths.is_empty()).then_some(paths);
+    let seen = format!(
+        "{}directories to create: {}",
+        text_if(never_ran, "no log file, as on a new host; "),
+        missing.as_deref().unwrap_or("none")
+    );
+    let outputs = DirsOutputs {
+        missing,
+        never_ran: never_ran.then_some(true),
+    };
+    Ok(Report::passes(seen).with_outputs(outputs.into()))
 }

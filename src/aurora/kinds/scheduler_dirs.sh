@@ -46,9 +46,10 @@ look)
     fi
     ;;
 create) create "$log" && create "$backups" ;;
-usable)
+usable | readable)
     as_user true || exit 3
-    if [ -e "$backups" ] && ! can_write_backups; then printf '%s\n' "$backups"; fi
+    if [ "$mode" = usable ]; then right=-w; else right=-x; fi
+    if [ -e "$backups" ] && ! as_user test "$right" "$backups/."; then printf '%s\n' "$backups"; fi
     for file; do
         if [ -e "$file" ] && ! as_user test -r "$file"; then printf '%s\n' "$file"; fi
     done

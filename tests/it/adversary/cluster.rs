@@ -127,6 +127,7 @@ pub struct Cluster {
     pub hides_zookeeper: bool,
     /// The schedulers refuse the password of the engineer.
     pub refuses_login: bool,
+    pub lacks: Option<super::needs::Lack>,
     pub has_puppet: bool,
     /// A leader fails while it loads the backup from its log.
     pub rejects_backup: bool,
@@ -209,6 +210,7 @@ impl Cluster {
             zookeeper: true,
             hides_zookeeper: false,
             refuses_login: false,
+            lacks: None,
             has_puppet: false,
             rejects_backup: false,
             last_registered: None,

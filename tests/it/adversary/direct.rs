@@ -105,11 +105,17 @@ pub fn act(cluster: &mut Cluster, at: usize, kind: &NewLog, known: &EarlierOutpu
 
 pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierOutputs) -> Report {
     let found = |outputs| Report::passes("seen").with_outputs(outputs);
+    let problem = |register| {
+        outputs_of(known, Some(register))["problem"]
+            .as_str()
+            .map(str::to_owned)
+    };
     match typed(kind) {
         Typed::RestoreRoutes(_) => RouteFacts {
-            no_login: outputs_of(known, Some("login"))["problem"]
-                .as_str()
-                .map(str::to_owned),
+            official_fails: problem("official_steps"),
+            no_login: problem("login"),
+            unreadable: problem("access"),
+            unwritable: problem("writable"),
             is_managed: cluster.has_puppet,
             release: Some("0.23.0".to_owned()),
             ..RouteFacts::default()
@@ -204,9 +210,9 @@ impl Simulation<'_> {
     }
 }
 
-const LOST: [Option<ModelContent>; 3] = [Some(Damaged); 3];
+pub const LOST: [Option<ModelContent>; 3] = [Some(Damaged); 3];
 
-fn direct(scenario: Scenario) -> String {
+pub fn direct(scenario: Scenario) -> String {
     answers(scenario).replace("inputs:\n", "inputs:\n  route: direct\n")
 }
 

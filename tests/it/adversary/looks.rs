@@ -515,7 +515,7 @@ fn run_check_on_host(
             is(lines.snapshot.is_none() || restored, "its log")
         }
         Typed::SchedulerDirs(_) | Typed::Possible(_) | Typed::Port(Port::MasterAddress(_) | Port::Reachable { .. }) => {
-            Report::passes("nothing stands in the way")
+            super::needs::check(cluster, kind)
         }
         Typed::Isolation(isolation) => is_isolated(machine, isolation, at, known),
         Typed::LogFits(fits) => log_fits(cluster, fits, at, known),

@@ -22,6 +22,7 @@ mod isolation;
 mod log;
 mod looks;
 mod mischief;
+mod needs;
 mod operator;
 mod outcome;
 mod overview;

@@ -147,6 +147,11 @@ fn a_returned_host_is_stopped_by_the_recommended_answer() {
         power_off(&mut walk.sim.world, 2);
         walk.reach(&text, "put-back");
         boot(&mut walk.sim.world, 2);
+        // Otherwise the safety check of the start could notice it first.
+        assert!((0..1_000).any(|_| {
+            walk.run_next();
+            walk.sim.state.excluded_hosts[0].has_returned()
+        }));
         let problem = walk.next_problem(&text).unwrap();
         walk.assert_pages("returned_host");
         walk.take(&problem, &recommended(&problem));

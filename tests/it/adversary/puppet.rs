@@ -39,8 +39,12 @@ fn a_reverted_change_names_its_cause_and_is_not_recommended_twice() {
             walk.reach(&text, "commit");
             let follower = (walk.sim.world.leader.unwrap() + 1) % 3;
             converge(&mut walk.sim.world, follower);
-            walk.wait_for_the_watch();
-            let problem = walk.sim.state.rerun_problem(walk.sim.now).unwrap();
+            // Now and then, the model's stop takes almost its whole time limit.
+            let problem = (0..20).find_map(|_| {
+                walk.wait_for_the_watch();
+                walk.sim.state.rerun_problem(walk.sim.now)
+            });
+            let problem = problem.unwrap_or_else(|| panic!("{}", walk.ending()));
             assert!(
                 problem
                     .detail

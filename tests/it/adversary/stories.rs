@@ -261,7 +261,7 @@ fn a_host_that_returns_early_blocks_the_normal_start() {
         let (exit, why) = walk.follow_file(&text, &|_| false).unwrap();
         // Either the periodic check of s3 or the safety check of the start notices it first.
         assert!(
-            exit != Exit::Done && (why.contains("s3") || why.contains("left out")),
+            exit != Exit::Done && (why.contains("s3") || why.contains("an excluded host")),
             "{why}"
         );
         assert!(

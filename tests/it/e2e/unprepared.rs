@@ -178,6 +178,9 @@ fn the_scheduler_s_user_gets_new_directories_and_must_read_the_backup() {
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
     std::os::unix::fs::chown(&backups, Some(0), Some(0)).unwrap();
     assert_eq!(run("usable"), format!("{backups}\n{file}\n"));
+    assert_eq!(run("readable"), format!("{file}\n"));
+    fs::set_permissions(&backups, fs::Permissions::from_mode(0o700)).unwrap();
+    assert_eq!(run("readable"), format!("{backups}\n{file}\n"));
 }
 
 #[test]

@@ -13,7 +13,9 @@ fields! {
     ///   configuration management is active and no start block holds
     /// - `too_large`: the newest backup is too large for the direct route
     /// - `no_login`: why Firstlight cannot make an administrator's calls
-    /// - `obstacle`: a problem that blocks both routes, in a sentence
+    /// - `official_lacks`: every problem that blocks only the official route, in sentences
+    /// - `unwritable`: a scheduler cannot write new backups, in a sentence. That blocks no route
+    /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     ///
@@ -37,6 +39,10 @@ fields! {
         pub backups: String,
         /// The scheduler's service.
         pub service: Text,
+        /// The register of `scheduler_dirs: readable`, which only the official route needs.
+        pub readable: Option<String> = default,
+        /// The register of `scheduler_dirs: usable`.
+        pub writable: Option<String> = default,
     }
 }
 
@@ -54,6 +60,8 @@ outputs! {
         recommended: Option<String>,
         too_large: Option<bool>,
         no_login: Option<String>,
+        official_lacks: Option<String>,
+        unwritable: Option<String>,
         official: String,
         direct: String,
     }
@@ -67,6 +75,8 @@ pub struct RouteFacts {
     pub official_fails: Option<String>,
     pub direct_fails: Option<String>,
     pub no_login: Option<String>,
+    pub unreadable: Option<String>,
+    pub unwritable: Option<String>,
     pub inventory_differs: bool,
     pub both_fail: Option<String>,
     /// A check for both routes that has no result.
@@ -100,6 +110,8 @@ impl Spec for RestoreRoutes {
         .into_iter()
         .chain(&self.shared)
         .chain(&self.inventory)
+        .chain(&self.readable)
+        .chain(&self.writable)
         .map(String::as_str)
         .collect()
     }
@@ -123,20 +135,20 @@ impl Probe for RestoreRoutes {
             .collect();
         let problem = |register: &String| {
             let needs_dirs = [&self.official, &self.direct].contains(&register);
-            context
+            let mut problems = context
                 .results::<Tolerated>(register)
                 .filter(|(host, _)| {
                     !(context.is_excluded(host)
                         || needs_dirs && new_hosts.iter().any(|new| new.host == **host))
                 })
-                .find_map(|(host, found)| {
-                    Some(
-                        text_if(
-                            host.as_str() != runbook::model::LOCAL,
-                            format!("on {host}, "),
-                        ) + &found.problem?,
-                    )
-                })
+                .filter_map(|(host, found)| Some((host, found.problem?)));
+            let (host, first) = problems.next()?;
+            if host.as_str() == runbook::model::LOCAL {
+                return Some(first);
+            }
+            let others = problems.map(|(host, _)| host).joined(", ");
+            let others = text_if(!others.is_empty(), format!(" (also check {others})"));
+            Some(format!("on {host}{others}, {first}"))
         };
         let newest = listed_backups(context, &self.backups)
             .into_iter()
@@ -155,6 +167,12 @@ impl Probe for RestoreRoutes {
             official_fails: problem(&self.official),
             direct_fails: problem(&self.direct),
             no_login: problem(&self.login),
+            unreadable: self.readable.as_ref().and_then(problem),
+            unwritable: self
+                .writable
+                .iter()
+                .filter(|register| has_failed(register))
+                .find_map(problem),
             inventory_differs: self.inventory.iter().any(has_failed),
             both_fail: known,
             doubt: self.shared.iter().find_map(problem),
@@ -179,7 +197,15 @@ impl RouteFacts {
         let direct_fails = self
             .direct_fails
             .or(too_large.map(|_| "the backup has more than 256 MiB".to_owned()));
-        let official_fails = self.official_fails.or(self.no_login.clone());
+        let mut lacks: Vec<String> = [self.official_fails, self.no_login.clone()]
+            .into_iter()
+            .flatten()
+            .collect();
+        let official_fails = lacks.first().cloned();
+        // One command repairs this, so it is no reason to recommend the other route.
+        lacks.extend(self.unreadable.clone());
+        // The check before the stop has a problem of both routes repaired.
+        lacks.retain(|why| Some(why) != direct_fails.as_ref());
         let only_direct = official_fails.clone().filter(|_| direct_fails.is_none());
         let is_exposed = self.is_managed && !self.block_holds;
         let direct = match (&direct_fails, &only_direct) {
@@ -191,8 +217,15 @@ impl RouteFacts {
         let known = self
             .both_fail
             .or(official_fails.clone().filter(|_| direct_fails.is_some()));
-        let verb = if known.is_some() { "repair" } else { "check" };
-        let obstacle = known.or(self.doubt);
+        let (lead, obstacle) = [
+            ("To repair before the stop", known),
+            ("To check before the stop", self.doubt),
+            ("To repair for the official route", self.unreadable),
+            ("To repair for new backups", self.unwritable.clone()),
+        ]
+        .into_iter()
+        .find(|(_, why)| why.is_some())
+        .unwrap_or_default();
         let new_hosts = self
             .new_hosts
             .first()
@@ -213,12 +246,8 @@ impl RouteFacts {
             inventory_differs: self.inventory_differs.then_some(true),
             new_dirs: self.new_hosts,
             new_hosts,
-            obstacle: obstacle.map(|why| {
-                format!(
-                    "To {verb} before the stop: {}",
-                    text::truncate(&why, OBSTACLE_WIDTH, '…')
-                )
-            }),
+            obstacle: obstacle
+                .map(|why| format!("{lead}: {}", text::truncate(&why, OBSTACLE_WIDTH, '…'))),
             official: if official_fails.is_some() {
                 "it FAILS its checks"
             } else {
@@ -232,6 +261,15 @@ impl RouteFacts {
                 ),
             recommended: only_direct.filter(|_| !is_exposed),
             no_login: self.no_login,
+            official_lacks: (!lacks.is_empty()).then(|| {
+                format!(
+                    "Repair this before a restore by the official route: {}",
+                    lacks.join("; ")
+                )
+            }),
+            unwritable: self
+                .unwritable
+                .map(|why| format!("Repair the backup directory: {why}")),
             too_large,
         };
         Report::passes(seen).with_outputs(outputs.into())
@@ -241,6 +279,20 @@ impl RouteFacts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_unreadable_backup_is_shown_with_the_diagnosis_and_changes_no_route() {
+        let facts = RouteFacts {
+            unreadable: Some("chown".to_owned()),
+            ..RouteFacts::default()
+        };
+        let outputs = Outputs::read(&facts.report().outputs);
+        assert_eq!(outputs.recommended, None);
+        assert_eq!(
+            outputs.obstacle.unwrap(),
+            "To repair for the official route: chown"
+        );
+    }
 
     #[test]
     fn a_doubt_hides_no_failure() {
