@@ -156,6 +156,8 @@ phases:
         by_hand: etcdctl --endpoints {{ hosts.members.client }} member list; endpoint status --cluster -w table
         danger: reads
         timeout: 100s
+        warning: "{{ outputs.seen.to_renew }}"
+        reminder: "{{ outputs.seen.to_renew }}"
         do:
           - etcd_replace: { possible: { among: members, host: "{{ inputs.lost }}" } }
             register: names

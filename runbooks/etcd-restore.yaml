@@ -182,19 +182,6 @@ phases:
           - etcd_member: { state: {} }
             register: member
 
-      - id: programs
-        title: Check that etcd's programs can restore
-        why: >-
-          Since etcd 3.6, only etcdutl can restore a snapshot, and some packages and images do not have it. Without it, a stopped
-          member stays stopped.
-        expect: etcdutl, or etcdctl up to 3.5.
-        by_hand: etcdutl snapshot restore --help; with etcd 3.4 etcdctl snapshot restore --help
-        on: members
-        danger: reads
-        gates:
-          - etcd_restore: { possible: {} }
-            say: a program can restore a snapshot
-
       - id: seen
         title: Compare the members
         why: Members can look healthy, and still belong to different clusters or have different data.
@@ -382,16 +369,31 @@ phases:
           - etcd_plan: { choose: { sources: early, file: "{{ inputs.planned }}" } }
             register: plan
 
+      - id: programs
+        title: Check that etcd's programs can restore
+        why: >-
+          Since etcd 3.6, only etcdutl can restore a snapshot, and some packages and images do not have it. Without it, a stopped
+          member stays stopped.
+        expect: etcdutl, or etcdctl up to 3.5.
+        by_hand: etcdutl snapshot restore --help; with etcd 3.4 etcdctl snapshot restore --help
+        on: members
+        danger: reads
+        gates:
+          - etcd_restore: { possible: {} }
+            say: a program can restore a snapshot
+
       - id: can-start
         title: Check that the members can start again
         why: >-
-          An expired certificate, a lost address, a stopped kubelet, a leftover --force-new-cluster, or a moved manifest also breaks
-          the restored cluster.
+          An expired certificate of etcd, a lost address, a stopped kubelet, a leftover --force-new-cluster, or a moved manifest also
+          breaks the restored cluster.
         expect: None of them, on any host.
         by_hand: openssl x509 -noout -enddate -in FILE, for each certificate; search the settings for force-new-cluster
         on: members
         danger: reads
         may_skip: true
+        warning: "{{ outputs.seen.to_renew }}"
+        reminder: "{{ outputs.seen.to_renew }}"
         gates:
           - etcd_member: { can_start: {} }
             say: its settings let it start

@@ -90,6 +90,11 @@ pub trait System: Sync {
         None
     }
 
+    /// A check of each host that blocks no runbook. `doctor` reports it if it fails.
+    fn side_check(&self, _: &Inventory) -> Option<runbook::kind::Kind> {
+        None
+    }
+
     /// Checks a host that a session had excluded.
     fn returned_host(
         &self,

@@ -136,5 +136,13 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
         .flat_map(|group| runbook_checks::first_and_last(target, runbooks, group))
         .collect();
     rows.extend(runbook_checks::run(target, checks).await);
+    for system in crate::systems::SYSTEMS {
+        if let Some(check) = system.side_check(target.doctor.inventory()) {
+            let row = target.check(CheckKind::Ready, check).await;
+            if row.state == CheckState::NotWell {
+                rows.push(row.with_advice("repair this now; it blocks no recovery"));
+            }
+        }
+    }
     rows
 }

@@ -73,6 +73,11 @@ impl System for Etcd {
         }
     }
 
+    fn side_check(&self, inventory: &runbook::inventory::Inventory) -> Option<runbook::kind::Kind> {
+        inventory.services.get(NAME)?;
+        Some(etcd_kinds::EtcdMember::ApiCertificates {}.into())
+    }
+
     fn drills(&self) -> Option<&'static dyn DrillRules> {
         Some(&Self)
     }

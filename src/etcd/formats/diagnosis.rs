@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::member::{
-    EtcdMemberFacts, ListedMember, MemberData, MemberState, count_voters, hosts_of,
+    EtcdMemberFacts, ListedMember, MemberData, MemberState, Obstacle, count_voters, hosts_of,
 };
 
 /// The members do not all have the same data.
@@ -279,21 +279,33 @@ impl<'a> ComparedMembers<'a> {
             .find(|member| !member.has_leader() && member.revision > Some(served))
     }
 
+    /// Returns the hosts that have the first such obstacle, and the advice for them.
+    fn first_obstacle(&self, is_wanted: fn(&Obstacle) -> bool) -> Option<(String, String)> {
+        let mut all = self.members.iter().flat_map(|member| &member.obstacles);
+        let obstacle = all.find(|obstacle| is_wanted(obstacle))?;
+        let hosts = hosts_of(
+            self.members
+                .iter()
+                .filter(|member| member.obstacles.contains(obstacle)),
+        );
+        let advice = format!("On {hosts}, {obstacle}.");
+        Some((hosts, advice))
+    }
+
+    /// The advice for a fault that can wait until etcd is repaired.
+    pub fn client_fault(&self) -> Option<String> {
+        Some(self.first_obstacle(|obstacle| !obstacle.stops_etcd())?.1)
+    }
+
     /// `snapshot_ahead` names a snapshot that is newer than every member.
     pub fn diagnose(&self, snapshot_ahead: Option<&str>) -> Diagnosis {
-        let obstacle = self
-            .members
-            .iter()
-            .find_map(|member| member.obstacles.first());
+        let obstacle = self.first_obstacle(Obstacle::stops_etcd);
         let ahead = self
             .member_ahead()
             .map(|member| member.host.as_str())
             .or(snapshot_ahead);
-        let (course, headline, advice) = match (obstacle, &self.disagreement, ahead) {
-            (Some(obstacle), ..) => {
-                let hosts = hosts_of(self.members.iter().filter(|member| member.obstacles.contains(obstacle)));
-                (Course::Repair, format!("A restore cannot repair {hosts}"), format!("On {hosts}, {obstacle}."))
-            }
+        let (mut course, mut headline, mut advice) = match (obstacle, &self.disagreement, ahead) {
+            (Some((hosts, advice)), ..) => (Course::Repair, format!("A restore cannot repair {hosts}"), advice),
             (_, Some(found), _) if found.odd.is_empty() => (
                 Course::Undecided,
                 found.headline.clone(),
@@ -308,6 +320,15 @@ impl<'a> ComparedMembers<'a> {
             _ if self.has_quorum() => self.with_quorum(),
             _ => self.without_quorum(),
         };
+        if let Some(fault) = self.client_fault() {
+            if course == Course::Nothing {
+                course = Course::Repair;
+                headline = "etcd is up, but a certificate of the API server has expired".to_owned();
+                advice = fault;
+            } else {
+                advice = format!("{advice} {fault}");
+            }
+        }
         let mut reasons = BTreeMap::<_, Side<'_>>::new();
         for member in self.members {
             for why in member.damage.iter().chain(&member.hindrance) {

@@ -114,7 +114,7 @@ impl MemberData {
     }
 }
 
-/// A fault in the settings or the host of a member. It would break a restored cluster, too.
+/// A fault in the settings or the host of a member. A restore does not repair it.
 #[derive(Debug, Clone, PartialEq, Eq, Error, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Obstacle {
@@ -142,6 +142,13 @@ pub enum Obstacle {
         "the disk of {0} is full. Free some space, but delete nothing in etcd's directory. Then start the member"
     )]
     FullDisk(String),
+}
+
+impl Obstacle {
+    /// False if only a client suffers from it, so that etcd can be restored first.
+    pub fn stops_etcd(&self) -> bool {
+        !matches!(self, Self::ExpiredApiCertificate(_))
+    }
 }
 
 /// The answer to `endpoint hashkv`, for a revision that all members have.

@@ -27,6 +27,7 @@ fields! {
     /// - `most`, `size`: the highest revision, and the largest data in MB
     /// - `shrinks`: a warning, only if hosts are excluded. `warning` adds v2 keys, unlisted members and unfit snapshots
     /// - `owners`: a note, only if the user that etcd runs as is unknown on a host
+    /// - `to_renew`: advice, only if a certificate of the API server has expired
     /// - `rows`: an entry for each host, with `host`, `state`, `data`, `fit`, `revision` and `keys`
     /// - `facts`: for `etcd_sources`
     pub struct EtcdDiagnosis {
@@ -70,6 +71,7 @@ outputs! {
         next_advice: Option<String>,
         next_commands: Vec<String>,
         owners: Option<String>,
+        to_renew: Option<String>,
         quorum: bool,
         v2_keys: bool,
         only_v2_keys: bool,
@@ -196,6 +198,7 @@ impl Probe for EtcdDiagnosis {
             advice,
             next_commands,
             owners: describe_kept_owners(&members),
+            to_renew: cluster.client_fault(),
             quorum: cluster.has_quorum(),
             v2_keys,
             only_v2_keys: v2_keys

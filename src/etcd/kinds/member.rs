@@ -8,7 +8,7 @@ use crate::{
 use actions::prelude::*;
 use etcd_formats::{
     diagnosis::{ComparedMembers, Disagreement},
-    member::{EtcdMemberFacts, MemberData, hosts_of},
+    member::{EtcdMemberFacts, MemberData, Obstacle, hosts_of},
 };
 
 fields! {
@@ -35,9 +35,11 @@ fields! {
             /// A group. Its members that answer must be in the same cluster, and have the same hash.
             among: Option<String> = default,
         },
-        /// Check that no certificate has expired, that the host has its address, and that `--force-new-cluster` is not set. For a
+        /// Check that no certificate of etcd has expired, that the host has its address, and that `--force-new-cluster` is not set. For a
         /// static pod, kubelet must run, and the start command must find the manifest.
         CanStart {},
+        /// Check that no certificate of the host's API server has expired.
+        ApiCertificates {},
     }
 }
 
@@ -72,7 +74,7 @@ outputs! {
 
 impl Spec for EtcdMember {
     fn outputs(&self) -> OutputType {
-        if matches!(self, Self::CanStart {}) {
+        if matches!(self, Self::CanStart {} | Self::ApiCertificates {}) {
             OutputType::NONE
         } else {
             OutputType::of::<Outputs>()
@@ -92,6 +94,7 @@ impl Spec for EtcdMember {
                 phrase(", at revision ", revision, " or later"),
                 phrase("; compare cluster ids and hashes of all ", among, "")
             ),
+            Self::ApiCertificates {} => "check the API server's certificates".to_owned(),
             Self::CanStart {} => {
                 "check the member's certificates, and look for --force-new-cluster".to_owned()
             }
@@ -115,21 +118,29 @@ impl Spec for EtcdMember {
 impl Probe for EtcdMember {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = MemberHost::own(context)?;
-        let depth = if matches!(self, Self::State {} | Self::CanStart {}) {
-            Depth::Thorough
-        } else {
+        let depth = if matches!(self, Self::Up { .. }) {
             Depth::Quick
+        } else {
+            Depth::Thorough
         };
         let facts = observe::host_facts(&host, depth).await?;
+        let (of_etcd, of_clients): (Vec<_>, Vec<_>) = observe::obstacles(&host, &facts)
+            .into_iter()
+            .partition(Obstacle::stops_etcd);
+        if matches!(self, Self::ApiCertificates {}) {
+            let seen = of_clients
+                .iter()
+                .joined_or("; ", "found no expired certificate");
+            return Ok(passes_if(of_clients.is_empty(), seen));
+        }
         if matches!(self, Self::CanStart {}) {
-            let found = observe::obstacles(&host, &facts);
-            let found = found.iter().map(ToString::to_string);
+            let found = of_etcd.iter().map(ToString::to_string);
             let found: Vec<_> = found.chain(limits::moved_manifest(&host, &facts)).collect();
             return Ok(passes_if(
                 found.is_empty(),
                 found.iter().joined_or(
                     "; ",
-                    "found no expired certificate, no missing address, and no --force-new-cluster",
+                    "found no expired certificate of etcd, no missing address, and no --force-new-cluster",
                 ),
             ));
         }

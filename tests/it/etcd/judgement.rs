@@ -38,6 +38,9 @@ fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
                 "other" => member.cluster_id = Some(2),
                 "damaged" => member.set_damage("its log is damaged".to_owned()),
                 "forced" => member.obstacles.push(Obstacle::ForceNewCluster),
+                "api" => member
+                    .obstacles
+                    .push(Obstacle::ExpiredApiCertificate("api.crt".to_owned())),
                 "full" => member.is_full = true,
                 "a" => member.hash = hash(1, 0),
                 "b" => member.hash = hash(2, 0),
@@ -91,6 +94,9 @@ fn each_state_has_its_way_on() {
     for (state, course, says) in [
         ("up 9 a, up 9 a, up 9 compacted", Course::Nothing, "deleted"),
         ("up 9, up 9, stopped 8", Course::Repair, "Start m3"),
+        ("up 9 api, up 9, up 9", Course::Repair, "api.crt"),
+        ("up 9 api, stopped 0, up 9", Course::Replace, "api.crt"),
+        ("leaderless 9 api, gone, gone", Course::Restore, "api.crt"),
         ("up 9 full, up 9, up 9", Course::Repair, "Compact"),
         ("stopped 9, stopped 9, gone", Course::Repair, "Start m1, m2"),
         (

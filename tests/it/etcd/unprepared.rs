@@ -179,16 +179,40 @@ fn a_cause_that_no_restore_repairs_is_named() {
         ),
         ("mount -t tmpfs -o size=1m disk m2/data", ["m2/data is full", "cannot repair m2"]),
         ("systemctl_says inactive; sed -i 's/start, /&manifests.firstlight, /' practice.yaml", ["kubelet does not run", "cannot repair"]),
-        (
-            "openssl req -new -newkey ed25519 -nodes -keyout key -subj /CN=api | openssl x509 -req -signkey key -days 0 -out api.crt
-            sleep 1; . m1/settings; systemctl_says \"ExecStart=--etcd-servers=$CLIENT --etcd-certfile=$PWD/api.crt\"",
-            ["api.crt has expired", "cannot repair m1"],
-        ),
     ] {
         let said = drill.diagnose_after(script);
         assert!(expected.iter().all(|words| said.contains(words)), "{expected:?}\n{said}");
         drill.shell("cp m2/snapshots/settings m2; cp m2/snapshots/practice.yaml .");
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn an_expired_certificate_of_the_api_server_fails_the_doctor_but_blocks_no_restore() {
+    if !installed() || !needs::mounts() || !needs::programs(&["openssl"]) {
+        return;
+    }
+    let drill = Drill::up("lost-quorum");
+    let script = format!(
+        "openssl req -new -newkey ed25519 -nodes -keyout key -subj /CN=api | openssl x509 -req -signkey key -days 0 -out api.crt
+        sleep 1; . m1/settings; systemctl_says \"ExecStart=--etcd-servers=$CLIENT --etcd-certfile=$PWD/api.crt\"
+        printf '#!/bin/sh\\necho status 200' >bin/curl; chmod +x bin/curl
+        ! {} doctor ./practice.yaml --json",
+        crate::binary()
+    );
+    let said = drill.run_after(&script, "etcd-restore", RESTORE, "");
+    assert!(
+        said.contains("it blocks no recovery") && said.contains("warning: On m1"),
+        "{said}"
+    );
+    drill.assert_keys(KEYS);
+    let brief = drill.firstlight(&["brief", "last"]);
+    assert!(
+        brief
+            .lines()
+            .any(|line| line.starts_with("to do") && line.contains("api.crt has expired")),
+        "{brief}"
+    );
 }
 
 #[test]
