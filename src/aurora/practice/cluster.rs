@@ -71,6 +71,7 @@ impl Cluster {
             Some(dir) => std::path::absolute(dir).context("finding", dir)?,
             None => default_dir(options.scenario.name())?,
         };
+        files::check_dir(&dir)?;
         remove_stopped_cluster(&Layout::new(&dir))?;
         create_dir(&dir)?;
         // Paths are compared later, and a symbolic link would make them differ.

@@ -27,9 +27,14 @@ pub enum PracticeError {
     /// A name that cannot be a directory.
     #[error("{0:?} cannot be the name of a practice cluster: use letters, digits and dashes")]
     Name(String),
+    /// The files of a cluster cannot name this directory.
+    #[error(
+        "the path of a practice cluster cannot have `\"`, `\\`, `{{{{` or a control character, but it is {0:?}: choose another --dir"
+    )]
+    OddPath(PathBuf),
     /// A running cluster uses the directory.
     #[error(
-        "{0} holds a practice cluster that still runs; leave the wizard that is open over it, or stop it with `firstlight practice down --dir {0}`"
+        "{0} holds a practice cluster that still runs; leave the wizard that is open over it, or stop it with `firstlight practice down --dir {word}`", word = crate::files::quoted(.0)
     )]
     StillRunning(PathBuf),
     /// The directory contains other files.

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, os::unix::fs::PermissionsExt as _, path::Path};
 use serde_json::{Value, json};
 
 use super::{
-    error::{IoContext as _, Result},
+    error::{IoContext as _, PracticeError, Result},
     layout::{Layout, SchedulerHome},
     plan::{ClusterPlan, LOOPBACK, OUTSIDE, PlannedScheduler, write_file, write_json},
     scheduler::{CLASS, VERSION},
@@ -37,8 +37,17 @@ fn write_script(path: &Path, body: &str) -> Result<()> {
 }
 
 /// Quotes a path, so that a shell reads it as one word.
-fn quoted(path: &Path) -> String {
+pub fn quoted(path: &Path) -> String {
     format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"))
+}
+
+/// Refuses a directory that the inventory or the settings of ZooKeeper would read as something else.
+pub fn check_dir(dir: &Path) -> Result<()> {
+    let text = dir.to_string_lossy();
+    if text.contains(['"', '\\']) || text.contains("{{") || text.contains(char::is_control) {
+        return Err(PracticeError::OddPath(dir.to_owned()));
+    }
+    Ok(())
 }
 
 fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &SchedulerHome) -> String {
@@ -59,8 +68,8 @@ fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &Scheduler
          \n\
          ZK_SERVERSET_PATH=\"{SERVERSET}\"\n\
          ZK_LOGDB_PATH=\"{LOG_GROUP}\"\n\
-         LOGDB_FILE_PATH=\"{db}\"\n\
-         BACKUP_DIR=\"{backups}\"\n\
+         LOGDB_FILE_PATH={db}\n\
+         BACKUP_DIR={backups}\n\
          \n\
          LIBPROCESS_IP=\"{address}\"\n\
          LIBPROCESS_PORT=\"{libprocess}\"\n\
@@ -72,8 +81,8 @@ fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &Scheduler
         quorum = plan.quorum,
         address = scheduler.address,
         master = plan.mesos_master(),
-        db = home.log_dir().display(),
-        backups = home.backup_dir().display(),
+        db = quoted(&home.log_dir()),
+        backups = quoted(&home.backup_dir()),
         libprocess = scheduler.libprocess_port,
         frame = plan.frame_bytes() >> 10,
     )

@@ -31,7 +31,7 @@ pub use aurora_admin::run as run_aurora_admin;
 pub use cluster::{Cluster, PracticeStatus};
 pub use control::{ControlReply, ControlVerb, PracticeService};
 pub use error::PracticeError;
-pub use files::host_vars;
+pub use files::{check_dir, host_vars};
 pub use free_port::listen_on_free_port;
 pub use layout::{Layout, SchedulerHome, default_dir};
 pub use master::run as run_master;

@@ -23,6 +23,10 @@ pub fn fill_template(
     for piece in pieces {
         let (name, rest) = piece.split_once(CLOSE).unwrap_or((piece, ""));
         match name.strip_prefix("port.") {
+            // A quoted word for a shell, in a YAML string.
+            _ if name == "dir" && text.ends_with("\"'") => {
+                text.push_str(&dir.display().to_string().replace('\'', r"'\\''"));
+            }
             _ if name == "dir" => text.push_str(&dir.display().to_string()),
             Some(name) if is_variable_name(name) => {
                 let port = match ports.get(name) {
@@ -62,6 +66,14 @@ fn is_variable_name(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_quote_in_the_directory_does_not_end_a_word_for_the_shell() {
+        let template = r#""'{{ practice.dir }}/member' on""#;
+        let text = fill_template(template, Path::new("/a'$(b c)'"), &mut BTreeMap::new()).unwrap();
+        let line: String = serde_json::from_str(&text).unwrap();
+        assert_eq!(shlex::split(&line).unwrap(), ["/a'$(b c)'/member", "on"]);
+    }
 
     #[test]
     fn each_port_name_in_a_template_gets_one_port() {

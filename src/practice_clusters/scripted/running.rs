@@ -61,6 +61,7 @@ impl RunningSystem {
 
     /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
     pub fn create(system: &PracticeSystem, dir: &Path, damage: &str) -> Result<Self> {
+        practice::check_dir(dir)?;
         // Only a cluster of scripts is replaced.
         match practice_clusters::open(dir)
             .filter(|_| dir.join(DOWN).is_file() || dir.join(FILE).is_file())

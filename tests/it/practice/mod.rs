@@ -2,6 +2,7 @@
 //! and leaves nothing behind.
 
 pub mod drills;
+mod odd_paths;
 pub mod own_system;
 pub mod recorded;
 pub mod returning;

@@ -1,0 +1,42 @@
+//! Practice clusters in directories whose names mean something to a shell, to YAML or to a runbook.
+
+use std::process::Command;
+
+use crate::e2e::rig::Rig;
+use practice::{Cluster, Options};
+
+#[test]
+fn the_flags_file_runs_no_part_of_its_path() {
+    let rig = Rig::bare();
+    let options = Options {
+        dir: Some(rig.path("it's $(echo a) `echo b` $HOME")),
+        zookeeper: false,
+        ..Options::new(crate::binary())
+    };
+    let home = Cluster::create(&options).unwrap().layout().home("s1");
+    let script = r#". "$0"; printf %s "$LOGDB_FILE_PATH:$BACKUP_DIR""#;
+    let ran = Command::new("sh")
+        .args(["-c", script])
+        .arg(home.flags_file())
+        .output()
+        .unwrap();
+    let expected = format!(
+        "{}:{}",
+        home.log_dir().display(),
+        home.backup_dir().display()
+    );
+    assert_eq!(String::from_utf8(ran.stdout).unwrap(), expected);
+}
+
+#[test]
+fn a_path_that_an_inventory_cannot_have_is_refused_before_it_is_created() {
+    let rig = Rig::bare();
+    for name in ["a\"b", "a\\b", "a\nb", "{{ host.name }}"] {
+        let dir = rig.path(name);
+        for system in [&["practice"][..], &["practice", "etcd"]] {
+            let ran = rig.run(&[system, &["up", "--dir", dir.to_str().unwrap()]].concat());
+            assert!(ran.err.contains("choose another --dir"), "{}", ran.tail());
+            assert!(!dir.exists());
+        }
+    }
+}
