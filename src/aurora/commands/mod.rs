@@ -57,7 +57,7 @@ impl System for Aurora {
 
     fn why_unusable(&self, inventory: &Inventory, backup: &str) -> Option<String> {
         let report = is_aurora(inventory)
-            .then(|| backup::read_report(backup))?
+            .then(|| backup::read_until_fault(backup))?
             .for_staging();
         let report = report.for_release(aurora_kinds::site_release(inventory).as_deref());
         report

@@ -7,6 +7,7 @@ pub mod direct;
 pub mod flags;
 mod frameworks;
 pub mod hostile;
+mod huge_files;
 pub mod impact_cli;
 pub mod kinds;
 pub mod large_sites;

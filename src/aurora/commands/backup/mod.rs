@@ -16,7 +16,7 @@ mod verify;
 
 use crate::backup_args::BackupCommand;
 use driver::exit::Exit;
-pub(super) use open::read_report;
+pub(super) use open::read_until_fault;
 
 pub use impact::ImpactArgs;
 pub use replay::ReplayArgs;

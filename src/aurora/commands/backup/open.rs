@@ -14,7 +14,10 @@ use rustix::{
 
 use aurora::{
     backups::{BackupFileInfo, BackupProblemCode, BackupReport, FileProblemCode},
-    snapshot::{BackupSummary, ProblemCode, describe_replica_file_by_tail, read_backup_from},
+    snapshot::{
+        BackupSummary, ProblemCode, STREAM_BYTES_MAX, describe_replica_file_by_tail,
+        read_backup_from, read_backup_until_fault,
+    },
 };
 use aurora_kinds::read_with_digest;
 use driver::exit::{Exit, ExitError};
@@ -83,6 +86,14 @@ fn read_tail(file: &File) -> Option<[u8; TAIL_BYTES]> {
 fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), OpenFailure> {
     let stat = stat.map_err(|error| open_failure(path, error))?;
     let what = match FileType::from_raw_mode(stat.st_mode) {
+        FileType::RegularFile if stat.st_size as u64 > STREAM_BYTES_MAX => {
+            return Err(OpenFailure {
+                code: BackupProblemCode::Inside(ProblemCode::TooLarge),
+                message: format!(
+                    "{path} is longer than {STREAM_BYTES_MAX} bytes, the limit: is it the right file?"
+                ),
+            });
+        }
         FileType::RegularFile => return Ok(()),
         FileType::Directory => {
             let message = if Path::new(path).join("CURRENT").exists() {
@@ -133,7 +144,18 @@ pub fn read_report(path: &str) -> BackupReport {
     read_report_with(path, |reader| read_backup_from(reader)).for_release(None)
 }
 
-/// Does the same with another reader of its contents, and leaves the release to the caller.
+/// For a command that only needs a good backup: stops as soon as the file is known to be none.
+pub fn read_until_fault(path: &str) -> BackupReport {
+    read_report_with(path, |reader| read_backup_until_fault(reader)).for_release(None)
+}
+
+/// The size of a regular file, also on standard input.
+pub(super) fn size(path: &str) -> Option<u64> {
+    let metadata = std::fs::metadata(if path == STDIN { "/dev/stdin" } else { path }).ok()?;
+    metadata.is_file().then_some(metadata.len())
+}
+
+/// Reads a backup with another reader of its contents, and leaves the release to the caller.
 pub(super) fn read_report_with(
     path: &str,
     read: impl FnOnce(&mut dyn Read) -> BackupSummary,

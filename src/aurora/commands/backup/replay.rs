@@ -83,7 +83,7 @@ pub(super) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
             args.to
         )));
     }
-    let checked = open::read_report(&args.file).for_staging();
+    let checked = open::read_until_fault(&args.file).for_staging();
     verdict::ensure_opened(&checked)?;
     if let Some(problem) = checked.problems.first() {
         return Err(verdict::exit_code(checked.verdict).error(format!(

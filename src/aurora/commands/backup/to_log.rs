@@ -13,7 +13,7 @@ use driver::{
     output::{print, print_json},
 };
 use logs::replog::{
-    from_backup::{BACKUP_BYTES_MAX, log_from_backup},
+    from_backup::{BACKUP_BYTES_MAX, check_size, log_from_backup},
     verdict::describe_replica,
 };
 
@@ -43,12 +43,18 @@ pub(super) fn run(
 ) -> anyhow::Result<Exit> {
     let begin = new_log.begin.position()?.ok_or_else(|| bad_input("the new log has to begin beyond the old ones, or an old replica can undo the restore. Name each old log with --beyond DIR, or a position with --begin"))?;
     let planned = plan(to, new_log)?;
+    let refused = |why| bad_input(format!("{file}: {why}. Nothing was written"));
+    open::size(file)
+        .map_or(Ok(()), check_size)
+        .map_err(refused)?;
     let (mut backup, mut read) = (Vec::new(), Ok(0));
     let report = open::read_report_with(file, |reader| {
         read = reader.take(BACKUP_BYTES_MAX + 1).read_to_end(&mut backup);
-        read_backup_from(backup.as_slice().chain(reader))
+        read_backup_from(backup.as_slice())
     });
     read.map_err(|error| Exit::Unreadable.error(format!("reading {file}: {error}")))?;
+    // A pipe has no size.
+    check_size(backup.len() as u64).map_err(refused)?;
     verdict::ensure_opened(&report)?;
     let report = report.for_staging().for_release(release.as_deref());
     if let Some(problem) = report.problems.first() {
@@ -57,8 +63,7 @@ pub(super) fn run(
             problem.message
         )));
     }
-    let (files, log) = log_from_backup(backup, begin)
-        .map_err(|why| bad_input(format!("{file}: {why}. Nothing was written")))?;
+    let (files, log) = log_from_backup(backup, begin).map_err(refused)?;
     if !new_log.dry_run {
         create_log(&planned, &files, &|written| {
             written.mesos_view == log.mesos_view && written.content == log.content

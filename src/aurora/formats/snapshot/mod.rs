@@ -39,13 +39,15 @@ mod window;
 pub use loader::{LoaderCheck, Unloadable, load_failure};
 pub use log_entry::{SnapshotEntryInfo, walk_entry_from};
 pub use replica_file::{describe_replica_file_by_head, describe_replica_file_by_tail};
-pub use summarize::{read_and_check_backup, read_backup, read_backup_from};
+pub use summarize::{
+    read_and_check_backup, read_backup, read_backup_from, read_backup_until_fault,
+};
 pub use summary::*;
 pub use task_list::list_tasks;
 pub use transaction::{BriefOp, brief_operations};
 pub use unusual_fields::FieldCounts;
 pub use walk::{SnapshotInfo, SnapshotSink, WalkError, walk_from};
-pub use window::ELEMENT_BYTES_MAX;
+pub use window::{ELEMENT_BYTES_MAX, STREAM_BYTES_MAX};
 
 use crate::tbinary::{TBinaryError, ThriftReader, encode_struct};
 use crate::types::Snapshot;

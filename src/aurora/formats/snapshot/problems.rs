@@ -50,8 +50,10 @@ pub(super) fn usability(info: &SnapshotInfo, tally: &SnapshotTally<'_>, bits: u8
 /// Judges a file that was not read to its end. Only its own bytes can make it unsafe.
 fn unreadable(info: &SnapshotInfo, error: &WalkError) -> Usability {
     let stop_message = format!(
-        "decoding stops after {} of {} bytes: {error}",
-        info.end, info.size
+        "decoding stops after {} of {}{} bytes: {error}",
+        info.end,
+        at_least(info),
+        info.size
     );
     let (code, message) = match error {
         WalkError::Read { .. } => (ProblemCode::ReadFailed, error.to_string()),
@@ -74,13 +76,19 @@ fn unreadable(info: &SnapshotInfo, error: &WalkError) -> Usability {
     }
 }
 
+fn at_least(info: &SnapshotInfo) -> &'static str {
+    if info.is_partial { "at least " } else { "" }
+}
+
 fn check_file(problems: &mut ProblemList, info: &SnapshotInfo) {
     if info.trailing_bytes > 0 {
         problems.add(
             ProblemCode::TrailingBytes,
             format!(
-                "{} bytes follow after the end of the snapshot at byte {}",
-                info.trailing_bytes, info.end
+                "{}{} bytes follow after the end of the snapshot at byte {}",
+                at_least(info),
+                info.trailing_bytes,
+                info.end
             ),
         );
     }

@@ -7,7 +7,7 @@ use super::summary::{
     LISTED_BYTES_MAX, LISTED_MAX, LockBrief, MaintenanceBrief, NotListed, QuotaBrief, UpdateBrief,
 };
 use super::task_counts::CountsByName;
-use super::walk::{SnapshotSink, walk_from};
+use super::walk::{SnapshotInfo, SnapshotSink, walk_from, walk_until_fault};
 use crate::brief::{TaskBrief, job_name};
 use crate::consistency::{ConsistencyCheck, Inconsistency};
 use crate::types::{
@@ -20,7 +20,16 @@ use std::io::Read;
 
 /// Reads a backup file from a stream and judges it.
 pub fn read_backup_from(reader: impl Read) -> BackupSummary {
-    summarize(reader, SnapshotTally::default())
+    summarize(reader, SnapshotTally::default(), |bits, sink| {
+        walk_from(bits, sink)
+    })
+}
+
+/// Does the same, but stops where decoding ends. The size of a file that is no backup is then unknown.
+pub fn read_backup_until_fault(reader: impl Read) -> BackupSummary {
+    summarize(reader, SnapshotTally::default(), |bits, sink| {
+        walk_until_fault(bits, sink)
+    })
 }
 
 /// Does the same, and checks in the same pass whether its tasks, hosts and updates agree.
@@ -30,15 +39,19 @@ pub fn read_and_check_backup(reader: impl Read) -> (BackupSummary, Vec<Inconsist
         check: Some(&mut check),
         ..SnapshotTally::default()
     };
-    let summary = summarize(reader, tally);
+    let summary = summarize(reader, tally, |bits, sink| walk_from(bits, sink));
     // With an SQL script, the hosts may be only there.
     let found = check.finish(summary.sql_statements == 0);
     (summary, found)
 }
 
-fn summarize(reader: impl Read, mut tally: SnapshotTally<'_>) -> BackupSummary {
+fn summarize(
+    reader: impl Read,
+    mut tally: SnapshotTally<'_>,
+    walk: fn(&mut dyn Read, &mut dyn SnapshotSink) -> SnapshotInfo,
+) -> BackupSummary {
     let mut bits = BitRecorder { reader, seen: 0 };
-    let info = walk_from(&mut bits, &mut tally);
+    let info = walk(&mut bits, &mut tally);
     tally.finish();
     let fit = problems::usability(&info, &tally, bits.seen);
     let warnings = problems::warnings(&info, &tally);

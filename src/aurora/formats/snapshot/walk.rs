@@ -72,9 +72,12 @@ pub enum WalkError {
 
 /// Facts about a backup, without its elements.
 #[derive(Clone, Debug, Default, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct SnapshotInfo {
     /// The size of the whole stream in bytes, as far as it could be read.
     pub size: u64,
+    /// The stream may be longer than `size`, because its end was not needed.
+    pub is_partial: bool,
     /// The first byte ends the struct.
     pub starts_with_end: bool,
     /// Field 1, if it was found.
@@ -136,6 +139,17 @@ pub fn walk_from(mut reader: impl Read, sink: &mut dyn SnapshotSink) -> Snapshot
     let mut walker = SnapshotWalker::new(&mut reader, sink);
     let error = walker.read_fields().err();
     walker.finish(error)
+}
+
+/// As [`walk_from`], but leaves the rest of the stream unread.
+pub(super) fn walk_until_fault(mut reader: impl Read, sink: &mut dyn SnapshotSink) -> SnapshotInfo {
+    let mut walker = SnapshotWalker::new(&mut reader, sink);
+    let error = walker.read_fields().err();
+    let is_partial = walker.window.give_up_rest();
+    SnapshotInfo {
+        is_partial,
+        ..walker.finish(error)
+    }
 }
 
 pub(super) struct SnapshotWalker<'s> {

@@ -16,7 +16,7 @@ const BUFFER_BYTES: usize = 128 << 10;
 pub const ELEMENT_BYTES_MAX: usize = 64 << 20;
 /// The largest stream, in bytes: seventy times a backup of a million tasks. This also stops at a device that never
 /// ends.
-const STREAM_BYTES_MAX: u64 = 64 << 30;
+pub const STREAM_BYTES_MAX: u64 = 64 << 30;
 
 pub(super) struct StreamWindow<'r> {
     reader: Decompressor<&'r mut dyn Read>,
@@ -150,6 +150,11 @@ impl<'r> StreamWindow<'r> {
         bytes.copy_from_slice(self.require(N)?);
         self.consume(N);
         Ok(bytes)
+    }
+
+    /// Takes the stream for ended, once it is known whether any byte follows. Returns true if some may be unread.
+    pub(super) fn give_up_rest(&mut self) -> bool {
+        self.require(1).is_ok() && !std::mem::replace(&mut self.is_at_end, true)
     }
 
     /// Reads to the end of the stream, and returns its length.

@@ -16,15 +16,19 @@ const ENTRY_BYTES_MAX: usize = 512 << 10;
 /// A larger log could not be read back. The entry adds four bytes.
 pub const BACKUP_BYTES_MAX: u64 = FRAMED_BYTES_MAX as u64 - 4;
 
+pub fn check_size(bytes: u64) -> Result<(), String> {
+    if bytes > BACKUP_BYTES_MAX {
+        return Err("the backup has more than 256 MiB: take the official route".to_owned());
+    }
+    Ok(())
+}
+
 /// Returns the files of the log, once they read back as the state of the backup. The caller judges the backup itself.
 pub fn log_from_backup(
     backup: Vec<u8>,
     begin: FirstPosition,
 ) -> Result<(Vec<NewFile>, ReplicaInspection), String> {
-    let size = backup.len() as u64;
-    if size > BACKUP_BYTES_MAX {
-        return Err("the backup has more than 256 MiB: take the official route".to_owned());
-    }
+    check_size(backup.len() as u64)?;
     let planned = BackupSide::read(backup.as_slice()).map_err(|error| error.to_string())?;
     let frames = split_into_frames(&entry_of_backup(backup), ENTRY_BYTES_MAX);
     let mut builder = LogBuilder::beginning_at(begin.position(), begin.promised());
