@@ -56,6 +56,7 @@ impl EventPrinter {
         for warning in latest
             .excluded_entry_warnings(event)
             .into_iter()
+            .chain(latest.unused_backup_warnings(event))
             .chain(step_warning(latest, event))
         {
             tell!("firstlight: warning: {warning}");

@@ -33,6 +33,8 @@ outputs! {
         /// `None` if it has failed.
         name: Option<String>,
         problem: Option<String>,
+        /// The SHA-256 of the snapshot.
+        made_from: Option<String>,
     }
 }
 
@@ -131,7 +133,14 @@ impl SourceSurvey {
         context: &Context<'_>,
         register: &str,
     ) -> Result<(), String> {
-        for (host, Replayed { name, problem }) in context
+        for (
+            host,
+            Replayed {
+                name,
+                problem,
+                made_from,
+            },
+        ) in context
             .results(register)
             .filter(|(host, _)| !context.is_excluded(host))
         {
@@ -139,6 +148,7 @@ impl SourceSurvey {
             let (Some(name), host) = (name, MemberHost::named(context, host)?) else {
                 continue;
             };
+            self.replayed_from = made_from;
             let path = host.saved_path();
             let read = host
                 .read_database(&path)
@@ -169,6 +179,7 @@ pub(crate) async fn run(
             Replayed {
                 name: None,
                 problem: Some(problem),
+                made_from: None,
             },
         )
     };
@@ -203,6 +214,7 @@ pub(crate) async fn run(
             Replayed {
                 name: Some(name.to_owned()),
                 problem: None,
+                made_from: Some(snapshot.sha256.clone()),
             },
         ),
         Ok(_) => without("the result does not continue the snapshot"),

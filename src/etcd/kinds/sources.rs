@@ -102,6 +102,7 @@ outputs! {
         choice: Option<Choice>,
         path: String,
         sha256: String,
+        made_from: Option<String>,
         detail_members: Vec<String>,
         name: String,
         rank: usize,
@@ -330,7 +331,11 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
             .zip(&choices)
             .enumerate()
             .map(|(rank, (judged, choice))| {
-                entry(rank, judged, choice, ranking.is_first_a_last_resort)
+                let mut entry = entry(rank, judged, choice, ranking.is_first_a_last_resort);
+                if judged.source.kind == SourceKind::Replay {
+                    entry.made_from = survey.replayed_from.clone();
+                }
+                entry
             })
             .collect(),
         later,
@@ -456,6 +461,7 @@ fn entry(
         written: source.written_ms.map(words::utc_time),
         lacks: judged.lacks.map(Digits),
         what: Some(what),
+        made_from: None,
         id: choice.id.clone(),
         advised: choice.is_best && !judged.changes_nothing,
         changes_nothing: judged.changes_nothing,

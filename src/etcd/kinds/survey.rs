@@ -34,6 +34,8 @@ pub struct SourceSurvey {
     pub members: Vec<EtcdMemberFacts>,
     pub inventory: Vec<ListedMember>,
     pub replay: Option<crate::replay::ReplayPlan>,
+    /// The SHA-256 of the snapshot that a finished replay began with.
+    pub replayed_from: Option<String>,
 }
 
 impl SourceSurvey {

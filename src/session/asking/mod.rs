@@ -3,6 +3,7 @@
 pub mod agreed;
 pub mod answer;
 pub mod confirmations;
+pub mod local_backups;
 pub mod picks;
 pub mod plans;
 pub mod questions;

@@ -92,7 +92,7 @@ fn list_names(mut names: Vec<String>) -> String {
     format!(". The list has {}", names.join(", "))
 }
 
-fn problems_of(entry: &Value) -> String {
+pub(super) fn problems_of(entry: &Value) -> String {
     if EntryNotes::read(entry).problems.is_empty() {
         String::new()
     } else {

@@ -568,7 +568,11 @@ impl<'a> RenderContext<'a> {
     }
 
     /// Returns whether a kind with these properties writes a register.
-    fn is_written_by(&self, register: &str, matches: fn(&KindFacts<'_>) -> bool) -> bool {
+    pub(crate) fn is_written_by(
+        &self,
+        register: &str,
+        matches: fn(&KindFacts<'_>) -> bool,
+    ) -> bool {
         let mut writers = self.state.runbook().all_steps().flat_map(Step::writers);
         writers.any(|(name, kind)| name.as_str() == register && matches(&kind.facts()))
     }

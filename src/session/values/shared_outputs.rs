@@ -26,6 +26,8 @@ outputs! {
         host: Option<HostName>,
         path: Option<String>,
         sha256: Option<String>,
+        /// The SHA-256 of the file that Firstlight has made this one from.
+        made_from: Option<String>,
     }
 
     /// Whether an entry can be chosen, and is proposed.

@@ -149,3 +149,60 @@ fn the_list_lost_of_a_users_command_is_counted_without_a_unit() {
     ));
     assert!(matches!(losses(json!([3, 7]))[..], [(_, Counted(2))]));
 }
+
+#[test]
+fn a_file_of_the_command_line_that_is_passed_over_gets_a_warning_with_the_reason() {
+    let mut start = super::sim::opened(super::aurora_runbook());
+    start.inventory.local_backups = vec!["/mine".to_owned()];
+    let opened = State::open(
+        start,
+        session::Stamp {
+            utc_ms: 0,
+            mono_ms: 0,
+        },
+    )
+    .unwrap();
+    let warnings = |event: &Event, entries: Value| {
+        let mut state = opened.clone();
+        let outputs = BTreeMap::from([("local".into(), json!({ "backups": entries }))]);
+        Arc::make_mut(&mut state.outputs).insert("found".into(), outputs.into());
+        state.unused_backup_warnings(event).concat()
+    };
+    let done = |step: &str| Event::StepDone { step: step.into() };
+    let with = |entry: &Value, key: &str, value: Value| {
+        let mut entry = entry.clone();
+        entry[key] = value;
+        entry
+    };
+    let mine = json!({ "host": "local", "path": "/mine", "sha256": "a" });
+    let other = json!({ "host": "s1", "path": "/other", "sha256": "b" });
+    for (entries, says) in [
+        (json!([other, mine]), "/other is the newest"),
+        (json!([other, mine]), "write `backup: /mine`"),
+        (
+            json!([other, with(&mine, "never_first", true.into())]),
+            "names it",
+        ),
+        (
+            json!([other, with(&mine, "fit", "no".into())]),
+            "cannot be restored",
+        ),
+        (json!([other]), "could be read"),
+    ] {
+        assert_eq!(warnings(&done("other-backup"), entries.clone()), "");
+        let said = warnings(&done("choose-backup"), entries);
+        assert!(said.contains(says), "{says}: {said}");
+    }
+    for taken in [
+        mine.clone(),
+        with(&other, "sha256", "a".into()),
+        with(&other, "made_from", "a".into()),
+    ] {
+        assert_eq!(warnings(&done("choose-backup"), json!([taken, mine])), "");
+    }
+    let left_out = Event::StepNotNeeded {
+        step: "choose-backup".into(),
+        why: String::new(),
+    };
+    assert!(warnings(&left_out, json!([])).contains("restores no backup"));
+}

@@ -30,11 +30,12 @@ outputs! {
         never_recommended: Option<bool> as Flag,
         /// Only from `backup`.
         stale: Option<bool>,
-        /// Only the file of a plan has these four.
+        /// Only the file of a plan has these five.
         replayed: Option<String>,
         saves: Option<String>,
         amended: Option<Amendment>,
         counts: Option<ComparedCounts>,
+        made_from: Option<String>,
         kills: Option<u64>,
         impact: Option<String>,
         advised: Option<bool> as Flag,

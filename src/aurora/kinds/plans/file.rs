@@ -158,6 +158,7 @@ impl PlanFile {
             replayed: Some(
                 offer.what() + &text_if(offer.has_holes, " (other changes are unknown)"),
             ),
+            made_from: base.sha256.clone(),
             saves: self.costs.saves(plain),
             amended: Some(Amendment {
                 changes: self.page(),
