@@ -1,5 +1,6 @@
 //! The repository itself: its rules, its schemas and its manual.
 
+pub mod debian_package;
 pub mod fuzz_corpus;
 pub mod guide;
 pub mod runbook_reference;
