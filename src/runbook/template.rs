@@ -128,13 +128,18 @@ pub fn between_braces(text: &str) -> Option<&str> {
 }
 
 fn parse_name(inside: &str) -> Result<PlaceholderName, TemplateError> {
-    let parts: Vec<String> = inside.trim().split('.').map(str::to_owned).collect();
-    if parts.len() < 2 || !parts.iter().all(|part| is_made_of(part, "_-")) {
-        return Err(TemplateError::NotAName(
-            inside.trim().chars().take(60).collect(),
-        ));
-    }
-    Ok(PlaceholderName(parts))
+    let name = inside.trim();
+    let parts =
+        split_name(name).ok_or_else(|| TemplateError::NotAName(name.chars().take(60).collect()))?;
+    Ok(PlaceholderName(
+        parts.into_iter().map(str::to_owned).collect(),
+    ))
+}
+
+fn split_name(name: &str) -> Option<Vec<&str>> {
+    let parts: Vec<&str> = name.split('.').collect();
+    let is_name = parts.len() >= 2 && parts.iter().all(|part| is_made_of(part, "_-"));
+    is_name.then_some(parts)
 }
 
 /// The source of values.
@@ -244,7 +249,11 @@ impl RenderError {
 
 /// Inserts the values as they are.
 pub fn render(text: &Text, lookup: &dyn Lookup) -> Result<String, RenderError> {
-    fill(text.as_str(), |name| scalar_value(name, lookup))
+    // Conditions are evaluated after every event, and nearly all of their texts are one name.
+    match between_braces(text.as_str()).and_then(split_name) {
+        Some(path) => scalar_at(&path, lookup).and_then(within_limit),
+        None => fill(text.as_str(), |name| scalar_value(name, lookup)),
+    }
 }
 
 /// Inserts the values, each quoted as one word for a POSIX shell.
@@ -454,26 +463,36 @@ fn fill(
     text: &str,
     mut value: impl FnMut(&PlaceholderName) -> Result<String, RenderError>,
 ) -> Result<String, RenderError> {
+    if !text.contains('{') {
+        return within_limit(text.to_owned());
+    }
     let mut rendered = String::with_capacity(text.len());
     for part in parse(text)? {
         match part {
             TemplatePart::Literal(literal) => rendered.push_str(&literal),
             TemplatePart::Placeholder(name) => rendered.push_str(&value(&name)?),
         }
-        if rendered.len() > RENDERED_BYTES_MAX {
-            return Err(RenderError::TooLong);
-        }
+        rendered = within_limit(rendered)?;
+    }
+    Ok(rendered)
+}
+
+fn within_limit(rendered: String) -> Result<String, RenderError> {
+    if rendered.len() > RENDERED_BYTES_MAX {
+        return Err(RenderError::TooLong);
     }
     Ok(rendered)
 }
 
 fn scalar_value(name: &PlaceholderName, lookup: &dyn Lookup) -> Result<String, RenderError> {
-    let value = lookup
-        .get(&name.parts())
-        .map_err(|why| RenderError::NoValue {
-            name: name.to_string(),
-            why,
-        })?;
+    scalar_at(&name.parts(), lookup)
+}
+
+fn scalar_at(path: &[&str], lookup: &dyn Lookup) -> Result<String, RenderError> {
+    let value = lookup.get(path).map_err(|why| RenderError::NoValue {
+        name: path.join("."),
+        why,
+    })?;
     let what = match value {
         Value::String(text) => return Ok(text),
         Value::Number(number) => return Ok(number.to_string()),
@@ -483,7 +502,7 @@ fn scalar_value(name: &PlaceholderName, lookup: &dyn Lookup) -> Result<String, R
         Value::Object(_) => "a map",
     };
     Err(RenderError::NotAScalar {
-        name: name.to_string(),
+        name: path.join("."),
         what,
     })
 }

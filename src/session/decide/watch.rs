@@ -31,6 +31,17 @@ impl State {
 impl DecisionDraft<'_> {
     /// Keeps one check under way for each open watch. Any command can open one, by making its `when` true.
     pub(super) fn continue_watches(&mut self, command: &Command) {
+        let ends_watch_check = matches!(
+            command,
+            Command::Checked {
+                purpose: CheckPurpose::Watch { .. },
+                ..
+            }
+        );
+        // Most checks find what they found before. Without an event, no watch opens.
+        if self.events.is_empty() && !ends_watch_check {
+            return;
+        }
         for model in self.before.runbook().all_steps() {
             let Some(watch) = &model.watch else { continue };
             let hosts = match (&model.on, self.state.step(&model.id)) {
@@ -42,15 +53,19 @@ impl DecisionDraft<'_> {
                 (_, Some(step)) => step.hosts_where(|_| true),
             };
             for host in hosts {
-                if self.state.open_watch(model, &host).is_none() {
-                    continue;
-                }
                 let purpose = CheckPurpose::Watch {
                     step: model.id.clone(),
                     host: host.clone(),
                 };
+                let has_ended =
+                    matches!(command, Command::Checked { purpose: ended, .. } if *ended == purpose);
+                if self.events.is_empty() && !has_ended
+                    || self.state.open_watch(model, &host).is_none()
+                {
+                    continue;
+                }
                 let after_ms = match command {
-                    Command::Checked { purpose: ended, .. } if *ended == purpose => WATCH_EVERY_MS,
+                    _ if has_ended => WATCH_EVERY_MS,
                     Command::Resume { .. } => 0,
                     _ if self.before.open_watch(model, &host).is_none() => 0,
                     _ => continue,

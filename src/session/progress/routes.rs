@@ -34,15 +34,21 @@ impl State {
 
     /// The step that plays the part of this one on the session's route.
     pub(crate) fn on_this_route<'a>(&'a self, id: &'a StepId) -> &'a StepId {
-        if !self
-            .runbook_step(id)
-            .is_some_and(|model| self.is_off_route(model))
+        let mut stand_ins = self
+            .runbook()
+            .all_steps()
+            .filter(|other| other.stands_for.contains(id))
+            .peekable();
+        // Few steps have a stand-in, and a condition takes longer than this search.
+        if stand_ins.peek().is_none()
+            || !self
+                .runbook_step(id)
+                .is_some_and(|model| self.is_off_route(model))
         {
             return id;
         }
-        self.runbook()
-            .all_steps()
-            .find(|other| other.stands_for.contains(id) && self.will_run(other) == Some(true))
+        stand_ins
+            .find(|other| self.will_run(other) == Some(true))
             .map_or(id, |other| &other.id)
     }
 
