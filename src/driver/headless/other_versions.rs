@@ -3,7 +3,11 @@
 //! A later version can add steps that the file could not list, and can drop steps and questions that the file names.
 //! Neither is a mistake of its author. A step that the author could have listed, and did not, stays forbidden.
 
-use std::{borrow::Cow, collections::BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+    sync::Mutex,
+};
 
 use super::AnswersFile;
 use runbook::{
@@ -147,6 +151,16 @@ impl AnswersFile {
 
 /// Returns the ids of today's version, and of each released one.
 fn ids_of_versions(shipped: &ShippedRunbook) -> Vec<Ids> {
+    // A run fits its answers several times, and each release adds a runbook to load.
+    static LOADED: Mutex<BTreeMap<&str, Vec<Ids>>> = Mutex::new(BTreeMap::new());
+    let mut loaded = hosts::lock(&LOADED);
+    loaded
+        .entry(shipped.name)
+        .or_insert_with(|| load_ids(shipped))
+        .clone()
+}
+
+fn load_ids(shipped: &ShippedRunbook) -> Vec<Ids> {
     let released = Release::ALL
         .into_iter()
         .filter_map(|release| release.shipped_runbook(shipped.name));
