@@ -3,7 +3,7 @@
 # place of its manifest.
 # shellcheck disable=SC2120 # It is optional.
 api_server() {
-  for source in $(pgrep -x kube-apiserver) manifest unit; do
+  for source in $(pids_of kube-apiserver) manifest unit; do
     flags=$(case $source in
       manifest) grep -v '^ *#' "${1:-/etc/kubernetes/manifests/kube-apiserver.yaml}" ;;
       unit) systemctl show kube-apiserver -p ExecStart ;;

@@ -21,7 +21,7 @@ if ! grep -qs 1 /proc/sys/net/ipv4/ip_nonlocal_bind; then
 fi
 
 case $(systemctl is-active kubelet 2>/dev/null) in
-  inactive | failed | activating) [ -n "$(pgrep -x kubelet)" ] || echo "no-kubelet yes" ;;
+  inactive | failed | activating) [ -n "$(pids_of kubelet)" ] || echo "no-kubelet yes" ;;
 esac
 
 flags=$(api_server "$(find_settings /etc/kubernetes/manifests/kube-apiserver.yaml)")

@@ -48,14 +48,14 @@ logs_below() {
 }
 if [ "${1:-}" = search ]; then
   [ -z "$(api_server)" ] || echo "api-server yes"
-  # Keys of the v2 API are only in these files.
-  if LC_ALL=C grep -qsaE '(PUT|POST).{2,3}/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then
+  # Keys of the v2 API are only in these files. With -a, grep would read the 64 MB of zeros in a log as one line.
+  if LC_ALL=C grep -qsE '(PUT|POST).{2,3}/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then
     echo "v2-keys yes"
   fi
   # A log of this cluster that no running member uses, near the data first.
   [ -n "$own$usual$wal$WAL_DIR" ] || [ -d "$DATA_DIR/member/wal" ] ||
     { logs_below "$(dirname "$(dirname "$DATA_DIR")")" 5; logs_below / 6; } | while IFS= read -r log; do
-      grep -qaF -e "$CLIENT" -e "${MEMBER#*=}" "$log" && flock -n "$log" true && echo "stray-wal ${log%/*}" && break
+      LC_ALL=C grep -qF -e "$CLIENT" -e "${MEMBER#*=}" "$log" && flock -n "$log" true && echo "stray-wal ${log%/*}" && break
     done
 fi
 

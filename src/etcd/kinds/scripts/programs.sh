@@ -45,7 +45,7 @@ for dir in "$(beside "${own:-0}")" "$(grep -qsxF -e "${SESSION:-none}" "$copies/
   PATH=${dir:+$dir:}$PATH
 done
 # shellcheck disable=SC2046 # One argument for each process.
-has_programs || { dir=$(beside $(pgrep -x etcd)); PATH=$PATH${dir:+:$dir}; }
+has_programs || { dir=$(beside $(pids_of etcd)); PATH=$PATH${dir:+:$dir}; }
 has_programs || PATH=$PATH$(in_images):$copies
 command -v etcdctl >/dev/null || fail "there is no etcdctl on this host, neither installed nor in an image of etcd"
 

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Finds the process of the member ($own), and reads the settings that it is started with.
 
-# A minimal host has no pgrep. These scripts only use `pgrep -x NAME`.
-command -v pgrep >/dev/null || pgrep() { grep -lsxF -e "$2" /proc/[0-9]*/comm | cut -d/ -f3; }
+# Prints the processes with this name. A minimal host has no pgrep, which also reads far more of each process.
+pids_of() { grep -lsxF -e "$1" /proc/[0-9]*/comm | cut -d/ -f3; }
 
 # programs.sh can put a directory of a container first.
 systemctl() { env PATH="${installed:-$PATH}" systemctl "$@"; }
@@ -29,13 +29,13 @@ flag() {
 # Prints the process with the member's peer address, or else the one that has its database open. Several members can run on one
 # host, and in containers their directories can have the same name.
 process() {
-  peer=${MEMBER#*=}
-  for one in $(pgrep -x etcd); do
+  peer=${MEMBER#*=} pids=$(pids_of etcd)
+  for one in $pids; do
     grep -qsaF -e "$peer" -e config-file -e ETCD_CONFIG_FILE "/proc/$one/cmdline" "/proc/$one/environ" || continue
     case ,$(flag "$one" initial-advertise-peer-urls), in *,"$peer",*) echo "$one"; return ;; esac
   done
   [ -e "$DATA_DIR/member/snap/db" ] || return
-  for one in $(pgrep -x etcd); do
+  for one in $pids; do
     for file in "/proc/$one/fd/"*; do
       # shellcheck disable=SC3013 # Every shell on Linux has -ef.
       [ ! "$file" -ef "$DATA_DIR/member/snap/db" ] || { echo "$one"; return; }
