@@ -136,7 +136,8 @@ pub(super) fn parse_process(
     // parenthesis.
     let after = stat.iter().rposition(|byte| *byte == b')')?;
     let fields = String::from_utf8_lossy(stat.get(after + 1..)?);
-    let fields: Vec<&str> = fields.split_ascii_whitespace().collect();
+    // The start time is the last field that is needed.
+    let fields: Vec<&str> = fields.split_ascii_whitespace().take(20).collect();
 
     Some(ProcessInfo {
         pid,
