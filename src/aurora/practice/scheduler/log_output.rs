@@ -52,6 +52,10 @@ fn glog(level: char, location: &str, text: &str) {
 
 /// Writes a line that has no prefix.
 pub fn log_raw(text: &str) {
+    // Unit tests have no log file, and their runner does not capture this stream.
+    if cfg!(test) {
+        return;
+    }
     // One write per line keeps lines of several processes apart. If the log's disk is full, there is nowhere to report
     // that.
     let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
