@@ -262,8 +262,9 @@ fn new_data_belongs_to_the_user_of_the_unit_or_of_the_process() {
     );
     let said = drill.run_after(unit, "etcd-replace-member", REPLACE, "");
     assert!(said.contains("m1 was replaced"), "{said}");
+    // Every 30 seconds, etcd lists its old files, and exits if it cannot. So m2 has to keep its access.
     let said = drill.run_after(
-        &format!("{unit}; ./member stop m1; ./member stop m3; chown root m1/data m2/data"),
+        &format!("{unit}; ./member stop m1; ./member stop m3; chmod a+rx m2/data; chown root m1/data m2/data"),
         "etcd-restore",
         RESTORE,
         "",
