@@ -27,7 +27,7 @@ fn backups(rig: &Rig) -> impl Iterator<Item = std::path::PathBuf> {
 }
 
 /// What the leader's own last backup has, and how many tasks the master has lost. Ids differ between clusters.
-fn final_state(scenario: Scenario, route: &str) -> String {
+fn final_state(scenario: Scenario, route: &str, check: fn(&Rig, &Before)) -> String {
     let rig = Rig::up(scenario, 3);
     let before = Before::of(&rig);
     if scenario == Scenario::BrokenSnapshot {
@@ -57,6 +57,7 @@ fn final_state(scenario: Scenario, route: &str) -> String {
         route == "official"
     );
     assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
+    check(&rig, &before);
     let newest = backups(&rig)
         .map(|path| read_backup(&fs::read(path).unwrap()))
         .max_by_key(|backup| backup.timestamp_ms)
@@ -89,22 +90,54 @@ fn final_state(scenario: Scenario, route: &str) -> String {
     )
 }
 
+/// `check` sees the end of the official route.
+fn assert_same_state(scenario: Scenario, check: fn(&Rig, &Before)) {
+    let direct = std::thread::spawn(move || final_state(scenario, "direct", |_, _| ()));
+    assert_eq!(
+        final_state(scenario, "official", check),
+        direct.join().unwrap(),
+        "{scenario:?}"
+    );
+}
+
 #[test]
 #[ignore = "long"]
 fn both_routes_end_in_the_same_state() {
-    let is_all = std::env::var_os("FIRSTLIGHT_ALL_ROUTES").is_some();
-    for scenario in Scenario::ALL {
-        if matches!(scenario, Scenario::BrokenSnapshot | Scenario::KilledJobs)
-            || is_all && scenario != Scenario::LostQuorum
-        {
-            let direct = std::thread::spawn(move || final_state(scenario, "direct"));
-            assert_eq!(
-                final_state(scenario, "official"),
-                direct.join().unwrap(),
-                "{scenario:?}"
-            );
+    // Only the snapshot is destroyed, so the replay kills no task. The master's own list is the judge.
+    assert_same_state(Scenario::BrokenSnapshot, |rig, before| {
+        before.assert_nothing_lost(rig);
+        let report = rig.report();
+        for said in [
+            "The old log has a gap",
+            "later changes: kills 0",
+            "aurora update resume",
+        ] {
+            assert!(report.contains(said), "{said}: {report}");
+        }
+        let brief = rig.run(&["brief", &rig.id()]).out;
+        assert!(brief.contains("The replicated log"), "{brief}");
+        rig.verify();
+    });
+    if std::env::var_os("FIRSTLIGHT_ALL_ROUTES").is_some() {
+        for scenario in Scenario::ALL {
+            if !matches!(
+                scenario,
+                Scenario::BrokenSnapshot | Scenario::KilledJobs | Scenario::LostQuorum
+            ) {
+                assert_same_state(scenario, |_, _| ());
+            }
         }
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn both_routes_undo_the_kill_of_every_job() {
+    assert_same_state(Scenario::KilledJobs, |rig, _| {
+        assert_eq!(outputs(rig, "before")["tasks"], 0);
+        assert_eq!(outputs(rig, "restored")["active"], 44);
+        assert_eq!(outputs(rig, "after")["tasks"], 44);
+    });
 }
 
 #[test]

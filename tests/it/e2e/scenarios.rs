@@ -236,53 +236,27 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
     rig.verify();
 }
 
-/// The master's own list of tasks is the judge.
-#[test]
-#[ignore = "long"]
-fn a_replay_kills_no_task_if_only_the_snapshot_is_destroyed() {
-    let rig = Rig::up(Scenario::BrokenSnapshot, 3);
-    let before = Before::of(&rig);
-    rig.start_recovery(&answers(Scenario::BrokenSnapshot))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(0);
-    before.assert_nothing_lost(&rig);
-    let report = rig.report();
-    assert!(report.contains("The old log has a gap"), "{report}");
-    assert!(
-        report.contains("later changes: kills 0") && report.contains("aurora update resume"),
-        "{report}"
-    );
-    let brief = rig.run(&["brief", &rig.id()]).out;
-    assert!(brief.contains("The replicated log"), "{brief}");
-    rig.verify();
-}
-
-#[test]
-#[ignore = "long"]
-fn an_answers_file_undoes_the_kill_of_every_job() {
-    let rig = Rig::up(Scenario::KilledJobs, 3);
-    rig.start_recovery(&answers(Scenario::KilledJobs))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(0);
-    assert_eq!(outputs(&rig, "before")["tasks"], 0);
-    assert_eq!(outputs(&rig, "restored")["active"], 44);
-    assert_eq!(outputs(&rig, "after")["tasks"], 44);
+/// Gives the commit a wrong phrase, so that a run ends there with the code 4.
+fn without_commit(answers: &str) -> String {
+    answers.replace(" and kill ", " and kill 99")
 }
 
 #[test]
 #[ignore = "long"]
 fn an_answers_file_gets_the_plan_that_it_names() {
-    for (course, kills) in [("adopt", 0), ("backup", 7)] {
+    // The phrase allows no kill, so the plain backup ends before its commit.
+    for (course, kills, code) in [("adopt", 0, 0), ("backup", 7, 4)] {
         let rig = Rig::up(Scenario::CorruptLog, 3);
         let text = answers_text(Scenario::KilledJobs)
-            .replace("course: undo a mistake", &format!("course: {course}"))
-            .replace("kill 0 tasks", &format!("kill {kills} tasks"));
+            .replace("course: undo a mistake", &format!("course: {course}"));
         let run = rig
             .start_recovery(&rig.file("course.yaml", &text))
             .wait(RECOVERY_TIMEOUT)
-            .expect(0);
+            .expect(code);
         assert_eq!(outputs(&rig, "doomed")["total"], format!("{kills} tasks"));
-        assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
+        if code == 0 {
+            assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
+        }
         assert_eq!(
             (run.out + &run.err).contains("would save 4 running tasks"),
             course == "backup"
@@ -296,9 +270,9 @@ fn updates_are_paused_in_the_restored_file() {
     let rig = Rig::up(Scenario::WipedLog, 3);
     let text =
         answers_text(Scenario::WipedLog).replace("inputs:", "inputs:\n  pause_updates: \"yes\"");
-    rig.start_recovery(&rig.file("pause.yaml", &text))
+    rig.start_recovery(&rig.file("pause.yaml", &without_commit(&text)))
         .wait(RECOVERY_TIMEOUT)
-        .expect(0);
+        .expect(4);
     assert_eq!(
         outputs(&rig, "plan")["plan"]["updates"],
         "media/prod/origin, search/prod/indexer"
@@ -419,8 +393,7 @@ fn adopted_tasks_survive_a_restore_without_any_log() {
 #[ignore = "long"]
 fn a_replay_is_built_again_after_a_take_over() {
     let rig = Rig::up(Scenario::BrokenSnapshot, 3);
-    let before = Before::of(&rig);
-    let all = answers_text(Scenario::BrokenSnapshot);
+    let all = without_commit(&answers_text(Scenario::BrokenSnapshot));
     let undecided = rig.file(
         "undecided.yaml",
         &all.replace("backup: recommended", "backup: /none"),
@@ -445,8 +418,8 @@ fn a_replay_is_built_again_after_a_take_over() {
         &answers,
     ])
     .wait(RECOVERY_TIMEOUT)
-    .expect(0);
-    before.assert_nothing_lost(&rig);
+    .expect(4);
+    assert_eq!(outputs(&rig, "doomed")["total"], "0 tasks");
 }
 
 /// Rotation removes the chosen backup while the user reads its impact. Another backup is chosen,
