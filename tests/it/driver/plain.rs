@@ -131,37 +131,6 @@ async fn an_immediate_answer_is_accepted() {
 
 #[test]
 #[ignore = "long"]
-fn plain_mode_completes_a_recovery() {
-    let home = Home::new();
-    let dir = home.cluster().display().to_string();
-    let args = [
-        "practice",
-        "--plain",
-        "--scenario",
-        "corrupt-log",
-        "--speed",
-        "300",
-        "--dir",
-        &dir,
-    ];
-    let (code, said) = answered(
-        Command::new(crate::binary())
-            .args(args)
-            .env("XDG_STATE_HOME", home.state()),
-    );
-    assert_eq!(code, Some(0), "{said}");
-    assert!(
-        said.contains("practice is UP") && said.contains("Nothing is left to undo"),
-        "{said}"
-    );
-    assert!(!said.contains('\u{1b}'), "nothing moves a cursor");
-    // Each step is printed once.
-    assert_eq!(said.matches("== Commit the backup\n").count(), 1, "{said}");
-    assert_restored(&home, None);
-}
-
-#[test]
-#[ignore = "long"]
 fn plain_mode_asks_only_once_to_confirm_an_abort() {
     let home = Home::new();
     let dir = home.cluster().display().to_string();

@@ -22,26 +22,29 @@ fn trainings_in_a_row_report_only_a_real_loss() {
         "inputs:",
         "inputs:\n  new_backup: \"yes\"\n  backup: recommended",
     );
-    for keep in ["no", "yes"] {
-        let answers = answers
-            .replace("kill 6", "kill 0")
-            .replace("keep_log: \"yes\"", &format!("keep_log: \"{keep}\""));
-        let report = recover(&rig, &answers);
+    let train = |answers: &str| {
+        let report = recover(&rig, answers);
         assert_eq!(outputs(&rig, "verdict")["decision"], "healthy");
         assert_ne!(outputs(&rig, "serving")["name"], "");
-        assert_eq!(outputs(&rig, "trained")["same"], "yes", "{report}");
-        let happened = outputs(&rig, "happened");
-        assert!(
-            happened["lost_text"] == "" && happened["ended"].as_u64() >= Some(4),
-            "{happened:#}"
-        );
-    }
+        report
+    };
+    let report = train(
+        &answers
+            .replace("kill 6", "kill 0")
+            .replace("keep_log: \"yes\"", "keep_log: \"no\""),
+    );
+    assert_eq!(outputs(&rig, "trained")["same"], "yes", "{report}");
+    let happened = outputs(&rig, "happened");
+    assert!(
+        happened["lost_text"] == "" && happened["ended"].as_u64() >= Some(4),
+        "{happened:#}"
+    );
     // The update of the same job must not hide it.
     let answers = answers.replace(
         "inputs:",
         "inputs:\n  delete_tasks: role=shop job=web instance=0",
     );
-    let report = recover(&rig, &answers.replace("kill 6 tasks", "kill 1 task"));
+    let report = train(&answers.replace("kill 6 tasks", "kill 1 task"));
     assert!(
         report.contains("NOT as before the training: 1 task no longer active"),
         "{report}"

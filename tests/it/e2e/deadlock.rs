@@ -6,7 +6,6 @@ use super::{
     rig::{RECOVERY_TIMEOUT, Rig, answers_text},
 };
 use practice::Scenario;
-use session::Event;
 
 #[test]
 #[ignore = "long"]
@@ -36,10 +35,10 @@ fn a_scheduler_that_ignores_sigterm_is_named_and_killed_on_request() {
         "second.yaml",
         &answers.replace("inputs:\n", "kill: { s2: it deadlocked }\ninputs:\n"),
     );
-    // The commit's phrase depends on the newest backup, and does not matter here.
-    let ran = rig.run(&["resume", "last", "--answers", &with_kill]);
-    let stopped = |event: &Event| matches!(event, Event::StepDone { step } if step.as_str() == "stop-schedulers");
-    assert!(rig.events().iter().any(stopped), "{}", ran.tail());
+    rig.stop_after(
+        rig.start(&["resume", "last", "--answers", &with_kill]),
+        "stop-schedulers",
+    );
     assert!(
         rig.report().contains("SIGKILL on s2: it deadlocked"),
         "{}",

@@ -29,8 +29,8 @@ const PROGRESS: [&str; 5] = [
     "{\"step_done\"",
     "{\"confirmed\"",
 ];
-/// Progress events between two kills. This gives more than twenty kills per recovery.
-const STRIDE: usize = 11;
+/// The most progress events between two kills.
+const STRIDE: usize = 19;
 /// The minimum number of kills in one recovery.
 const KILLS_MIN: usize = 20;
 const BEFORE_THE_COMMIT: [&str; 5] = [
@@ -123,30 +123,24 @@ fn action_begun(line: &str) -> Option<[String; 4]> {
     Some(["step", "host", "action", "undoes"].map(named))
 }
 
-/// Runs to the end, and kills the program whenever a new action starts. `of` selects the actions
-/// and decides which are new.
-fn killed_at_each<T: Ord>(
-    rig: &Rig,
-    answers: &str,
-    of: impl Fn([String; 4]) -> Option<T>,
-) -> (usize, Ran) {
-    let (mut kills, mut begun, mut written) = (0, BTreeSet::new(), JournalTail::by(rig));
+/// Runs to the end, and kills the program at each line of the journal for which `is_due` is true.
+fn killed_whenever(rig: &Rig, answers: &str, mut is_due: impl FnMut(&str) -> bool) -> (usize, Ran) {
+    let (mut kills, mut written) = (0, JournalTail::by(rig));
     loop {
-        let is_new = |line: &str| {
-            action_begun(line)
-                .and_then(&of)
-                .is_some_and(|one| begun.insert(one))
-        };
-        match written.kill_at(start_or_resume(rig, answers), is_new) {
+        match written.kill_at(start_or_resume(rig, answers), &mut is_due) {
             None => kills += 1,
             Some(ran) => return (kills, ran),
         }
     }
 }
 
-/// Every action of some steps.
-fn actions_of(steps: &[&str]) -> impl Fn([String; 4]) -> Option<[String; 4]> {
-    |action| steps.contains(&action[0].as_str()).then_some(action)
+/// True for the line with which an action of these steps starts for the first time.
+fn new_action_of(steps: &[&str]) -> impl FnMut(&str) -> bool {
+    let mut begun = BTreeSet::new();
+    move |line| {
+        action_begun(line)
+            .is_some_and(|action| steps.contains(&action[0].as_str()) && begun.insert(action))
+    }
 }
 
 fn setting() -> (Rig, Before, String) {
@@ -260,49 +254,30 @@ fn done(rig: &Rig, is: impl Fn(&Kind) -> bool, step: &str) -> usize {
     events.iter().filter(happened).count()
 }
 
+/// Once in each destructive step, from the commit on at each action, and at intervals in between. Hosts run in parallel,
+/// so one kill may hit several actions.
 #[test]
 #[ignore = "long"]
-fn recovery_survives_twenty_kills() {
+fn recovery_survives_a_kill_in_each_destructive_step_and_between_them() {
     let (rig, before, answers) = setting();
-    let (mut kills, mut written) = (0, JournalTail::by(&rig));
-    loop {
-        let mut further = 0;
-        let goes_on = |line: &str| {
-            further += usize::from(PROGRESS.iter().any(|word| line.contains(word)));
-            // The last kill comes before the locks are removed.
-            further >= STRIDE || line.contains(r#"{"step_done":{"step":"no-orphans""#)
-        };
-        match written.kill_at(start_or_resume(&rig, &answers), goes_on) {
-            None => kills += 1,
-            Some(ran) => {
-                ran.expect(0);
-                break;
-            }
+    let (mut steps, mut is_new_action) = (BTreeSet::new(), new_action_of(&FROM_THE_COMMIT));
+    let mut progress = 0;
+    let (kills, ran) = killed_whenever(&rig, &answers, |line| {
+        progress += usize::from(PROGRESS.iter().any(|word| line.contains(word)));
+        let is_new_step = action_begun(line).is_some_and(|[step, ..]| {
+            BEFORE_THE_COMMIT.contains(&step.as_str()) && steps.insert(step)
+        });
+        // The last kill comes before the locks are removed.
+        let is_last = line.contains(r#"{"step_done":{"step":"no-orphans""#);
+        let is_due = is_new_action(line) || is_new_step || is_last || progress >= STRIDE;
+        if is_due {
+            progress = 0;
         }
-    }
-    assert!(kills >= KILLS_MIN, "only {kills} kills");
-    assert_recovered_once(&rig, &before);
-}
-
-/// Once in each destructive step, and from the commit on at each action. Hosts run in parallel, so one kill may hit
-/// several actions.
-#[test]
-#[ignore = "long"]
-fn recovery_survives_a_kill_in_each_destructive_step() {
-    let (rig, before, answers) = setting();
-    let is_new = |action: [String; 4]| {
-        let step = action[0].as_str();
-        if FROM_THE_COMMIT.contains(&step) {
-            Some(action.to_vec())
-        } else {
-            BEFORE_THE_COMMIT
-                .contains(&step)
-                .then(|| vec![step.to_owned()])
-        }
-    };
-    let (kills, ran) = killed_at_each(&rig, &answers, is_new);
+        is_due
+    });
     ran.expect(0);
-    assert!(kills >= BEFORE_THE_COMMIT.len() + 2, "only {kills} kills");
+    assert_eq!(steps.len(), BEFORE_THE_COMMIT.len(), "{steps:?}");
+    assert!(kills >= KILLS_MIN, "only {kills} kills");
     assert_recovered_once(&rig, &before);
 }
 
@@ -328,7 +303,11 @@ fn abandon_survives_a_kill_at_each_cleanup_action() {
         },
     );
     let steps = ["stop-for-cleanup", "put-back", "start-normal"];
-    let (kills, ran) = killed_at_each(&rig, &rig.file("answers.yaml", &text), actions_of(&steps));
+    let (kills, ran) = killed_whenever(
+        &rig,
+        &rig.file("answers.yaml", &text),
+        new_action_of(&steps),
+    );
     assert!(
         kills >= steps.len() && ran.err.contains("practice is UP"),
         "{kills} kills: {}",

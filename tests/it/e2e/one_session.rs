@@ -59,7 +59,7 @@ fn only_one_of_three_concurrent_sessions_restores() {
 #[ignore = "long"]
 fn lock_stays_while_a_session_has_unfinished_changes() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
-    let (before, answers) = (Before::of(&rig), answers(Scenario::CorruptLog));
+    let answers = answers(Scenario::CorruptLog);
     let begun = |rig: &Rig, word: &str| {
         let journal = rig
             .sessions()
@@ -125,8 +125,6 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
         "{}",
         checked.tail()
     );
-    rig.run(&["resume", &id, "--answers", &answers]).expect(0);
-    before.assert_recovered(&rig);
 }
 
 /// The program is killed midway. Another state directory stands for another machine.

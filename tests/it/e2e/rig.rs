@@ -264,6 +264,23 @@ impl Rig {
         running.wait(SHORT)
     }
 
+    /// Stops the program once the only session has done this step. Fails if it ends before.
+    #[track_caller]
+    pub fn stop_after(&self, mut running: Running, step: &str) {
+        let is_done = || {
+            let done = |event: &Event| matches!(event, Event::StepDone { step: done } if done.as_str() == step);
+            !self.sessions().is_empty() && self.events().iter().any(done)
+        };
+        wait_for(step, RECOVERY_TIMEOUT, || {
+            if running.ended() {
+                return Some(());
+            }
+            is_done().then(|| running.signal(rustix::process::Signal::TERM))
+        });
+        let ran = running.wait(SHORT);
+        assert!(is_done(), "{}", ran.tail());
+    }
+
     /// Runs something while the backups of `s1` cannot be listed. A session stops there, before any change.
     pub fn without_backups<T>(&self, run: impl FnOnce() -> T) -> T {
         let dir = self.cluster().layout().home("s1").backup_dir();

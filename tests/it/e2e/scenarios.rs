@@ -244,19 +244,15 @@ fn without_commit(answers: &str) -> String {
 #[test]
 #[ignore = "long"]
 fn an_answers_file_gets_the_plan_that_it_names() {
-    // The phrase allows no kill, so the plain backup ends before its commit.
-    for (course, kills, code) in [("adopt", 0, 0), ("backup", 7, 4)] {
+    for (course, kills) in [("adopt", 0), ("backup", 7)] {
         let rig = Rig::up(Scenario::CorruptLog, 3);
         let text = answers_text(Scenario::KilledJobs)
             .replace("course: undo a mistake", &format!("course: {course}"));
         let run = rig
-            .start_recovery(&rig.file("course.yaml", &text))
+            .start_recovery(&rig.file("course.yaml", &without_commit(&text)))
             .wait(RECOVERY_TIMEOUT)
-            .expect(code);
+            .expect(4);
         assert_eq!(outputs(&rig, "doomed")["total"], format!("{kills} tasks"));
-        if code == 0 {
-            assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
-        }
         assert_eq!(
             (run.out + &run.err).contains("would save 4 running tasks"),
             course == "backup"
@@ -313,7 +309,7 @@ fn readable_entries(rig: &Rig) -> String {
 }
 
 /// Follows the recommended answers in line mode, except for those that `other` gives.
-fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) {
+fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) -> String {
     let mut command = std::process::Command::new(crate::binary());
     command
         .args([
@@ -327,6 +323,12 @@ fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) {
         .env("XDG_STATE_HOME", rig.state());
     let (code, said) = crate::driver::plain::answered_seeing(&mut command, other);
     assert_eq!(code, Some(0), "{said}");
+    assert!(
+        said.contains("practice is UP") && said.contains("Nothing is left to undo"),
+        "{said}"
+    );
+    assert!(!said.contains('\u{1b}'), "nothing moves a cursor");
+    said
 }
 
 /// The master's own list of tasks says what was killed.
@@ -335,7 +337,9 @@ fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) {
 fn the_recommended_answer_kills_only_tasks_that_no_entry_knows() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let (before, entries) = (Before::of(&rig), readable_entries(&rig));
-    recover_by_lines(&rig, |_| None);
+    let said = recover_by_lines(&rig, |_| None);
+    // Each step is printed once.
+    assert_eq!(said.matches("== Commit the backup\n").count(), 1, "{said}");
     let (saved, unknown): (Vec<_>, Vec<_>) = before
         .newer_than_backup()
         .into_iter()
@@ -379,6 +383,7 @@ fn adopted_tasks_survive_a_restore_without_any_log() {
             && others.iter().all(|id| lost.contains(id)),
         "{adopted:?}, {lost:?}"
     );
+    assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
     let report = rig.report();
     for said in [
         "**Deploy these again:** search/prod/frontend.",
@@ -484,13 +489,16 @@ fn corrupt_log_is_restored() {
 
 #[test]
 #[ignore = "long"]
-fn lost_quorum_is_restored_despite_a_wrong_answer() {
+fn a_wrong_answer_hides_no_survivor_and_blocks_no_restore() {
     // The user wrongly answers that no log is missing, and is asked to check again. The survivor is
     // found anyway.
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let wrong = answers_text(Scenario::LostQuorum).replace("damaged: unsure", "damaged: \"no\"");
     let wrong = wrong.replace("survivor: copy", "survivor: restore");
-    answered(&rig, &rig.file("wrong.yaml", &wrong));
+    rig.start_recovery(&rig.file("wrong.yaml", &without_commit(&wrong)))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(4);
+    assert_eq!(outputs(&rig, "doomed")["kills"], 6);
     assert_verdict(&rig, "survivor", "yes");
     let report = rig.report();
     assert!(report.contains("Check your answers again"), "{report}");
