@@ -15,10 +15,9 @@ use std::{
 };
 
 use runbook::output::EvidenceFile;
-use text::digest::sha256_hex;
 use thiserror::Error;
 
-use hosts::lock;
+use hosts::{known_digests::sha256_of_bytes, lock};
 
 /// Maximum size of an evidence file; 100,000 tasks with their details need about a tenth of it.
 pub const FILE_BYTES_MAX: u64 = 512 << 20;
@@ -137,7 +136,7 @@ impl EvidenceStore {
                 "{name} has {size} bytes; the limit is {FILE_BYTES_MAX}"
             )));
         }
-        let sha256 = sha256_hex(bytes);
+        let sha256 = sha256_of_bytes(bytes);
         let file = format!("{EVIDENCE_DIR}/{}", tag.file_name(name, &sha256));
         let saved = SavedEvidence {
             path: self.session_dir.join(&file),
@@ -216,7 +215,7 @@ impl EvidenceStore {
             .take(FILE_BYTES_MAX)
             .read_to_end(&mut bytes)
             .map_err(io_error("reading", &path))?;
-        let actual = sha256_hex(&bytes);
+        let actual = sha256_of_bytes(&bytes);
         if actual != expected {
             return Err(EvidenceError::Changed(format!(
                 "{file} has changed since it was saved: its SHA-256 is {actual}, not {expected}"

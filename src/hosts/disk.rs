@@ -8,12 +8,11 @@ use std::{
 };
 
 use rustix::fs::{Timespec, Timestamps, UTIME_NOW, futimens};
-use text::digest::Sha256;
 
-use crate::{HostError, Result, bytes::split_line, host::NOT_A_FILE};
+use crate::{
+    HostError, Result, bytes::split_line, host::NOT_A_FILE, known_digests::sha256_of_file,
+};
 
-/// Size of one read.
-const READ_BYTES: usize = 256 * 1024;
 /// Maximum depth of a directory tree; the data of a service usually has few levels.
 const DEPTH_MAX: usize = 64;
 
@@ -222,15 +221,8 @@ pub(super) fn open(path: &Path) -> Result<File> {
 
 pub(super) fn sha256(path: &Path) -> Result<String> {
     let mut file = open(path)?;
-    let mut digest = Sha256::new();
-    let mut bytes = vec![0; READ_BYTES];
-    loop {
-        let count = file.read(&mut bytes).map_err(io_error("read", path))?;
-        if count == 0 {
-            return Ok(digest.hex());
-        }
-        digest.update(bytes.get(..count).unwrap_or_default());
-    }
+    let len = file.metadata().map_err(io_error("read", path))?.len();
+    sha256_of_file(&mut file, len).map_err(io_error("read", path))
 }
 
 /// Converts a name to text, so that different names have different texts.

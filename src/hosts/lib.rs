@@ -16,6 +16,7 @@ pub mod helper;
 mod host;
 mod host_set;
 mod identity;
+pub mod known_digests;
 mod local;
 mod local_dir;
 pub mod names;

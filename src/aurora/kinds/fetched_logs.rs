@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use super::{earlier_outputs::replica_path, progress::read_replica, restored_log::renamed_path};
 use crate::remote_check::{self, FileProbe, FileReport};
 use actions::{evidence::EvidenceStore, prelude::*};
+use hosts::known_digests::sha256_of_bytes;
 use logs::replog::{Losses, MemoryDir, Reading, ReplicaCopy, ReplicaSource, files_with_wal};
-use text::digest::sha256_hex;
 
 /// Which directory to read if this session has renamed a host's log.
 #[derive(Clone, Copy, PartialEq)]
@@ -86,7 +86,7 @@ impl FetchedLog {
     pub async fn load(context: &Context<'_>, saved: &SavedLog) -> Option<Self> {
         let (host, losses) = (saved.host.as_str(), saved.losses.clone()?);
         let wal = context.read_evidence(Some(&saved.entries)).await.ok()?;
-        let sha256 = sha256_hex(&wal);
+        let sha256 = sha256_of_bytes(&wal);
         Some(Self::new(host, host, ReplicaCopy { wal, losses }, sha256))
     }
 
@@ -164,7 +164,7 @@ fn verify_transfer(result: FileReport) -> Result<Option<(ReplicaCopy, String)>, 
     match (sent.sha256, sent.losses, result.values) {
         (None, ..) => Ok(None),
         // Without the losses, a damaged end would look intact.
-        (Some(sha256), Some(losses), Some(wal)) if sha256_hex(&wal) == sha256 => {
+        (Some(sha256), Some(losses), Some(wal)) if sha256_of_bytes(&wal) == sha256 => {
             Ok(Some((ReplicaCopy { wal, losses }, sha256)))
         }
         _ => Err(TransferError::Truncated),
@@ -186,7 +186,7 @@ pub(crate) async fn read_entries_on_host(
         .map(|copy| (copy.wal, copy.losses))
         .unzip();
     let (message, sha256) = match &values {
-        Some(log) => (format!("{} bytes", log.len()), Some(sha256_hex(log))),
+        Some(log) => (format!("{} bytes", log.len()), Some(sha256_of_bytes(log))),
         None => ("no entry".to_owned(), None),
     };
     let report = Report::passes(message).with_outputs(Transfer { sha256, losses }.into());

@@ -31,7 +31,7 @@ pub(super) struct TaskList {
     /// Only of staged tasks: their table in the saved format, or why there is none.
     pub table: Option<Result<Vec<u8>, String>>,
     /// The digest of the answer that it was read from.
-    answer: Option<String>,
+    answer: Option<blake3::Hash>,
 }
 
 pub(super) type ListReply = ApiReply<Arc<TaskList>>;

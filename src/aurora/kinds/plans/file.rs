@@ -5,11 +5,9 @@ use crate::backups::{output_entry, read_report};
 use crate::outputs::{BackupEntry, ComparedCounts, SavedLog};
 use actions::prelude::*;
 use aurora::replay::{self, ReplayReport};
+use hosts::known_digests::sha256_of_bytes;
 use session::shared_outputs::Amendment;
-use text::{
-    digest::sha256_hex,
-    table::{self, Column, ColumnKind, Table},
-};
+use text::table::{self, Column, ColumnKind, Table};
 
 /// The journal keeps these lines; a saved file has all of them.
 const LINES_MAX: usize = 200;
@@ -112,7 +110,7 @@ impl PlanFile {
         logs: &[SavedLog],
         details: &mut Vec<String>,
     ) -> Result<BackupEntry, String> {
-        let mark = format!("{:.4}", sha256_hex(&self.bytes));
+        let mark = format!("{:.4}", sha256_of_bytes(&self.bytes));
         context
             .save_as_output(
                 &format!("{mark}-replay.txt"),

@@ -19,12 +19,9 @@ use aurora::{
     mesos::state::MasterState,
     replay::{self, AppliedLog, LogPayloads, Moments, ReplayError, ReplayReport, Setback, Wanted},
 };
-use hosts::lock;
+use hosts::{known_digests::sha256_of_bytes, lock};
 use logs::replog::Losses;
-use text::{
-    digest::sha256_hex,
-    words::{count, utc_time},
-};
+use text::words::{count, utc_time};
 
 /// A larger backup is not read into memory.
 const BACKUP_BYTES_MAX: u64 = 512 << 20;
@@ -430,7 +427,7 @@ pub(crate) async fn read_backup(
             .map(|_| bytes)
     });
     let bytes = read.await?.map_err(error_text)?;
-    if entry.sha256 != Some(sha256_hex(&bytes)) {
+    if entry.sha256 != Some(sha256_of_bytes(&bytes)) {
         return Err("the backup has changed since it was listed".to_owned());
     }
     Ok(bytes)

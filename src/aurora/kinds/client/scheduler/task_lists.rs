@@ -8,7 +8,6 @@ use aurora::{
     task_stream::TaskStream,
     types::{ScheduledTask, TaskQuery},
 };
-use text::digest::Sha256;
 
 impl SchedulerClient {
     /// True if a list of staged tasks lacks the ended ones.
@@ -22,7 +21,7 @@ impl SchedulerClient {
         &self,
         method: ApiMethod,
         mut take: impl FnMut(ScheduledTask) + Send,
-    ) -> ApiResult<Option<String>> {
+    ) -> ApiResult<Option<blake3::Hash>> {
         if let Some(tool) = &self.options.admin_tool
             && method == ApiMethod::QueryRecovery
         {
@@ -31,7 +30,7 @@ impl SchedulerClient {
             return Self::result_of(method, &reply.response, |_| Some(None));
         }
         let (url, limit) = (self.http.url(API_PATH), self.options.body_bytes_max);
-        let (mut stream, mut digest) = (TaskStream::default(), Sha256::new());
+        let (mut stream, mut digest) = (TaskStream::default(), blake3::Hasher::new());
         let mut feed = |piece: &[u8]| {
             digest.update(piece);
             stream
@@ -59,14 +58,14 @@ impl SchedulerClient {
                 response
                     .tasks()
                     .or(response.recovery_tasks())
-                    .map(|_| Some(digest.hex()))
+                    .map(|_| Some(digest.finalize()))
             },
         )
     }
 
     /// Fetches all staged tasks, and returns the digest of the answer without decoding it.
-    pub async fn staged_digest(&self) -> Result<String, ClientError> {
-        let mut digest = Sha256::new();
+    pub async fn staged_digest(&self) -> Result<blake3::Hash, ClientError> {
+        let mut digest = blake3::Hasher::new();
         let mut feed = |piece: &[u8]| {
             digest.update(piece);
             Ok(())
@@ -78,6 +77,6 @@ impl SchedulerClient {
             Some(&mut feed),
         )
         .await?;
-        Ok(digest.hex())
+        Ok(digest.finalize())
     }
 }
