@@ -134,6 +134,34 @@ fn parse_tag<E: de::Error>(tag: &str) -> Result<TType, E> {
     TType::from_tag(tag).ok_or_else(|| E::custom(format_args!("unknown type tag {tag:?}")))
 }
 
+fn parse_field_id<E: de::Error>(key: &str) -> Result<i16, E> {
+    key.parse()
+        .or_else(|_| fail(format_args!("field id {key:?} is not a number")))
+}
+
+/// Parses a key without copying it. A long list of tasks has millions.
+struct KeySeed<T>(fn(&str) -> Result<T, de::value::Error>);
+
+impl<'de, T> DeserializeSeed<'de> for KeySeed<T> {
+    type Value = T;
+
+    fn deserialize<D: Deserializer<'de>>(self, d: D) -> Result<T, D::Error> {
+        d.deserialize_str(self)
+    }
+}
+
+impl<T> Visitor<'_> for KeySeed<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a key")
+    }
+
+    fn visit_str<E: de::Error>(self, key: &str) -> Result<T, E> {
+        self.0(key).map_err(E::custom)
+    }
+}
+
 /// A value whose type is known.
 #[derive(Clone, Copy)]
 struct TypedSeed {
@@ -192,10 +220,7 @@ impl<'de> Visitor<'de> for StructVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Struct, A::Error> {
         let mut fields = Vec::new();
-        while let Some(key) = map.next_key::<String>()? {
-            let Ok(id) = key.parse() else {
-                return fail(format_args!("field id {key:?} is not a number"));
-            };
+        while let Some(id) = map.next_key_seed(KeySeed(parse_field_id))? {
             fields.push((
                 id,
                 map.next_value_seed(ObjectSeed(FieldVisitor { depth: self.depth }))?,
@@ -218,10 +243,10 @@ impl<'de> Visitor<'de> for FieldVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
-        let Some(key) = map.next_key::<String>()? else {
+        let Some(ttype) = map.next_key_seed(KeySeed(parse_tag))? else {
             return fail("a field without a type tag");
         };
-        let value = map.next_value_seed(TypedSeed::new(parse_tag(&key)?, self.depth))?;
+        let value = map.next_value_seed(TypedSeed::new(ttype, self.depth))?;
         match map.next_key::<de::IgnoredAny>()? {
             None => Ok(value),
             Some(_) => fail("a field with two type tags"),
