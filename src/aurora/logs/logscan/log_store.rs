@@ -4,6 +4,7 @@
 //! Cloud, `CloudWatch`, Splunk and Graylog. In other formats it accepts any text that begins like a scheduler's line.
 
 use jiff::{Timestamp, civil::DateTime, fmt::strtime};
+use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::{
@@ -97,8 +98,36 @@ pub(super) struct StoreEntry {
     pub zone: Option<AmbiguousZone>,
 }
 
+/// An ordinary entry of `journalctl`. It has some twenty other members, which are skipped.
+#[derive(Deserialize)]
+struct JournalEntry<'a> {
+    #[serde(rename = "__REALTIME_TIMESTAMP")]
+    time: &'a str,
+    #[serde(rename = "_HOSTNAME")]
+    host: String,
+    #[serde(rename = "MESSAGE")]
+    text: String,
+}
+
+/// A recovery reads many thousands of these. `None` for any line that needs the general search.
+fn journal_entry(line: &str, clock: &LogClock) -> Option<StoreEntry> {
+    let JournalEntry { time, host, text } = serde_json::from_str(line).ok()?;
+    if !is_epoch(time) || host.is_empty() || text.trim_start().starts_with('{') {
+        return None;
+    }
+    Some(StoreEntry {
+        time_ms: Some(parse_time(time, clock)?),
+        host: Some(host),
+        text: Some(text),
+        ..StoreEntry::default()
+    })
+}
+
 /// Returns the entries in a line that consists of one or more objects.
 pub(super) fn entries_in_line(line: &str, clock: &LogClock) -> Vec<StoreEntry> {
+    if let Some(entry) = journal_entry(line, clock) {
+        return vec![entry];
+    }
     serde_json::from_str(line)
         .map(|value| entries_in_value(&value, clock))
         .unwrap_or_default()
@@ -465,6 +494,10 @@ mod tests {
             (
                 r#"{"__REALTIME_TIMESTAMP":"1795361734175000","MESSAGE":[72,105,255]}"#,
                 of(None, "Hi\u{fffd}"),
+            ),
+            (
+                r#"{"_PID":"7","MESSAGE":"{\"log\":\"Said so\"}","_HOSTNAME":"h1","__REALTIME_TIMESTAMP":"1795361734175000"}"#,
+                of(Some("h1"), "Said so"),
             ),
             // A container's log line, alone and wrapped by Fluentd.
             (
