@@ -30,6 +30,7 @@ pub mod own_runbooks;
 pub mod page;
 pub mod plain;
 pub mod predict;
+mod recent_runbooks;
 pub mod run;
 pub mod sessions;
 pub mod take_over;

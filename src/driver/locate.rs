@@ -12,7 +12,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use jiff::tz::TimeZone;
 
-use super::{input_file, own_runbooks};
+use super::{input_file, own_runbooks, recent_runbooks};
 use crate::exit::{Exit, bad_input};
 use actions::find_invalid_values;
 use engine::{
@@ -24,7 +24,6 @@ use runbook::{
     Mode, Problem, ProblemSeverity, Problems,
     includes::{self, Origins},
     inventory::{Inventory, check_needs, load_inventory},
-    load_runbook,
     locate::parse_structure,
     model::Runbook,
     problem::most_similar,
@@ -46,8 +45,6 @@ pub struct RunbookSource {
     /// With its included files and its scripts.
     pub bytes: Vec<u8>,
     pub origins: Origins,
-    /// Before the first screen, the same text is needed to choose it, to check it, and to open the session.
-    loaded: std::sync::OnceLock<Runbook>,
 }
 
 impl RunbookSource {
@@ -56,7 +53,6 @@ impl RunbookSource {
             name,
             bytes,
             origins: Origins::default(),
-            loaded: std::sync::OnceLock::new(),
         }
     }
 }
@@ -206,7 +202,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
-        load_runbook(shipped.file, shipped.yaml().as_bytes()).is_ok_and(|runbook| {
+        recent_runbooks::load(shipped.file, shipped.yaml().as_bytes()).is_ok_and(|runbook| {
             let mut groups = runbook.needs.groups.keys();
             groups.all(|group| inventory.groups.contains_key(group))
         })
@@ -343,12 +339,8 @@ fn is_path(cluster: &str) -> bool {
 }
 
 pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
-    if let Some(runbook) = source.loaded.get() {
-        return Ok(runbook.clone());
-    }
-    let runbook = load_runbook(&source.name, &source.bytes)
-        .map_err(|problems| source.origins.relocate(problems))?;
-    Ok(source.loaded.get_or_init(|| runbook).clone())
+    recent_runbooks::load(&source.name, &source.bytes)
+        .map_err(|problems| source.origins.relocate(problems).into())
 }
 
 /// Loads a runbook and checks that the inventory has what it needs.

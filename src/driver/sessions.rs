@@ -8,12 +8,13 @@ use thiserror::Error;
 use super::{
     output::prefixed,
     page::{ColumnAlign, TextPage},
+    recent_runbooks,
 };
 use engine::journal::{
     JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
 };
-use session::{ApplyError, State};
-use text::clean;
+use session::{ApplyError, Event, State};
+use text::{clean, units::Stamp};
 
 /// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
 /// lock on the cluster's hosts.
@@ -331,7 +332,7 @@ pub fn status_line(sessions: &SessionStore, id: &str) -> String {
 
 /// Returns the state after these records.
 pub fn replay(records: Vec<JournalRecord>) -> Result<State, ApplyError> {
-    State::from_events(records.into_iter().map(|record| (record.at, record.event)))
+    fold(records.into_iter().map(|record| (record.at, record.event)))
 }
 
 /// Returns the state after records that the caller still needs. The error names the session.
@@ -339,8 +340,20 @@ pub fn replay_borrowed(session: &str, records: &[JournalRecord]) -> Result<State
     let events = records
         .iter()
         .map(|record| (record.at, record.event.clone()));
-    State::from_events(events).map_err(|source| SessionsError::Fold {
+    fold(events).map_err(|source| SessionsError::Fold {
         session: session.to_owned(),
         source,
     })
+}
+
+/// Does the same as [`State::from_events`], but with a runbook that may be loaded already.
+fn fold(mut events: impl Iterator<Item = (Stamp, Event)>) -> Result<State, ApplyError> {
+    let Some((at, Event::Opened(opened))) = events.next() else {
+        return Err(ApplyError::NotOpened);
+    };
+    let runbook = recent_runbooks::load(&opened.runbook_name, opened.runbook.as_bytes())
+        .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
+    let mut state = State::with_runbook(*opened, runbook, at);
+    events.try_for_each(|(at, event)| state.apply(at, &event))?;
+    Ok(state)
 }
