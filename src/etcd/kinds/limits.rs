@@ -2,7 +2,10 @@
 
 use futures_util::future::join_all;
 
-use crate::member_host::{MemberHost, Printed};
+use crate::{
+    member_host::{MemberHost, Printed},
+    observe::{Depth, host_facts},
+};
 use actions::prelude::*;
 use etcd_formats::{
     limits::{DEFAULT_QUOTA, FreeSpace, HostLimits, Place},
@@ -47,10 +50,7 @@ pub fn from_facts(facts: &Printed) -> HostLimits {
 }
 
 pub async fn read(host: &MemberHost<'_>) -> Result<HostLimits, String> {
-    let facts = host
-        .ask(include_str!("scripts/facts.sh"), &["limits"])
-        .await?;
-    Ok(from_facts(&facts))
+    Ok(from_facts(&host_facts(host, Depth::Settings).await?))
 }
 
 /// Reads the limits of the hosts that take part again, because someone may have corrected them.

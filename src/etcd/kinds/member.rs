@@ -118,10 +118,10 @@ impl Spec for EtcdMember {
 impl Probe for EtcdMember {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = MemberHost::own(context)?;
-        let depth = if matches!(self, Self::Up { .. }) {
-            Depth::Quick
-        } else {
-            Depth::Thorough
+        let depth = match self {
+            Self::Up { .. } => Depth::Quick,
+            Self::CanStart {} | Self::ApiCertificates {} => Depth::Settings,
+            Self::State { .. } => Depth::Thorough,
         };
         let facts = observe::host_facts(&host, depth).await?;
         let (of_etcd, of_clients): (Vec<_>, Vec<_>) = observe::obstacles(&host, &facts)

@@ -23,16 +23,19 @@ const GLANCE_MAX: Duration = Duration::from_secs(15);
 pub enum Depth {
     /// For a check that is repeated.
     Quick,
-    /// Waits for an election, and searches the disk.
+    /// Also reads the limits of the host, and what could keep the member from starting.
+    Settings,
+    /// Also waits for an election, and searches the disk.
     Thorough,
 }
 
 pub async fn host_facts(host: &MemberHost<'_>, depth: Depth) -> Result<Printed, String> {
-    host.ask(
-        include_str!("scripts/facts.sh"),
-        &[&text_if(depth == Depth::Thorough, "search")],
-    )
-    .await
+    let more = match depth {
+        Depth::Quick => "",
+        Depth::Settings => "limits",
+        Depth::Thorough => "search",
+    };
+    host.ask(include_str!("scripts/facts.sh"), &[more]).await
 }
 
 /// A cluster of one member has no others to remove.
@@ -156,7 +159,7 @@ pub async fn observe(
 async fn status(host: &MemberHost<'_>, depth: Depth) -> Result<Reply, CallError> {
     let mut status = host.status().await?;
     for _ in 0..ELECTION_SECONDS {
-        if status.leader != 0 || depth == Depth::Quick {
+        if status.leader != 0 || depth != Depth::Thorough {
             break;
         }
         sleep(Duration::from_secs(1)).await;
