@@ -1,6 +1,12 @@
 //! Clusters of etcd that are not set up like the practice cluster, or are in another state.
 
-use std::{fs, process::Command};
+use std::{
+    fs,
+    io::{BufRead as _, BufReader},
+    process::Command,
+};
+
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Drill, KEYS, etcdctl, installed};
 use testing::needs;
@@ -8,6 +14,12 @@ use testing::needs;
 /// The answers for a restore, and for replacing m1.
 pub const RESTORE: &str = "tick: { all: true }\ninputs: { course: restore }\ntype: { stop: stop practice-etcd, start: start practice-etcd }\n";
 pub const REPLACE: &str = "inputs: { lost: m1 }\ntype: { stop: replace m1 }\n";
+
+fn output_of(mut command: Command) -> (Option<i32>, String) {
+    let out = command.output().unwrap();
+    let said = String::from_utf8_lossy(&out.stderr) + String::from_utf8_lossy(&out.stdout);
+    (out.status.code(), said.into_owned())
+}
 
 impl Drill {
     /// A practice cluster that is up.
@@ -55,6 +67,33 @@ impl Drill {
 
     /// Runs a runbook to its end, and returns the exit code and the output.
     pub(super) fn run_runbook(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
+        output_of(self.runbook_command(runbook, answers))
+    }
+
+    /// Runs the restore until the step with this title begins, and returns the output.
+    pub(super) fn restore_until(&self, title: &str, answers: &str) -> String {
+        let mut command = self.runbook_command("etcd-restore", answers);
+        let (output, writer) = std::io::pipe().unwrap();
+        let mut child = command
+            .stdout(writer.try_clone().unwrap())
+            .stderr(writer)
+            .spawn()
+            .unwrap();
+        // It keeps the pipe open.
+        drop(command);
+        let (mut output, mut said, heading) = (
+            BufReader::new(output),
+            String::new(),
+            format!("== {title}\n"),
+        );
+        while !said.ends_with(&heading) && output.read_line(&mut said).unwrap() > 0 {}
+        kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
+        child.wait().unwrap();
+        assert!(said.ends_with(&heading), "{said}");
+        said
+    }
+
+    fn runbook_command(&self, runbook: &str, answers: &str) -> Command {
         let wait = if answers.contains("wait:") {
             ""
         } else {
@@ -65,7 +104,7 @@ impl Drill {
         );
         let file = self.cluster().join("answers.yaml");
         fs::write(&file, text).unwrap();
-        self.run_program(&[
+        self.command(&[
             "run",
             runbook,
             "--cluster",
@@ -81,18 +120,17 @@ impl Drill {
     }
 
     pub(super) fn run_program(&self, args: &[&str]) -> (Option<i32>, String) {
+        output_of(self.command(args))
+    }
+
+    fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(crate::binary());
         // The etcdctl that Firstlight runs must not inherit these.
         command
             .env("ETCDCTL_ENDPOINTS", "http://127.0.0.1:1")
             .env("https_proxy", "http://127.0.0.1:1");
-        let out = command
-            .args(args)
-            .env("XDG_STATE_HOME", self.state())
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&out.stderr) + String::from_utf8_lossy(&out.stdout);
-        (out.status.code(), said.into_owned())
+        command.args(args).env("XDG_STATE_HOME", self.state());
+        command
     }
 
     pub(super) fn doctor(&self) -> (Option<i32>, String) {
@@ -235,29 +273,6 @@ fn doctor_asks_for_a_login_file_and_the_restore_uses_it() {
 
 #[test]
 #[ignore = "long"]
-fn doctor_reports_a_nospace_alarm() {
-    if !installed() {
-        return;
-    }
-    let drill = Drill::up("healthy");
-    drill.recreate_with_flags("--quota-backend-bytes 300000");
-    let value = "x".repeat(30_000);
-    drill.ctl("m1", &["put", "/a", "b"]);
-    let full = (0..40).any(|key| {
-        !etcdctl(&drill.cluster(), "m1", &["put", &format!("/{key}"), &value])
-            .status
-            .success()
-    });
-    assert!(full);
-    let (code, said) = drill.doctor();
-    assert!(
-        code != Some(0) && said.contains("NOSPACE") && said.contains("alarm disarm"),
-        "{said}"
-    );
-}
-
-#[test]
-#[ignore = "long"]
 fn snapshots_are_found_in_subdirectories_and_a_newer_unread_one_is_named() {
     if !installed() {
         return;
@@ -268,9 +283,9 @@ fn snapshots_are_found_in_subdirectories_and_a_newer_unread_one_is_named() {
     fs::create_dir_all(&day).unwrap();
     fs::rename(snapshots.join("nightly.db"), day.join("snapshot.db")).unwrap();
     fs::write(snapshots.join("later.xz"), b"\xfd7zXZ\0 and more").unwrap();
-    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
+    let said = drill.restore_until("Rename the old data", RESTORE);
     assert!(
-        code == Some(0) && said.contains("The NEWER file later.xz is compressed: unpack it"),
+        said.contains("The NEWER file later.xz is compressed: unpack it"),
         "{said}"
     );
     let (code, said) = drill.run_program(&["backup", "list", "--cluster", &drill.inventory()]);

@@ -254,6 +254,18 @@ fn training_on_a_healthy_cluster_works_in_plain_mode() {
     drill.assert_keys(KEYS);
 }
 
+fn assert_report_says_down_and_lists_no_lifted_block(drill: &Drill) {
+    let [report, brief] = ["report", "brief"].map(|command| drill.firstlight(&[command, "last"]));
+    assert!(brief.contains("left STOPPED on m2, m3"), "{brief}");
+    let (page, _) = report.split_once("Step by step").unwrap();
+    assert!(
+        page.contains("still DOWN")
+            && page.contains("stop the service that uses it")
+            && !page.contains("data.held"),
+        "{page}"
+    );
+}
+
 #[test]
 #[ignore = "long"]
 fn wizard_resumes_a_killed_recovery() {
@@ -266,6 +278,7 @@ fn wizard_resumes_a_killed_recovery() {
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
     terminal.follow_until(|text| shows_decision(text, "Start practice-etcd from surviving data"));
+    assert_report_says_down_and_lists_no_lifted_block(&drill);
     terminal.signal(Signal::KILL);
     terminal.code();
     let refused = drill.run(&["--headless"]);

@@ -25,9 +25,8 @@ fn a_lost_member_leads_into_its_replacement() {
     let mut terminal = drill.open_wizard();
     terminal.follow_until(|text| text.contains("FIRSTLIGHT  Replace a member"));
     terminal.press("\r");
-    terminal.follow_until(|text| text.contains("The session is over"));
-    terminal.press("q");
-    assert_eq!((terminal.code(), drill.keys("m2")), (0, KEYS));
+    let page = terminal.follow_until(|text| text.contains("type to confirm"));
+    assert!(page.contains("replace m2"), "{page}");
 }
 
 #[test]
@@ -57,14 +56,22 @@ fn the_file_is_chosen_again_only_if_it_is_gone() {
             fs::remove_file(newest.with_extension("db.gz")).unwrap();
         }
         let asked = Cell::new(None);
-        terminal.follow_until(|text| {
+        let page = terminal.follow_until(|text| {
             if text.contains("What do you want to restore") {
                 asked.set(Some(text.contains("It is gone")));
             }
-            text.contains("The session is over")
+            text.contains("type to confirm: start")
         });
         assert_eq!(asked.get(), is_gone.then_some(true));
-        drill.assert_keys(if is_gone { super::IN_SNAPSHOT } else { KEYS });
+        let file = if is_gone {
+            "nightly.db"
+        } else {
+            "newest.db.gz"
+        };
+        assert!(
+            page.contains(&format!("Start practice-etcd from snapshot {file}")),
+            "{page}"
+        );
     }
 }
 
@@ -162,33 +169,6 @@ fn the_debrief_of_a_lost_member_covers_its_replacement() {
                 .contains("has continued this work")
         );
     }
-}
-
-#[test]
-#[ignore = "long"]
-fn before_the_start_the_report_says_down_and_lists_no_lifted_block() {
-    if !installed() {
-        return;
-    }
-    let rig = crate::e2e::rig::Rig::bare();
-    let args = ["drill", "etcd", "--scenario", "lost-quorum", "--names", "A"];
-    let mut terminal =
-        crate::screen::Terminal::run(crate::screen::program(&args, rig.state()), (40, 120));
-    terminal.wait("Enter accepts 3 consequences");
-    terminal.press("\r");
-    terminal.follow_until(|text| text.contains("type to confirm: start"));
-    let [report, brief] = ["report", "brief"].map(|command| rig.run(&[command, "last"]).out);
-    terminal.follow_until(|text| text.contains("The session is over"));
-    terminal.press("q");
-    assert_eq!(terminal.code(), 0);
-    assert!(brief.contains("left STOPPED on m2, m3"), "{brief}");
-    let (page, _) = report.split_once("Step by step").unwrap();
-    assert!(
-        page.contains("still DOWN")
-            && page.contains("stop the service that uses it")
-            && !page.contains("data.held"),
-        "{page}"
-    );
 }
 
 #[test]

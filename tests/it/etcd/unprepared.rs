@@ -230,6 +230,11 @@ fn the_printed_commands_end_the_alarm_of_a_full_database() {
             .success()
     };
     assert!((0..200).any(|_| !put()));
+    let (code, said) = drill.doctor();
+    assert!(
+        code != Some(0) && said.contains("NOSPACE") && said.contains("alarm disarm"),
+        "{said}"
+    );
     let said = drill.diagnose_after(":");
     let commands: Vec<_> = said
         .lines()
