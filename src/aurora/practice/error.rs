@@ -29,7 +29,7 @@ pub enum PracticeError {
     Name(String),
     /// The files of a cluster cannot name this directory.
     #[error(
-        "the path of a practice cluster cannot have `\"`, `\\`, `{{{{` or a control character, but it is {0:?}: choose another --dir"
+        "the path of a practice cluster cannot have `{{{{` or a control character, but it is {0:?}: choose another --dir"
     )]
     OddPath(PathBuf),
     /// A running cluster uses the directory.

@@ -44,7 +44,7 @@ pub fn quoted(path: &Path) -> String {
 /// Refuses a directory that the inventory or the settings of ZooKeeper would read as something else.
 pub fn check_dir(dir: &Path) -> Result<()> {
     let text = dir.to_string_lossy();
-    if text.contains(['"', '\\']) || text.contains("{{") || text.contains(char::is_control) {
+    if text.contains("{{") || text.contains(char::is_control) {
         return Err(PracticeError::OddPath(dir.to_owned()));
     }
     Ok(())

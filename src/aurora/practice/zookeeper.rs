@@ -44,7 +44,7 @@ pub fn prepare(layout: &Layout, address: &str, port: u16) -> Result<()> {
         "dataDir={}\nclientPort={port}\nclientPortAddress={address}\ntickTime={TICK_MS}\n\
          admin.enableServer=false\n4lw.commands.whitelist=*\nmaxClientCnxns=0\n\
          preAllocSize=64\nautopurge.purgeInterval=0\n",
-        data.display()
+        data.to_string_lossy().replace('\\', r"\\")
     );
     write_file(&dir.join("zoo.cfg"), &text)
 }

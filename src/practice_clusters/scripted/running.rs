@@ -62,6 +62,13 @@ impl RunningSystem {
     /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
     pub fn create(system: &PracticeSystem, dir: &Path, damage: &str) -> Result<Self> {
         practice::check_dir(dir)?;
+        // The path becomes part of YAML strings.
+        if dir.to_string_lossy().contains(['"', '\\']) {
+            return Err(bad_input(format!(
+                "the path of this practice cluster cannot have `\"` or `\\`, but it is {}: choose another --dir",
+                dir.display()
+            )));
+        }
         // Only a cluster of scripts is replaced.
         match practice_clusters::open(dir)
             .filter(|_| dir.join(DOWN).is_file() || dir.join(FILE).is_file())

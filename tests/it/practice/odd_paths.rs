@@ -9,7 +9,7 @@ use practice::{Cluster, Options};
 fn the_flags_file_runs_no_part_of_its_path() {
     let rig = Rig::bare();
     let options = Options {
-        dir: Some(rig.path("it's $(echo a) `echo b` $HOME")),
+        dir: Some(rig.path(r#"it's $(echo a) `echo b` "$HOME" \c"#)),
         zookeeper: false,
         ..Options::new(crate::binary())
     };
@@ -31,12 +31,17 @@ fn the_flags_file_runs_no_part_of_its_path() {
 #[test]
 fn a_path_that_an_inventory_cannot_have_is_refused_before_it_is_created() {
     let rig = Rig::bare();
-    for name in ["a\"b", "a\\b", "a\nb", "{{ host.name }}"] {
+    let (aurora, etcd) = (&["practice"][..], &["practice", "etcd"][..]);
+    for (system, name) in [
+        (aurora, "a\nb"),
+        (aurora, "{{ host.name }}"),
+        (etcd, "a\nb"),
+        (etcd, "a\"b"),
+        (etcd, "a\\b"),
+    ] {
         let dir = rig.path(name);
-        for system in [&["practice"][..], &["practice", "etcd"]] {
-            let ran = rig.run(&[system, &["up", "--dir", dir.to_str().unwrap()]].concat());
-            assert!(ran.err.contains("choose another --dir"), "{}", ran.tail());
-            assert!(!dir.exists());
-        }
+        let ran = rig.run(&[system, &["up", "--dir", dir.to_str().unwrap()]].concat());
+        assert!(ran.err.contains("choose another --dir"), "{}", ran.tail());
+        assert!(!dir.exists());
     }
 }
