@@ -9,12 +9,13 @@ use super::{
     cluster::{Cluster, Flags, Listing, Machine, TASKS_IN_BACKUP},
     identity::UNLISTED,
     log::{Log, ModelContent, QUORUM, Unread, judged},
+    needs::Lack,
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Port, Process, Service};
 use aurora_kinds::{
-    Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, OtherRestore, Presence,
-    RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
+    Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, NewestBackup, OtherRestore,
+    Presence, RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
 };
 use runbook::kind::Kind;
 use session::{Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report};
@@ -105,7 +106,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::UnlistedSchedulers(_) => super::identity::unlisted(cluster),
         Typed::ConfigManagement(_) => super::puppet::search(cluster),
         Typed::Verdict(verdict) => verdict_over(verdict, known),
-        Typed::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
+        Typed::RebuiltLog(rebuilt) => rebuilt_log(cluster, rebuilt, known),
         Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
         Typed::RecoveryPlans(plans) => super::plans::compare(cluster, listing, plans, known),
         Typed::ChosenPlan(chosen) => super::plans::choose(chosen, known),
@@ -117,9 +118,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
                 .map_or(json!({}), |at| json!({ "name": HOSTS[at], "backups": 0 })),
         ),
         Typed::SameState(_) => holds(json!({ "same": "yes", "text": "" })),
-        Typed::NewestBackup(_) => holds(
-            json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
-        ),
+        Typed::NewestBackup(check) => newest_backup(cluster, check),
         Typed::Leader(_)
             if cluster
                 .leader
@@ -297,7 +296,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
 }
 
 /// Builds a log from one host's content, at the same positions or after every old log.
-fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
+fn rebuilt_log(cluster: &Cluster, rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
     let around = known
         .get(&rebuilt.replicas.as_str().into())
         .and_then(|hosts| hosts.get(&rebuilt.around.as_str().into()));
@@ -313,10 +312,23 @@ fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
     let begin = rebuilt.begin.as_str();
     let mut file = around.cloned().unwrap_or_default();
     file["path"] = json!("/sessions/rebuilt-log.bin");
+    let is_accepted = cluster.lacks == Some(Lack::AcceptedBackup { accepts_log: true });
     holds(json!({
+        "kills": if is_accepted { json!(0) } else { json!("unknown") },
         "fit": if log.is_some() { "yes" } else { "no" }, "log": file, "begin": begin, "from": rebuilt.around.as_str(),
         "loses": "nothing, as far as is known", "whole": "yes", "newer": newer, "kills_text": "NOT KNOWN", "killed_jobs": [],
     }))
+}
+
+fn newest_backup(cluster: &Cluster, check: &NewestBackup) -> Report {
+    match cluster.lacks {
+        Some(lack @ Lack::AcceptedBackup { .. }) if check.master.is_some() => {
+            Report::fails(lack.finding())
+        }
+        _ => holds(
+            json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
+        ),
+    }
 }
 
 const WORDS: [(ModelContent, &str); 6] = [

@@ -20,17 +20,22 @@ pub enum Lack {
     Login,
     ReadableBackup,
     WritableBackups,
+    /// The master has removed the framework of every backup, and perhaps that of the log.
+    AcceptedBackup {
+        accepts_log: bool,
+    },
 }
 
 const OF_THE_OFFICIAL_ROUTE: [Lack; 3] = [Lack::EditableFlags, Lack::Login, Lack::ReadableBackup];
 
 impl Lack {
-    fn finding(self) -> &'static str {
+    pub fn finding(self) -> &'static str {
         match self {
             Self::EditableFlags => "the flags file is read-only",
             Self::Login => REFUSED_LOGIN,
             Self::ReadableBackup => "aurora cannot read backups",
             Self::WritableBackups => "aurora cannot write backups",
+            Self::AcceptedBackup { .. } => "no backup can be restored",
         }
     }
 }
@@ -125,6 +130,25 @@ fn a_backup_instead_of_the_log_is_checked_before_any_flag_or_log_changes() {
             walk.set_lack(Some(lack));
             walk.end_with(&text, Exit::Blocked);
             assert_eq!(walk.sim.current().unwrap(), "official-is-open");
+        });
+    }
+}
+
+#[test]
+fn a_removed_framework_blocks_a_log_only_if_the_master_may_refuse_that_too() {
+    for (logs, scenario, accepts_log, exit) in [
+        (SURVIVOR, Scenario::LostQuorum, true, Exit::EndedEarly),
+        (SURVIVOR, Scenario::LostQuorum, false, Exit::Failed),
+        (LOST, Scenario::CorruptLog, true, Exit::Failed),
+    ] {
+        story(logs, |walk| {
+            walk.set_lack(Some(Lack::AcceptedBackup { accepts_log }));
+            walk.end_with(&answers(scenario), exit);
+            if exit == Exit::EndedEarly {
+                walk.assert_serves(0, TASKS);
+            } else {
+                assert_eq!(walk.sim.current().unwrap(), "backup-accepted");
+            }
         });
     }
 }

@@ -272,3 +272,20 @@ fn a_flag_that_is_given_twice_blocks_both_routes() {
         "{said}"
     );
 }
+
+#[test]
+#[ignore = "long"]
+fn doctor_fails_if_the_scheduler_s_user_cannot_write_backups() {
+    if !testing::needs::root() {
+        return;
+    }
+    let rig = Rig::up(Scenario::Healthy, 1);
+    edit_inventory(&rig, |inventory| {
+        inventory["cluster"]["vars"]["scheduler_user"] = json!("nobody");
+    });
+    let said = rig
+        .run(&["doctor", &rig.inventory(), "--json"])
+        .expect(22)
+        .out;
+    assert!(said.contains("nobody cannot write backups"), "{said}");
+}
