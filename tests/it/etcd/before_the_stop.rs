@@ -216,10 +216,8 @@ fn a_missing_encryption_key_ends_the_run_before_the_stop_unless_it_is_accepted()
         &["On m1, the API server lacks the encryption key key1 (aescbc). Correct"],
     );
     assert!(!said.contains("key2") && !said.contains("(kms)"), "{said}");
-    let accepted = answers.replace(", start: start practice-etcd", "")
-        + "override: { choose: I add it later }\n";
-    let (_, said) = drill.run_runbook("etcd-restore", &accepted);
-    assert!(said.contains("step `start` asks for the phrase"), "{said}");
+    let accepted = answers + "override: { choose: I add it later }\n";
+    drill.restore_until("Rename the old data", &accepted);
     drop(api);
 }
 
