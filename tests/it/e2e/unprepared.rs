@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{
     cluster_checks::Before,
-    rig::{RECOVERY_TIMEOUT, Rig, answers_text},
+    rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, answers_text},
 };
 use crate::{actions::services::script, driver::plain::answered_seeing};
 use practice::Scenario;
@@ -288,4 +288,38 @@ fn doctor_fails_if_the_scheduler_s_user_cannot_write_backups() {
         .expect(22)
         .out;
     assert!(said.contains("nobody cannot write backups"), "{said}");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_flags_file_that_is_a_mount_point_is_found_before_the_stop() {
+    if !testing::needs::mounts() {
+        return;
+    }
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let text = answers_text(Scenario::WipedLog).replace("wait: 3min", "wait: 10s");
+    let ran = Command::new("unshare")
+        .args([
+            "--mount",
+            "sh",
+            "-c",
+            r#"mount --bind "$0" "$0" && exec "$@" 2>&1"#,
+        ])
+        .arg(rig.cluster().layout().home("s1").flags_file())
+        .args([
+            crate::binary(),
+            "run",
+            RUNBOOK,
+            "--cluster",
+            &rig.inventory(),
+        ])
+        .args(["--answers", &rig.file("answers.yaml", &text)])
+        .env("XDG_STATE_HOME", rig.state())
+        .output()
+        .unwrap();
+    let said = String::from_utf8_lossy(&ran.stdout);
+    assert!(
+        said.contains("is a mount point") && !said.contains("== Stop every scheduler"),
+        "{said}"
+    );
 }

@@ -307,6 +307,18 @@ pub(super) async fn predict_edit(store: &FlagsStore<'_>, flags: &Flags) -> Predi
     )
     .await?;
     needs::require(store.context, &needs::programs(&store.write_program())).await?;
+    if store.write_program().is_none()
+        && store
+            .context
+            .host
+            .is_mount_point(path)
+            .await
+            .map_err(nothing_changed)?
+    {
+        return failed(format!(
+            "{path} is a mount point, and cannot be replaced: mount its directory instead"
+        ));
+    }
     let mut details = redacted_diff_lines(&edited.diff);
     match why_file_is_unused(store, &current.bytes, flags, &resolved).await {
         Ok(None) => {}
