@@ -18,7 +18,9 @@ pub const BACKUP_BYTES_MAX: u64 = FRAMED_BYTES_MAX as u64 - 4;
 
 pub fn check_size(bytes: u64) -> Result<(), String> {
     if bytes > BACKUP_BYTES_MAX {
-        return Err("the backup has more than 256 MiB: take the official route".to_owned());
+        return Err(
+            "the file has more than 256 MiB. If it is a backup, take the official route".to_owned(),
+        );
     }
     Ok(())
 }
