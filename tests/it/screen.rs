@@ -180,10 +180,19 @@ impl Terminal {
         writer.write_all(keys.as_bytes()).unwrap();
         writer.flush().unwrap();
         std::thread::sleep(POLL_INTERVAL);
-        // A test reads a new question faster than a person.
-        if keys == "\r" && self.text().contains("Enter came too soon") {
+        if keys == "\r" {
+            self.repeat_early_enter();
+        }
+    }
+
+    /// A test reads a new question faster than a person. On a busy machine the refusal is drawn late, so every loop
+    /// that waits has to look for it.
+    fn repeat_early_enter(&mut self) {
+        if self.text().contains("Enter came too soon")
+            && let Some(writer) = &mut self.writer
+        {
             std::thread::sleep(READING_TIME);
-            self.writer.as_mut().unwrap().write_all(b"\r").unwrap();
+            writer.write_all(b"\r").unwrap();
             std::thread::sleep(POLL_INTERVAL);
         }
     }
@@ -257,6 +266,8 @@ impl Terminal {
                 self.enter_until_gone(offered);
             } else if text.contains("r shows what will run") || text.contains("r runs it") {
                 self.press("r");
+            } else {
+                self.repeat_early_enter();
             }
             std::thread::sleep(POLL_INTERVAL);
         }
@@ -320,6 +331,7 @@ impl Terminal {
                 "it does not end; on the screen stands\n{}",
                 self.text()
             );
+            self.repeat_early_enter();
             std::thread::sleep(POLL_INTERVAL);
         }
     }
