@@ -39,6 +39,7 @@ mod short_form;
 mod step;
 pub mod template;
 pub mod text;
+mod watch;
 
 pub use checker::parse_duration_ms;
 pub use load::{CHANGES_NOTHING, load_runbook};

@@ -14,12 +14,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     kind::{Command, Kind},
-    overview::{Branch, HostColumn, OfferedAction, OnLeave, OutlineSection},
+    overview::{Branch, HostColumn, OfferedAction, OutlineSection},
     raw,
     text::Text,
 };
 
 pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, StepId};
+pub use super::watch::Watch;
 
 /// A phase with the title `Rollback › Keys` is part of the section `Rollback`.
 pub const SUBSECTION_MARK: &str = " › ";
@@ -533,25 +534,6 @@ impl Gate {
     pub fn allows_override(&self) -> bool {
         self.may_override != Some(false)
     }
-}
-
-/// A check that runs every two seconds on each host of its step, from the end of that step: exactly one kind. If it
-/// fails, Firstlight acts at once and without asking. An unknown result does nothing.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[schemars(deny_unknown_fields)]
-pub struct Watch {
-    #[serde(flatten)]
-    #[schemars(skip)]
-    pub kind: Kind,
-    /// The service to stop on that host. Without it, the session goes back to this step, or to its `again_from` if that
-    /// is earlier. It goes back only over changes that were confirmed with this step and are `idempotent`.
-    pub stops: Option<String>,
-    /// It watches only while this is true. It can use the results of later steps.
-    pub when: Option<Condition>,
-    /// The id of a later step. The watch ends when that step is over, or after an abort.
-    pub until: StepId,
-    /// With `stops`: what replaces the watch if the engineer leaves.
-    pub on_leave: Option<OnLeave>,
 }
 
 /// How a step is undone.
