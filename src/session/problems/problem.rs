@@ -233,10 +233,19 @@ impl State {
             StepStatus::Active => {}
             StepStatus::Locked | StepStatus::Closed(_) => return None,
         }
-        let is_stuck = matches!(
-            display_status(self, step, now),
-            StepDisplayStatus::Blocked | StepDisplayStatus::Failed | StepDisplayStatus::InDoubt
-        );
+        let is_stuck = match display_status(self, step, now) {
+            StepDisplayStatus::Blocked | StepDisplayStatus::Failed | StepDisplayStatus::InDoubt => {
+                true
+            }
+            // The check keeps its time, because the host may only reboot. The last checks just report such a host.
+            StepDisplayStatus::Verifying => {
+                self.silent_host_problem(step).is_some()
+                    && self
+                        .phase_and_step(&step.id)
+                        .is_some_and(|(phase, _)| !phase.serves)
+            }
+            _ => false,
+        };
         if !is_stuck || self.is_busy() || self.lost_secrets(model).next().is_some() {
             return None;
         }

@@ -31,6 +31,7 @@ mod problems;
 mod puppet;
 mod resumes;
 mod stories;
+mod unwatched;
 mod walk;
 mod way_on;
 
