@@ -6,6 +6,7 @@ pub mod client;
 pub mod direct;
 pub mod flags;
 mod frameworks;
+mod holes;
 pub mod hostile;
 mod huge_files;
 pub mod impact_cli;

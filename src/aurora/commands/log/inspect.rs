@@ -130,11 +130,6 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
     } else {
         find_equal_directories(&dirs)
     };
-    for (first, second) in &copies {
-        tell!(
-            "firstlight: {first} and {second} are equal and count as one replica. If they are from different hosts, add --alike"
-        );
-    }
     for file in dirs.iter().filter(|dir| Path::new(dir).is_file()) {
         tell!(
             "firstlight: {file} is a file, but a replica's log is a directory. Unpack an archive first"

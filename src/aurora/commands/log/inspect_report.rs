@@ -198,9 +198,23 @@ fn compare_directories(
 }
 
 /// Returns the verdict. A backup copy is not a second vote: if the verdict would give up a replica because the others
-/// agree, the copies do not count, and the logs of their hosts are unknown.
+/// agree, the copies do not count, and the logs of their hosts are unknown. Holes are in the replica itself, so they need
+/// no second vote.
 fn judge_without_copies(evidence: &mut VerdictInput, copies: &[(&str, &str)]) -> LogVerdict {
     let verdict = judge(evidence);
+    if let LogDecision::OneReplicaOnly { host, then } = &verdict.decision
+        && then
+            .iter()
+            .chain([host])
+            .all(|host| verdict.has_too_many_holes(host))
+    {
+        return verdict;
+    }
+    for (first, second) in copies {
+        tell!(
+            "firstlight: {first} and {second} are equal and count as one replica. If they are from different hosts, add --alike"
+        );
+    }
     if copies.is_empty() || !matches!(verdict.decision, LogDecision::OneReplicaOnly { .. }) {
         return verdict;
     }

@@ -529,6 +529,10 @@ fn stale_finding(member: &ComparisonMember, age: Option<Staleness>) -> Option<Lo
             FindingSeverity::Warning,
             "it ends long before the others begin: if it is elected, it fills the positions between them one by one",
         ),
+        Staleness::Holes(_) => (
+            FindingSeverity::Warning,
+            "if it is elected, it fills its holes one by one, and Aurora is down meanwhile",
+        ),
         Staleness::Harmless => (
             FindingSeverity::Warning,
             "it ends before the others begin, and cannot bring its state back",

@@ -654,7 +654,7 @@ fn add_position_findings(view: &MesosView, findings: &mut Findings) {
         && view.actions > 0
     {
         let holes = describe_with_count(count, &view.hole_spans);
-        let text = format!("{holes} missing: normal on a replica that was down, otherwise damage");
+        let text = format!("{holes} missing: this replica was down, or is damaged");
         findings.push(LogFinding::warning("holes", text).with_positions(&view.hole_spans));
     }
 }

@@ -279,13 +279,15 @@ impl<'e> VerdictBuilder<'e> {
                     *state = ReplicaState::Stale;
                 }
             }
+            let holes = old
+                .has_too_many_holes
+                .then_some(VerdictReason::TOO_MANY_HOLES);
+            let codes = [VerdictReason::OLDER_THAN_RESTORE].into_iter().chain(holes);
             self.add_reason(
                 format!("{}. {}", old.description, old.advice),
-                vec![EvidencePointer::on_host(
-                    &old.host,
-                    VerdictReason::OLDER_THAN_RESTORE,
-                    &[],
-                )],
+                codes
+                    .map(|code| EvidencePointer::on_host(&old.host, code, &[]))
+                    .collect(),
             );
         }
         behind.into_iter().map(|old| old.host).collect()

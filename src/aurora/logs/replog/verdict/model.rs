@@ -279,6 +279,9 @@ impl VerdictReason {
     /// Evidence code for a replica that was down when the others were restored.
     pub(super) const OLDER_THAN_RESTORE: &str = "older-than-restore";
 
+    /// Evidence code for such a replica that would take too long to fill its holes.
+    pub(super) const TOO_MANY_HOLES: &str = "too-many-holes";
+
     /// Evidence code for replicas with other values than the rest.
     pub(super) const VALUES_DIFFER: &str = "values-differ";
 
@@ -561,6 +564,12 @@ impl LogVerdict {
             .collect()
     }
 
+    pub fn has_too_many_holes(&self, host: &str) -> bool {
+        self.reasons_with(VerdictReason::TOO_MANY_HOLES)
+            .flat_map(|reason| &reason.evidence)
+            .any(|pointer| pointer.replica.as_deref() == Some(host))
+    }
+
     /// Returns the reason if replicas have different values.
     pub fn difference_reason(&self) -> Option<&str> {
         Some(&self.reasons_with(VerdictReason::VALUES_DIFFER).next()?.text)
@@ -602,6 +611,7 @@ impl LogVerdict {
                 "a start deletes what is left of its log"
             }
             Some(_) if !self.allows_start() => "no quorum of the logs is known to be good",
+            Some((host, _)) if self.has_too_many_holes(host) => "its log has too many holes",
             Some((host, _)) if self.conflicting_hosts().contains(&host) => {
                 "its log could replace that of the others"
             }

@@ -15,6 +15,7 @@ pub struct StaleReplicaInfo {
     pub advice: &'static str,
     /// True if it may only have been down for a while. It then catches up once its scheduler runs.
     pub may_catch_up: bool,
+    pub has_too_many_holes: bool,
 }
 
 /// The repair of a replica that is older than a restore.
@@ -48,12 +49,20 @@ pub(super) fn stale_replicas(
             state,
             ReplicaState::Good | ReplicaState::Damaged | ReplicaState::CatchingUp
         );
-        let Some(summary) = replica.summary.as_ref().filter(|_| readable) else {
+        let Some(summary) = replica
+            .summary
+            .as_ref()
+            .filter(|_| *state != ReplicaState::Unknown)
+        else {
             continue;
         };
         let Some(age) = staleness(summary, &others, quorum) else {
             continue;
         };
+        let has_too_many_holes = matches!(age, Staleness::Holes(_));
+        if !(readable || has_too_many_holes) {
+            continue;
+        }
         let may_catch_up =
             age == Staleness::Unclear || replica.is_running && age == Staleness::Harmless;
         let (host, end) = (
@@ -67,6 +76,10 @@ pub(super) fn stale_replicas(
             Staleness::Behind => format!(
                 "{host} ends at position {end}, long before the others begin: its log is from before a restore, or it was down for a long time. If it is elected, it fills the positions between them one by one, and Aurora is down meanwhile"
             ),
+            Staleness::Holes(holes) => format!(
+                "{host} is older than the restore, or was down for long: it lacks {}. If it is elected, it fills them one by one, and Aurora is down meanwhile",
+                text::words::count(holes, "position")
+            ),
             Staleness::Unclear => format!("{host} ends at position {end}, before the others begin"),
             Staleness::Harmless => format!(
                 "{host} is older than the restore, and cannot bring its state back: it ends at position {end}, before the others begin"
@@ -77,6 +90,7 @@ pub(super) fn stale_replicas(
             description,
             advice: STALE_ADVICE,
             may_catch_up,
+            has_too_many_holes,
         });
     }
     stale
