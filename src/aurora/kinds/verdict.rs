@@ -224,7 +224,7 @@ impl Probe for Verdict {
             .to_owned(),
             unnamed: Some(Digits(evidence.unlisted_replicas() as u64)).filter(|count| count.0 > 0),
             copy_loses: judged.describe_copy_loss(),
-            if_left: judged.describe_abort().to_owned(),
+            if_left: judged.describe_abort(context.env.inventory.blocks_every_start("scheduler")),
             because: reason.split(". ").next().unwrap_or_default().to_owned(),
             replicas: judged.replicas.iter().map(row).collect(),
             seen: describe_evidence(&judged.answers),

@@ -540,12 +540,19 @@ impl LogVerdict {
     }
 
     /// Returns what happens to the cluster if the session is aborted.
-    pub fn describe_abort(&self) -> &'static str {
+    pub fn describe_abort(&self, can_block_starts: bool) -> String {
+        const RISK: &str =
+            "with this log, its schedulers could lose the rest of the data, or orphan every task";
         if self.allows_start() {
-            "is started again with the log that it had"
+            "is started again with the log that it had".to_owned()
+        } else if can_block_starts {
+            format!(
+                "STAYS DOWN: {RISK}. If this session has stopped them, it blocks their start after the undo"
+            )
         } else {
-            "STAYS DOWN: with this log, its schedulers could lose the rest of the data, or orphan every task. If \
-                 this session has stopped them, it blocks their start after the undo"
+            format!(
+                "STAYS DOWN: {RISK}. Their start cannot be blocked here, so others CAN STILL START them"
+            )
         }
     }
 
