@@ -14,7 +14,7 @@ use std::{
     fs::File,
     io::{self, Read as _, Seek as _, SeekFrom},
     path::{Path, PathBuf},
-    sync::Mutex,
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
@@ -54,6 +54,9 @@ pub fn transfer_timeout(bytes: u64) -> Duration {
 pub const LOCK_GONE: &str = "its lock on the cluster's hosts is gone: someone has taken over the session and ended \
                              it, or has removed the lock. What this record says about the cluster is outdated";
 
+/// Tells whether a lock belongs to a finished session, and may be removed.
+pub type IsObsolete = Arc<dyn Fn(&FoundLock) -> bool + Send + Sync>;
+
 /// The records that the hosts should have.
 #[derive(Debug, Clone, Copy, Default)]
 struct CopyTarget {
@@ -84,6 +87,7 @@ pub struct JournalCopies {
     copies: watch::Sender<Vec<(String, CopyState)>>,
     /// One task per host.
     writers: Mutex<JoinSet<()>>,
+    removed_locks: Arc<Mutex<Vec<String>>>,
 }
 
 impl JournalCopies {
@@ -94,7 +98,9 @@ impl JournalCopies {
         places: &LockLocations,
         owner: &LockOwner,
         must_be_locked: bool,
+        is_obsolete: &IsObsolete,
     ) -> Self {
+        let removed_locks = Arc::default();
         let target = watch::Sender::new(CopyTarget::default());
         let names = places
             .all
@@ -110,6 +116,8 @@ impl JournalCopies {
                 copied_bytes: None,
                 must_be_locked,
                 has_written: false,
+                is_obsolete: Arc::clone(is_obsolete),
+                removed_locks: Arc::clone(&removed_locks),
                 predictions: PredictionCopies::default(),
             };
             writers.spawn(writer.run(target.subscribe(), copies.clone(), index));
@@ -119,7 +127,13 @@ impl JournalCopies {
             target,
             copies,
             writers: Mutex::new(writers),
+            removed_locks,
         }
+    }
+
+    /// Returns a line for each obsolete lock that a returned host had.
+    pub fn removed_locks(&self) -> Vec<String> {
+        lock(&self.removed_locks).clone()
     }
 
     /// Returns who has taken over or works on the cluster instead.
@@ -271,6 +285,8 @@ struct CopyWriter {
     must_be_locked: bool,
     /// Whether this process has written a copy there.
     has_written: bool,
+    is_obsolete: IsObsolete,
+    removed_locks: Arc<Mutex<Vec<String>>>,
     predictions: PredictionCopies,
 }
 
@@ -342,9 +358,24 @@ impl CopyWriter {
         }
     }
 
+    /// A host that was off when a session ended still has its lock.
+    async fn acquire(&self) -> Result<HostLockResult, CopyError> {
+        match self.place.acquire(&self.owner).await {
+            HostLockResult::HeldByOther(old) if (self.is_obsolete)(&old) => {
+                self.place.release(&old.owner).await?;
+                lock(&self.removed_locks).push(format!(
+                    "session {} is over; removed its lock on {}",
+                    old.owner.session, old.host
+                ));
+                Ok(self.place.acquire(&self.owner).await)
+            }
+            result => Ok(result),
+        }
+    }
+
     /// Checks the lock, and returns how much of the journal the host has.
     async fn verify_copy(&self) -> Result<u64, CopyError> {
-        let (existing, is_earlier) = match self.place.acquire(&self.owner).await {
+        let (existing, is_earlier) = match self.acquire().await? {
             HostLockResult::Acquired if self.must_be_locked => {
                 self.place.release(&self.owner).await?;
                 return Err(CopyError::TakenOver(LOCK_GONE.to_owned()));

@@ -27,6 +27,7 @@ use text::clean;
 /// The locks on the hosts of a cluster, and the hosts that could not be asked.
 struct LockSurvey {
     cluster: String,
+    hosts: hosts::Hosts,
     places: LockLocations,
     held: Vec<FoundLock>,
     unreachable: Vec<String>,
@@ -49,6 +50,7 @@ fn with_locks(
             .collect();
         LockSurvey {
             cluster: inventory.cluster,
+            hosts: hosts.clone(),
             places,
             held,
             unreachable: unknown,
@@ -172,6 +174,9 @@ pub fn unlock(
             )));
         }
         let mut out = format!("session {id}: {text}; hosts: {}\n", hosts.join(", "));
+        for warning in driver::runtime()?.block_on(locks.hosts.remove_session_files(id)) {
+            writeln!(out, "{warning}")?;
+        }
         for (host, why) in unasked {
             writeln!(
                 out,

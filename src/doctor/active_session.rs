@@ -7,7 +7,8 @@ use super::{
 use actions::{LockLocations, session_lock::NO_LOCK_DIRECTORY};
 use driver::{
     cluster_locks::{
-        describe_lock, how_to_continue, state_from_copy, unfinished_work, with_local_copy,
+        describe_lock, how_to_continue, is_obsolete, state_from_copy, unfinished_work,
+        with_local_copy,
     },
     locate,
 };
@@ -21,6 +22,8 @@ pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
     let mut has_begun = false;
     for lock in lock {
         let (lock, advice) = match locate::sessions() {
+            // The next session removes it.
+            Ok(sessions) if is_obsolete(&sessions, &lock) => continue,
             Ok(sessions) => {
                 let lock = with_local_copy(&sessions, lock);
                 let advice = how_to_continue(&sessions, &lock, &doctor.cluster_arg);

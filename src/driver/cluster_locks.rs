@@ -12,7 +12,7 @@ use super::{
 use crate::exit::Exit;
 use actions::{
     ClusterLockResult, FoundLock, JournalCopies, LOCK_GONE, LockLocations, LockOwner,
-    session_lock::NO_LOCK_DIRECTORY,
+    journal_copies::IsObsolete, session_lock::NO_LOCK_DIRECTORY,
 };
 use engine::{
     journal::{JournalError, SessionDir, SessionStore, read, utc_text},
@@ -23,7 +23,7 @@ use runbook::{
     inventory::Inventory,
     model::{Danger, Target},
 };
-use session::{Event, State};
+use session::{Event, State, UndoStatus};
 use text::{clean, words};
 
 /// Maximum number of abandoned sessions of this user whose locks are removed before a new session begins.
@@ -42,6 +42,7 @@ pub enum UnfinishedPolicy {
 pub struct ClusterLocks {
     places: LockLocations,
     lock: LockOwner,
+    is_obsolete: IsObsolete,
     /// True if the session had locks before, and no host confirmed them.
     is_unconfirmed: bool,
     /// Why no host has a lock, although the session may change them.
@@ -93,7 +94,9 @@ impl ClusterLocks {
                             .first()
                             .map_or(NO_LOCK_DIRECTORY.to_owned(), clean::line)
                     });
+                    let sessions = sessions.clone();
                     return Ok(Self {
+                        is_obsolete: Arc::new(move |lock| is_obsolete(&sessions, lock)),
                         why_missing,
                         places,
                         lock,
@@ -117,7 +120,12 @@ impl ClusterLocks {
             }
             let (mut held, _) = runtime.block_on(places.find_locks());
             held.retain(|other| other.owner.session == holder.owner.session);
-            if is_stale(&held) {
+            if is_stale(&held)
+                || held
+                    .iter()
+                    .chain([&*holder])
+                    .all(|lock| is_obsolete(sessions, lock))
+            {
                 tell!(
                     "firstlight: session {} is over; removing its lock",
                     holder.owner.session
@@ -139,6 +147,7 @@ impl ClusterLocks {
             &self.places,
             &self.lock,
             self.is_unconfirmed,
+            &self.is_obsolete,
         ))
     }
 
@@ -162,6 +171,7 @@ impl ClusterLocks {
             return;
         }
         let mut messages = copies.finish().await;
+        print_notices(copies.removed_locks());
         match unfinished_work(state) {
             // An unreachable host keeps its lock. The other hosts know that the session is over, so the next session
             // removes it.
@@ -272,6 +282,31 @@ fn is_stale(locks: &[FoundLock]) -> bool {
     with_newest_copy(locks)
         .and_then(|lock| state_from_copy(lock).ok())
         .is_some_and(|state| is_over_without_changes(&state))
+}
+
+/// True if this machine's record shows that a session has ended here, and has left no change, not even on an excluded host.
+pub fn has_ended_here(sessions: &SessionStore, id: &str) -> bool {
+    let state = sessions
+        .open_read_only(id)
+        .ok()
+        .and_then(|(records, _)| replay(records).ok());
+    sessions
+        .dir(id)
+        .is_ok_and(|dir| dir.continued_elsewhere().is_none())
+        && state.is_some_and(|state| {
+            is_over_without_changes(&state)
+                && state
+                    .undo
+                    .iter()
+                    .all(|entry| entry.status != UndoStatus::Open)
+        })
+}
+
+/// True for the lock of such a session. If the host has records that this machine lacks, someone has taken it over.
+pub fn is_obsolete(sessions: &SessionStore, lock: &FoundLock) -> bool {
+    let journal = local_session_dir(sessions, lock).and_then(|dir| fs::read(dir.journal()).ok());
+    journal.is_some_and(|journal| journal.starts_with(&lock.journal_copy))
+        && has_ended_here(sessions, &lock.owner.session)
 }
 
 /// Returns true if a session is over and left no change that another one could take for the original. Stopped

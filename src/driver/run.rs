@@ -560,7 +560,11 @@ fn warn_if_inventory_changed(state: &State) {
 
 /// Warns of other sessions that left running commands on the hosts.
 async fn warn_of_other_sessions(hosts: Option<&Hosts>, id: &str) -> Option<String> {
-    let warnings = hosts?.other_session_warnings(id).await;
+    let has_ended = |other: &str| {
+        crate::locate::sessions()
+            .is_ok_and(|sessions| crate::cluster_locks::has_ended_here(&sessions, other))
+    };
+    let warnings = hosts?.other_session_warnings(id, has_ended).await;
     print_notices(warnings.clone());
     (!warnings.is_empty()).then(|| warnings.join(". "))
 }

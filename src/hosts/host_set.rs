@@ -314,14 +314,21 @@ impl Hosts {
 
     /// Returns a sentence about other sessions that recently started something on these hosts and have not
     /// ended, and one about hosts where that is unknown. Unreachable hosts were already reported.
-    pub async fn other_session_warnings(&self, session: &str) -> Vec<String> {
+    pub async fn other_session_warnings(
+        &self,
+        session: &str,
+        has_ended: fn(&str) -> bool,
+    ) -> Vec<String> {
         let results = self.on_ssh_hosts(|host| {
             let session = session.to_owned();
             async move { (host.name.clone(), host.shell.other_sessions(&session).await) }
         });
         let (mut sessions, mut hosts, mut unknown_hosts, mut why) =
             (BTreeSet::new(), Vec::new(), Vec::new(), None);
-        for (name, others) in results.await {
+        for (name, mut others) in results.await {
+            if let Ok(others) = &mut others {
+                others.retain(|other| !has_ended(other));
+            }
             match others {
                 Ok(others) if others.is_empty() => {}
                 Ok(others) => {

@@ -86,7 +86,16 @@ impl CopiesFixture {
     }
 
     fn copies(&self) -> JournalCopies {
-        JournalCopies::start(self.journal_path(), &self.places, &mark(ID), false)
+        let sessions = SessionStore::new(self.dir.path().join("sessions"));
+        let is_obsolete: actions::journal_copies::IsObsolete =
+            std::sync::Arc::new(move |lock| driver::cluster_locks::is_obsolete(&sessions, lock));
+        JournalCopies::start(
+            self.journal_path(),
+            &self.places,
+            &mark(ID),
+            false,
+            &is_obsolete,
+        )
     }
 
     /// Writes one more record, and waits for it to be on the hosts.
@@ -282,4 +291,33 @@ async fn the_newest_prediction_is_copied_with_the_journal() {
     assert_eq!(brought, "{\"kills\": 6}");
     assert!(setting.places.release(&mark(ID)).await.is_empty());
     assert!(!setting.home("a").join("db.session").exists());
+}
+
+#[tokio::test]
+async fn a_returned_host_loses_only_the_lock_of_a_session_that_has_ended_here() {
+    use crate::session::sim::{Healthy, Sim};
+    const RUNBOOK: &str = "format: 1\nid: own\ntitle: T\nphases: [{ title: P, steps: [{ title: S, danger: reads, confirm: key }] }]";
+    for (has_ended, is_taken_over) in [(true, false), (false, false), (true, true)] {
+        let mut setting = CopiesFixture::new().await;
+        let mut sim = Sim::new(RUNBOOK, runbook::Mode::Recovery, Healthy);
+        sim.begin();
+        if has_ended {
+            sim.run().unwrap();
+        }
+        let mut old = mark("20260201-040506-west-abcd");
+        let mut start = sim.state.session.opened.clone();
+        start.session.clone_from(&old.session);
+        let sessions = SessionStore::new(setting.home("sessions"));
+        let mut journal = sessions.create(&start, at(0)).unwrap();
+        let events: Vec<_> = sim.events.drain(1..).map(|(_, event)| event).collect();
+        journal.append(at(1), &events).unwrap();
+        if is_taken_over {
+            old.claim += ".1-00ff00ff";
+        }
+        setting.places.all[1].acquire(&old).await;
+        let copies = setting.copies();
+        let goes_on = setting.append_and_mirror(&copies).await.is_ok();
+        assert_eq!(goes_on, has_ended && !is_taken_over);
+        assert_eq!(copies.removed_locks().len(), usize::from(goes_on));
+    }
 }

@@ -833,6 +833,45 @@ fn another_session_on_the_same_host_is_reported() {
 }
 
 #[test]
+fn unmark_removes_the_temporary_folder_of_a_session() {
+    let Some(rig) = Rig::start(1, "") else { return };
+    let (waiting, own) = (Waiting::new(&rig), program::Rig::bare());
+    let inventory = format!(
+        "{}    vars: {{ session_dir: {} }}\n",
+        rig.inventory_yaml(""),
+        own.path("").display()
+    );
+    let (_, walk) = walk(&own, &inventory, &waiting.line());
+    until("it runs", || waiting.runs() == 1);
+    walk.signal(Signal::KILL);
+    walk.wait(A_WHILE);
+    waiting.go();
+    let id = own.id();
+    until("it has ended", || {
+        let mut files = std::fs::read_dir(session_dir(&id).join("a"))
+            .unwrap()
+            .flatten();
+        files.any(|file| {
+            std::fs::read_to_string(file.path())
+                .unwrap()
+                .contains("whole")
+        })
+    });
+    let inventory = own.file("west.yaml", &inventory);
+    own.run(&[
+        "sessions",
+        "--cluster",
+        &inventory,
+        "--unmark",
+        &id,
+        "--because",
+        "given up",
+    ])
+    .expect(0);
+    assert!(!session_dir(&id).exists());
+}
+
+#[test]
 fn a_killed_session_reattaches_to_its_action_on_resume() {
     let Some(rig) = Rig::start(1, "") else { return };
     let waiting = Waiting::new(&rig);
