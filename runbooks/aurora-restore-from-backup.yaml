@@ -163,6 +163,9 @@ conditions:
   repairs_log: { text: "{{ inputs.survivor }}", is: [repair] }
   log_is_lost: { say: the stopped log is lost, text: "{{ outputs.final.decision }}", is: [reinitialize] }
   kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
+  leaves_orphans:
+    say: the backup orphans tasks
+    all: [{ text: "{{ outputs.doomed.orphans_text }}", known: true }, { not: { text: "{{ outputs.doomed.orphans_text }}", is: [""] } }]
   writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
   chose_log:
     say: you chose the log

@@ -182,7 +182,7 @@
       value: path
       show: [age, host, fit, impact, name]
       default: first
-      agreed: { answer: "{{ outputs.plans.best_backup }}" }
+      agreed: { answer: "{{ outputs.plans.best_backup }}", sha256: "{{ outputs.plans.base_file.sha256 }}" }
   do:
     - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
       register: simulated_file
@@ -249,6 +249,7 @@
       only_fit: true
       agreed:
         answer: "{{ outputs.plans.before_kills.path }}"
+        sha256: "{{ outputs.plans.before_kills.sha256 }}"
         unattended: { text: "{{ inputs.course }}", is: [before the kills] }
   timeout: 30min
   do:

@@ -279,6 +279,7 @@
   with: [move-aside, stop-schedulers]
   holds_until: commit
   again_from: list-backups
+  warning: "{{ outputs.replayed.other_base }}"
   watch:
     no_new_facts: { since: replayed, back: "{{ session.back }}" }
     when: { any: [a_host_is_excluded, { text: "{{ outputs.replayed.master_lists }}", is: ["no"] }] }
@@ -295,7 +296,9 @@
       default: first
       agreed:
         answer: "{{ outputs.replayed.path }}"
+        sha256: "{{ outputs.replayed.sha256 }}"
         when: { text: "{{ outputs.replayed.stands }}", is: ["yes"] }
+        ask_if: { text: "{{ outputs.replayed.other_base }}", known: true }
         unattended: names_a_plan
   do:
     - backup:
@@ -526,6 +529,7 @@
     - id: list-sent
       text: The owners have been told.
       when: { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }
+    - { id: orphans, text: I accept that no scheduler will manage the orphaned tasks., when: leaves_orphans, in_person: true }
   danger: point_of_no_return
   confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }
   former_phrase: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks"

@@ -161,6 +161,9 @@ pub struct ChecklistItem {
     pub text: Text,
     /// The item of a checklist is left out unless this is true. A consequence always applies.
     pub when: Option<Condition>,
+    /// For the item of a checklist: true if only a person is asked. A run with an answers file ticks it by itself.
+    #[serde(default)]
+    pub in_person: bool,
 }
 
 /// A part of the procedure.
@@ -658,6 +661,10 @@ pub struct AgreedAnswer {
     pub when: Option<Condition>,
     /// If this is true, it also replaces `default` for an answers file. The run ends if the answer does not stand.
     pub unattended: Option<Condition>,
+    /// For a pick: only an entry with this `sha256` is the answer.
+    pub sha256: Option<Text>,
+    /// If this is true, a person is asked again. For an answers file, the answer still stands.
+    pub ask_if: Option<Condition>,
 }
 
 /// A regular expression that the whole answer must match.

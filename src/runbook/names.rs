@@ -201,6 +201,8 @@ impl<'a> NameChecker<'a, '_> {
                 self.check_texts([&agreed.answer], &path.key("answer"), &scope);
                 self.check_condition(&agreed.when, &path.key("when"), &scope);
                 self.check_condition(&agreed.unattended, &path.key("unattended"), &scope);
+                self.check_texts(&agreed.sha256, &path.key("sha256"), &scope);
+                self.check_condition(&agreed.ask_if, &path.key("ask_if"), &scope);
             }
             self.check_condition_texts(&input.when, &path.key("when"), &scope);
             match &input.kind {

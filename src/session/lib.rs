@@ -53,6 +53,7 @@ pub use protocol::old_journals;
 pub use values::context::{RenderContext, is_advised, is_usable};
 pub use values::shared_outputs;
 
+pub use asking::namesakes::exact_answer;
 pub use asking::picks::last_resort_warning;
 pub use changes::irreversible::IrreversibleChange;
 pub use changes::service_changes::ServiceChange;

@@ -27,7 +27,7 @@ pub fn answers_template(state: &State, digest: &str) -> String {
     {
         let (id, title) = (step.id.as_str(), &step.title);
         questions.extend(step.inputs.iter().map(|input| (Some(step), input)));
-        for item in &step.checklist {
+        for item in step.checklist.iter().filter(|item| !item.in_person) {
             ticks.push((
                 format!("{title}: {}", render_known(&item.text, &known)),
                 item.id.as_str(),

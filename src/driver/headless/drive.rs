@@ -438,13 +438,18 @@ impl CurrentStep<'_> {
         {
             return next;
         }
-        match question.unticked.first().map(|item| item.id.clone()) {
-            Some(item) if answers.tick.contains(&item.0) => DriverMove::Send(Command::Tick {
-                step,
-                item,
-                on: true,
-            }),
-            Some(item) => missing_answer(format!("checklist item `{item}`{of_step} is not ticked")),
+        match question.unticked.first() {
+            Some(item) if item.in_person || answers.tick.contains(&item.id.0) => {
+                DriverMove::Send(Command::Tick {
+                    step,
+                    item: item.id.clone(),
+                    on: true,
+                })
+            }
+            Some(item) => missing_answer(format!(
+                "checklist item `{}`{of_step} is not ticked",
+                item.id
+            )),
             None => self.confirm(),
         }
     }

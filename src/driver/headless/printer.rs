@@ -57,6 +57,7 @@ impl EventPrinter {
             .excluded_entry_warnings(event)
             .into_iter()
             .chain(latest.unused_backup_warnings(event))
+            .chain(latest.namesake_warning(event))
             .chain(step_warning(latest, event))
         {
             tell!("firstlight: warning: {warning}");

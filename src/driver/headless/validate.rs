@@ -103,7 +103,7 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
             .and_then(|ends| known.applies(Some(&ends.when)));
         ends_early |= is_needed == Some(true) && ends == Some(true);
         if is_ahead {
-            for item in &step.checklist {
+            for item in step.checklist.iter().filter(|item| !item.in_person) {
                 if step_state.is_some_and(|step_state| step_state.ticked.contains(&item.id))
                     || answers.tick.contains(&item.id.0)
                 {

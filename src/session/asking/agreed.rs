@@ -1,17 +1,31 @@
 //! Answers that follow from an earlier decision, so that the engineer chooses only once.
 
-use crate::{Command, GivenAnswer, RecordedAnswer, RenderContext, State, asking::picks};
+use crate::{
+    Command, GivenAnswer, RecordedAnswer, RenderContext, State, asking::picks,
+    shared_outputs::EntryName,
+};
 use runbook::model::{Input, InputKind, Step};
+use runbook::output::Output as _;
 
 impl State {
     /// Returns the agreed answer, if the question offers it now.
     pub(crate) fn agreed_answer(&self, input: &Input) -> Option<RecordedAnswer> {
         let context = RenderContext::local(self);
-        let text = context.render(&input.agreed.as_ref()?.answer).ok()?;
+        let agreed = input.agreed.as_ref()?;
+        let text = context.render(&agreed.answer).ok()?;
         if let InputKind::Pick { .. } = input.kind {
-            let mut entries = context.pick_entries(input);
-            entries.retain(crate::is_usable);
-            return picks::choose(input, &entries, &text).ok();
+            let all = context.pick_entries(input);
+            let sha256 = context.render_if_known(agreed.sha256.as_ref());
+            let mut entries = all.clone();
+            entries.retain(|entry| {
+                crate::is_usable(entry)
+                    && (sha256.is_none() || EntryName::read(entry).sha256 == sha256)
+            });
+            let mut answer = picks::choose(input, &entries, &text).ok()?;
+            if let (Some(_), RecordedAnswer::Picked { value, entry }) = (sha256, &mut answer) {
+                *value = crate::exact_answer(input, &all, entry)?;
+            }
+            return Some(answer);
         }
         let is_offered = context
             .offered_choices(input)
@@ -74,10 +88,13 @@ impl State {
 
     /// True if an earlier decision does not answer the step after all. After going back, the engineer may want another answer.
     pub(crate) fn must_ask_again(&self, model: &Step) -> bool {
-        model
-            .inputs
-            .iter()
-            .filter(|input| input.agreed.is_some())
-            .any(|input| self.revisited.contains(&model.id) || self.agreed_command(input).is_none())
+        let context = RenderContext::local(self);
+        model.inputs.iter().any(|input| {
+            input.agreed.as_ref().is_some_and(|agreed| {
+                self.revisited.contains(&model.id)
+                    || agreed.ask_if.iter().any(|ask| context.is_true(ask))
+                    || self.agreed_command(input).is_none()
+            })
+        })
     }
 }

@@ -4,6 +4,7 @@ pub mod agreed;
 pub mod answer;
 pub mod confirmations;
 pub mod local_backups;
+pub mod namesakes;
 pub mod picks;
 pub mod plans;
 pub mod questions;

@@ -1,5 +1,6 @@
 //! Finds the entry of a list that an answer means.
 
+use super::namesakes;
 use crate::{
     Cause, Event, RecordedAnswer, RenderContext, State,
     values::{
@@ -37,7 +38,13 @@ pub(crate) fn choose(
     };
     let named = with_values()
         .find(|(name, _)| name == text)
-        .or_else(|| with_values().find(|(name, _)| text::phrase::is_same(name, text)));
+        .or_else(|| with_values().find(|(name, _)| text::phrase::is_same(name, text)))
+        .map(|(name, entry)| (name, namesakes::best(entries, entry, value)))
+        .or_else(|| {
+            let is_meant =
+                |entry: &&Value| namesakes::with_host(entry, value).as_deref() == Some(text);
+            Some((text.to_owned(), entries.iter().find(is_meant)?))
+        });
     let by_name: Vec<_> = entries
         .iter()
         .filter(|entry| EntryName::read(entry).name.as_deref() == Some(text))
@@ -59,6 +66,14 @@ pub(crate) fn choose(
             (text.to_owned(), advised.or_else(allowed).unwrap_or(first))
         }
         (None, _) if let [only] = by_name[..] => (text.to_owned(), only),
+        (None, _)
+            if let [first, ref others @ ..] = by_name[..]
+                && others
+                    .iter()
+                    .any(|other| namesakes::are_namesakes(first, other, "name")) =>
+        {
+            (text.to_owned(), namesakes::best(entries, first, "name"))
+        }
         (None, _) => {
             let why = match entries.first() {
                 Some(first) if [FIRST, RECOMMENDED].contains(&text) => {

@@ -276,7 +276,7 @@ impl<'a> RenderContext<'a> {
                         .find(|entry| member_text(entry, value).as_deref() == Some(name)),
                 }?;
                 Some(RecordedAnswer::Picked {
-                    value: member_text(entry, value)?,
+                    value: crate::exact_answer(input, &entries, entry)?,
                     entry: entry.clone(),
                 })
             }
@@ -350,12 +350,11 @@ impl<'a> RenderContext<'a> {
         if let Some(choice) = self.recommended_choice(input) {
             return Some(RecordedAnswer::Text(choice.value.clone()));
         }
-        if let InputKind::Pick { value, .. } = &input.kind
-            && let Some(entry) = self.pick_entries(input).into_iter().find(is_advised)
-        {
+        let entries = self.pick_entries(input);
+        if let Some(entry) = entries.iter().find(|entry| is_advised(entry)) {
             return Some(RecordedAnswer::Picked {
-                value: member_text(&entry, value)?,
-                entry,
+                value: crate::exact_answer(input, &entries, entry)?,
+                entry: entry.clone(),
             });
         }
         self.answer(input).filter(|_| {

@@ -333,13 +333,13 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
             .iter()
             .map(ToString::to_string)
             .collect(),
-        InputKind::Pick { value, .. } => crate::content::pick_list::entries(state, input)
-            .iter()
-            .map(|entry| match entry.get(value) {
-                Some(serde_json::Value::String(text)) => text.clone(),
-                other => other.map(ToString::to_string).unwrap_or_default(),
-            })
-            .collect(),
+        InputKind::Pick { .. } => {
+            let all = context.pick_entries(input);
+            crate::content::pick_list::entries(state, input)
+                .iter()
+                .map(|entry| session::exact_answer(input, &all, entry).unwrap_or_default())
+                .collect()
+        }
         _ => Vec::new(),
     };
     values

@@ -163,7 +163,7 @@ Typed::LogBegin(begin) => log_begin(begin, known),
             let owners = "payments-oncall@example.com";
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
                 .with_outputs(json!({ "kills": kills, "total": format!("{} tasks", kills + 1), "headline": "",
-                    "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "orphans_text": "", "goes_on": "",
+                    "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "orphans_text": if cluster.orphaned { "1 task will be ORPHANED." } else { "" }, "goes_on": "",
                     "goes_on_if_paused": "Paused: www/prod/web.", "killed_jobs": [{ "job": "www/prod/web", "kills": kills + 1 }],
                     "updates": "www/prod/web 1", "updated_jobs": "www/prod/web", "drain_commands": "",
                     "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],

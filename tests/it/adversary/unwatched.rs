@@ -43,3 +43,16 @@ fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
         walk.assert_serves(1, TASKS_IN_BACKUP);
     });
 }
+
+#[test]
+fn a_person_has_to_tick_the_orphans_of_a_commit_but_an_answers_file_does_not() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "stage");
+        walk.sim.world.orphaned = true;
+        walk.reach(&text, "commit");
+        let reasons = session::block_reasons(&walk.sim.state, &"commit".into(), walk.sim.now);
+        assert_eq!(reasons, [(None, "tick 2 boxes".to_owned())]);
+        walk.reach(&text, "restart-committed");
+    });
+}

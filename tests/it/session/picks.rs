@@ -206,3 +206,55 @@ fn a_file_of_the_command_line_that_is_passed_over_gets_a_warning_with_the_reason
     };
     assert!(warnings(&left_out, json!([])).contains("restores no backup"));
 }
+
+fn namesakes(keys: &str) -> State {
+    let file = |host, is_bad| json!({ "id": "/b", "name": "b", "host": host, "sha256": host, "never_recommended": is_bad });
+    listed(
+        keys,
+        json!({ "files": [file("s1", true), file("s2", false), file("s3", false)] }),
+    )
+}
+
+fn chosen_host(state: &State) -> String {
+    RenderContext::local(state).display(&"{{ inputs.file.host }}".into())
+}
+
+#[test]
+fn a_name_of_several_files_means_the_best_one_with_a_warning() {
+    for (text, host, warns) in [
+        ("/b", "s2", true),
+        ("b", "s2", true),
+        ("s1:/b", "s1", false),
+    ] {
+        let state = answered(&namesakes(""), text).unwrap();
+        let event = Event::Answered {
+            input: "file".into(),
+            answer: state.answers.get(&"file".into()).cloned(),
+        };
+        assert_eq!(chosen_host(&state), host);
+        assert_eq!(state.namesake_warning(&event).is_some(), warns, "{text}");
+    }
+}
+
+#[test]
+fn a_person_gets_the_namesake_in_the_chosen_row() {
+    let state = namesakes("");
+    let (_, input) = state.runbook().input(&"file".into()).unwrap();
+    let hosts: Vec<_> = ui::offers(&state, input)
+        .iter()
+        .map(|offer| chosen_host(&answered(&state, &offer.value).unwrap()))
+        .collect();
+    assert_eq!(hosts, ["s1", "s2", "s3"]);
+}
+
+#[test]
+fn an_agreed_file_is_known_by_its_digest() {
+    for (sha256, host) in [("s3", Some("s3")), ("gone", None)] {
+        let state = namesakes(&format!("agreed: {{ answer: /b, sha256: {sha256} }}"));
+        let (_, input) = state.runbook().input(&"file".into()).unwrap();
+        let taken = state
+            .agreed_command(input)
+            .map(|command| chosen_host(&after(&state, command).unwrap()));
+        assert_eq!(taken.as_deref(), host);
+    }
+}

@@ -92,14 +92,25 @@ outputs! {
         seen: SeenSources as Flat,
         also_read: Vec<String>,
         best_backup: Option<String>,
+        base_file: Option<BaseFile>,
+        other_base: Option<String>,
         file_on: Option<Vec<HostName>>,
         path: Option<String>,
+        sha256: Option<String>,
         adoptable: Option<EvidenceFile>,
         state: Option<EvidenceFile>,
         setbacks: Option<EvidenceFile>,
         logs: Option<Vec<SavedLog>>,
         recent: Option<RecentChanges> as Flat,
         warning: Option<String>,
+    }
+
+    /// The backup that the plans begin with.
+    pub struct BaseFile {
+        /// Its name and its host.
+        what: String,
+        sha256: Option<String>,
+        timestamp_ms: Option<i64>,
     }
 
     /// What a comparison or a prediction had to do without.
@@ -127,6 +138,7 @@ outputs! {
 
     pub struct EarlierBackup {
         path: String,
+        sha256: Option<String>,
         what: String,
     }
 
@@ -158,6 +170,7 @@ outputs! {
         position: Option<u64> as OrNull,
         /// The path of the best backup at that time.
         base: Option<String> as OrNull,
+        base_file: Option<BaseFile>,
         logs: Option<Vec<SavedLog>>,
         page: Vec<String>,
     }
@@ -173,6 +186,20 @@ outputs! {
         comes_back: Option<String>,
         also_lost: Option<String>,
         stays_dead: Option<String>,
+    }
+}
+
+impl BaseFile {
+    pub fn of(entry: &BackupEntry) -> Self {
+        Self {
+            what: if entry.host.as_str() == runbook::model::LOCAL {
+                format!("{} on this machine", entry.path)
+            } else {
+                format!("{} on {}", entry.name, entry.host)
+            },
+            sha256: entry.sha256.clone(),
+            timestamp_ms: entry.timestamp_ms,
+        }
     }
 }
 
@@ -202,6 +229,7 @@ impl PlansOutputs {
                 .clone(),
             was_best: !is_named && self.best == Some(way),
             base: self.best_backup.clone(),
+            base_file: self.base_file.clone(),
             logs: self.logs.clone(),
             page: self.page.clone(),
             ..Chosen::default()

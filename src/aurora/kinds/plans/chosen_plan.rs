@@ -7,7 +7,7 @@ use super::{
 use crate::{
     fetched_logs::{WhichLog, fetch_logs},
     impact::fetch_live_side,
-    outputs::{ChosenOutputs, EffectTexts, PlansOutputs},
+    outputs::{BaseFile, ChosenOutputs, EffectTexts, PlansOutputs},
 };
 use actions::prelude::*;
 
@@ -141,6 +141,7 @@ impl ChosenPlan {
         let page = costs.lines().chain(unknown).collect();
         let chosen = Chosen {
             base: Some(base.path.clone()),
+            base_file: Some(BaseFile::of(base)),
             plan: costs.offer.shown(),
             was_best: false,
             backup,

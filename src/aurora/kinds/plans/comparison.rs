@@ -1,7 +1,7 @@
 //! Compares Aurora's plans, and checks whether a chosen one still stands.
 
 use super::Offer;
-use crate::outputs::{Chosen, PlansOutputs, ShownPlan, SurvivorUse, Way};
+use crate::outputs::{BaseFile, Chosen, PlansOutputs, ShownPlan, SurvivorUse, Way};
 use session::plans::{Plan, Soundness, recommend};
 
 /// How a rebuilt log relates to the newest backup, and to the replay.
@@ -139,6 +139,20 @@ impl Comparison {
         )
     }
 
+    /// Says if the chosen plan would now begin with other contents. A newer backup that leads to the same state does not count.
+    pub fn other_base(&self, chosen: &Chosen, now: &BaseFile) -> Option<String> {
+        let (before, offer) = (chosen.base_file.as_ref()?, self.revisit(chosen).0?);
+        let is_same_state = now.timestamp_ms > before.timestamp_ms
+            && (offer.way == Way::Moment || offer.loses_nothing());
+        let uses_base = !matches!(offer.way, Way::Log | Way::OtherBackup);
+        (uses_base && now.sha256 != before.sha256 && !is_same_state).then(|| {
+            format!(
+                "Your plan had {}. It now has ANOTHER FILE: {}.",
+                before.what, now.what
+            )
+        })
+    }
+
     pub fn outputs(&self, chosen: Option<&Chosen>) -> PlansOutputs {
         let first = self.first();
         let other = |way| {
@@ -210,6 +224,23 @@ mod tests {
             offers: vec![offer],
             ..Comparison::default()
         }
+    }
+
+    #[test]
+    fn a_base_backup_is_known_by_its_contents() {
+        let file = |what: &str, sha256: &str| BaseFile {
+            what: what.to_owned(),
+            sha256: Some(sha256.to_owned()),
+            timestamp_ms: Some(1),
+        };
+        let plans = only(Offer::default());
+        let outputs = PlansOutputs {
+            base_file: Some(file("b on s1", "aa")),
+            ..plans.outputs(None)
+        };
+        let chosen = outputs.choose("restore").unwrap();
+        assert!(plans.other_base(&chosen, &file("b on s2", "aa")).is_none());
+        assert!(plans.other_base(&chosen, &file("b on s1", "bb")).is_some());
     }
 
     #[test]

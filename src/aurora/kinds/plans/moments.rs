@@ -90,6 +90,7 @@ pub(super) fn outputs(moments: &Moments, backups: &[BackupEntry]) -> RecentChang
             .max_by_key(|(at_ms, _)| *at_ms)?;
         Some(EarlierBackup {
             path: entry.path.clone(),
+            sha256: entry.sha256.clone(),
             what: format!("the backup of {}", short_time(at_ms)),
         })
     });

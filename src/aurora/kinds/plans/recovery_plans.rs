@@ -12,7 +12,7 @@ use crate::{
     fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
     impact::fetch_live_side,
     newest_backup::NewestOutputs,
-    outputs::{BackupEntry, ChosenOutputs, PlansOutputs, RebuiltOutputs, SeenSources},
+    outputs::{BackupEntry, BaseFile, ChosenOutputs, PlansOutputs, RebuiltOutputs, SeenSources},
     roster::required_var,
 };
 use actions::{declare::register_names, prelude::*};
@@ -30,7 +30,7 @@ fields! {
     ///   `row` has `backup`, `kills` and `also` for a table, if the kills can be counted.
     ///   `completeness` is `whole`, `holes` if it lacks entries of the log, or `unknown` if no log shows the later changes
     /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
-    /// - `best_backup`: the path of the backup to restore if every log is lost
+    /// - `best_backup`: the path of the backup to restore if every log is lost. `base_file` has its `sha256`
     /// - `master_lists`: `no` if the master does not list every running task
     /// - `file_on`: the hosts with the backup that the plan needs. A session recommends waiting for the last of them
     /// - `back`, `also_read`: the excluded hosts that were back, and those whose logs are part of the replay
@@ -40,10 +40,10 @@ fields! {
     ///   same if it stands out. `damage` says that most tasks were just killed. If the log does not reach back to that,
     ///   `beyond_reach` says so, and `before_kills` has the `path` of the last backup that does
     /// - with `chosen`: `stands` is `yes` if that plan needs no new decision, and otherwise `differs` says why.
-    ///   `survivor` is `copy`, `repair` or `restore`
+    ///   `survivor` is `copy`, `repair` or `restore`. `other_base` says if the plan now begins with another backup
     /// - `setbacks`: with `save`, a file that tells `impact` which known changes each file lacks
     /// - with `save`: `backups`, a list as that of `backups` with the files that were made, on the host `local`. `file` is
-    ///   the path of the last one, or `none`. `path` is the file of the chosen plan, and `state` the newest known state.
+    ///   the path of the last one, or `none`. `path` and `sha256` name the file of the chosen plan, and `state` is the newest known state.
     ///   `adoptable` is a table of the jobs for `adopt`. An entry that kills no other task than the newest backup has
     ///   `counts`: `own` and `plain`, each with `total` and `kills` as for `impact`
     #[derive(Default)]
@@ -178,7 +178,12 @@ impl Probe for RecoveryPlans {
             .iter()
             .map(|log| log.host.clone())
             .filter(|host| built.replay.is_some() && context.is_excluded(&host.as_str().into()));
+        let base_file = built.plain.first().map(|(entry, _)| BaseFile::of(entry));
         let mut outputs = PlansOutputs {
+            other_base: chosen
+                .as_ref()
+                .and_then(|chosen| comparison.other_base(chosen, base_file.as_ref()?)),
+            base_file,
             page: page.clone(),
             seen: SeenSources {
                 master_lists: Some(lists_every_task(&sources.live)),
@@ -208,9 +213,14 @@ impl Probe for RecoveryPlans {
         });
         let newest = context.optional_result::<NewestOutputs>(self.newest.as_ref());
         let age = needs_backup.then(|| newest?.warning).flatten();
-        let texts = [&outputs.differs, &outputs.no_recommendation, &age]
-            .into_iter()
-            .flatten();
+        let texts = [
+            &outputs.differs,
+            &outputs.other_base,
+            &outputs.no_recommendation,
+            &age,
+        ]
+        .into_iter()
+        .flatten();
         let warning = clean::line(texts.chain(&built.warnings).joined(" "));
         outputs.warning = (!warning.is_empty()).then_some(warning);
         details.extend(page);
@@ -449,11 +459,7 @@ impl RecoveryPlans {
             offer.base = own
                 .or(built.plain.first())
                 .map(|(entry, _)| super::offer::BaseBackup {
-                    file: if entry.host.as_str() == runbook::model::LOCAL {
-                        format!("{} on this machine", entry.path)
-                    } else {
-                        format!("{} on {}", entry.name, entry.host)
-                    },
+                    file: BaseFile::of(entry).what,
                     age_ms: entry.timestamp_ms.map(|then| now_ms - then),
                     is_amended: has_changes && own.is_none(),
                 });
@@ -552,6 +558,7 @@ impl RecoveryPlans {
             .iter()
             .find(|(_, costs)| Some(costs.offer.way) == way);
         outputs.path = as_it_is.map(|(entry, _)| entry.path.clone());
+        outputs.sha256 = as_it_is.and_then(|(entry, _)| entry.sha256.clone());
         let mut files = Vec::new();
         if let Some(replay) = built.replay.take().filter(|_| !self.undo) {
             if let Some(jobs) = replay.adoptable_jobs().map_err(error_text)? {
@@ -604,6 +611,7 @@ impl RecoveryPlans {
             outputs.file = Some(entry.path.clone());
             if own == way {
                 outputs.path = outputs.file.clone();
+                outputs.sha256.clone_from(&entry.sha256);
             }
             setbacks.push((entry.sha256.clone(), lacks));
             outputs.backups.push(entry);
