@@ -26,7 +26,7 @@
     headline: Pause {{ outputs.management.active }}
     warns: true
     means: >-
-      It can put files back and start services in the middle of the recovery. Pause it on these hosts, and then continue:
+      It can put files back, remove a start block, and start services. Pause it on these hosts, and then continue:
       Firstlight looks again, and reminds you at the end.
     table: { from: management, list: rows, show: [tool, hosts, pause] }
   danger: reads

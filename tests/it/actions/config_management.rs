@@ -109,3 +109,53 @@ fn a_disabled_agent_needs_only_the_reminder_unless_its_run_goes_on() {
         "yes"
     );
 }
+
+#[test]
+fn runs_behind_the_lock_sleeping_jobs_and_wrappers_are_found() {
+    let disabled = ("var/cache/puppet/state/agent_disabled.lock", "{}");
+    let run = ("var/cache/puppet/state/agent_catalog_run.lock", "7");
+    let script = ("srv/converge", "#!/bin/sh\nchef-client --once\n");
+    for (files, pause) in [
+        (&[disabled, run, (PROCESS, "ruby")][..], "Puppet on a (wait"),
+        (
+            &[
+                disabled,
+                (PROCESS, "ruby\0/usr/bin/puppet\0agent\0--onetime"),
+            ],
+            "Puppet on a (wait",
+        ),
+        (
+            &[(PROCESS, "/bin/sh\0-c\0/bin/sleep 200; chef-client -L x")],
+            "Chef on a (wait",
+        ),
+        (
+            &[(PROCESS, "/bin/bash\0/srv/puppet-cron")],
+            "a running script may",
+        ),
+        (
+            &[(CRON, "@hourly root /srv/ansible-pull.sh")],
+            "a job in /etc/cron.d/site may",
+        ),
+        (
+            &[(CRON, "7 * * * * root sleep 9;/srv/converge"), script],
+            "Chef on a (comment it out in /etc/cron.d/site",
+        ),
+        (
+            &[(PROCESS, AGENT), ("opt/puppetlabs/bin/puppet", "")],
+            "sudo /opt/puppetlabs/bin/puppet agent --disable",
+        ),
+    ] {
+        let said = search(files).outputs["warning"].to_string();
+        assert!(said.contains(pause), "{files:?}: {said}");
+    }
+    let idle = [
+        disabled,
+        run,
+        script,
+        (
+            CRON,
+            "# @hourly root /srv/converge\n@daily root gzip /var/log/puppet.log",
+        ),
+    ];
+    assert_eq!(search(&idle).outputs["found"], "no");
+}

@@ -121,8 +121,9 @@ impl ConfigManagement {
                 by_name.entry(one.0).or_default().insert(host);
             }
             let disabled = tools
-                .has_disabled_puppet
-                .then_some((ConfigTool::Puppet, Trigger::PuppetAgent));
+                .disabled_puppet
+                .clone()
+                .map(|agent| (ConfigTool::Puppet, agent));
             for one in tools.active.iter().cloned().chain(disabled) {
                 to_resume.entry(one).or_default().push(host);
             }
@@ -137,7 +138,13 @@ impl ConfigManagement {
         );
         let names = by_name
             .iter()
-            .map(|(tool, hosts)| format!("{} on {}", tool.name(), hosts.iter().joined(", ")))
+            .map(|(tool, hosts)| {
+                let is_unclear = active
+                    .keys()
+                    .all(|(other, trigger)| other != tool || trigger.is_unclear());
+                let doubt = text_if(is_unclear, " (an unclear sign)");
+                format!("{} on {}{doubt}", tool.name(), hosts.iter().joined(", "))
+            })
             .joined("; ");
         let pause = list(&active, |trigger| Some(trigger.pause()));
         let seen = match pause {

@@ -8,6 +8,18 @@ grep -lsaE "$tools" "$root"/proc/[0-9]*/cmdline | while IFS= read -r file; do
 done
 grep -sHE "$tools" "$root/etc/crontab" "$root"/etc/cron.d/* "$root"/etc/cron.hourly/* "$root"/etc/cron.daily/* \
   "$root"/var/spool/cron/* "$root"/var/spool/cron/crontabs/* | sed 's/^/cron /'
+# A cron job may run a script of any name.
+grep -sH '^[^#]*/' "$root/etc/crontab" "$root"/etc/cron.d/* "$root"/var/spool/cron/* "$root"/var/spool/cron/crontabs/* |
+  tr ";&|()\"'" '       ' | while IFS=: read -r file line; do
+  set -f
+  for word in ${line%%#*}; do
+    case $word in /*) ;; *) continue ;; esac
+    if [ -f "$root$word" ] && [ "$(head -c 2 "$root$word" 2>/dev/null | tr -d '\0')" = '#!' ]; then
+      grep -saE "$tools" "$root$word" | while IFS= read -r found; do printf 'script %s:%s\n' "$file" "$found"; done
+    fi
+  done
+done
+[ ! -e "$root/opt/puppetlabs/bin/puppet" ] || echo "vendor puppet"
 for dir in "$root/var/spool/cron" "$root/var/spool/cron/crontabs"; do
   [ ! -d "$dir" ] || [ -r "$dir" ] || echo "unread $dir"
 done
@@ -16,4 +28,7 @@ if [ -d "$root/run/systemd/system" ]; then
 fi
 for dir in /opt/puppetlabs/puppet/cache /var/lib/puppet /var/cache/puppet; do
   [ ! -e "$root$dir/state/agent_disabled.lock" ] || echo "disabled puppet"
+  # A run that has crashed leaves its lock behind.
+  lock=$root$dir/state/agent_catalog_run.lock
+  if [ -e "$lock" ] && [ -d "$root/proc/$(cat "$lock" 2>/dev/null)" ]; then echo "running puppet"; fi
 done

@@ -212,6 +212,7 @@ impl RouteFacts {
             (Some(_), _) => "it FAILS its checks",
             _ if is_exposed => "UNSAFE while configuration management can start a scheduler",
             (_, Some(_)) => "the official one fails its checks",
+            _ if self.is_managed => "one start; pause configuration management first",
             _ => "one start, no changed flags",
         };
         let known = self
