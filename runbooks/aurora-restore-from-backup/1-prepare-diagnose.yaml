@@ -135,6 +135,7 @@
   danger: reads
   timeout: 40s
   warning: "{{ outputs.frameworks.warning }}"
+  watch: { frameworks: { replicas: replicas, earlier: frameworks, none_new: true }, then: warn, until: commit }
   do:
     - frameworks: { replicas: replicas, backups: early }
       register: frameworks

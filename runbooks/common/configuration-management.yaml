@@ -15,6 +15,7 @@
   reminder: "{{ outputs.management.reminder }}"
   do:
     - { config_management: {}, register: management }
+  watch: { config_management: { paused: true }, then: warn }
 
 - id: pause-management
   title: Pause configuration management

@@ -522,6 +522,9 @@ impl Checker<'_> {
         }
         if let Some(watch) = &step.watch {
             self.require_read_only(&watch.kind, &path.key("watch"), "a watch");
+            if watch.stops.is_some() && watch.then.is_some() {
+                self.error(&path.key("watch"), "write either `stops` or `then`");
+            }
             if watch.stops.is_some() && !matches!(step.on, crate::model::Target::Group(_)) {
                 self.error(
                     &path.key("watch"),

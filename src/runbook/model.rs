@@ -20,7 +20,7 @@ use super::{
 };
 
 pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, StepId};
-pub use super::watch::Watch;
+pub use super::watch::{Watch, WatchReaction};
 
 /// A phase with the title `Rollback › Keys` is part of the section `Rollback`.
 pub const SUBSECTION_MARK: &str = " › ";

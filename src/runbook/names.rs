@@ -390,7 +390,9 @@ impl<'a> NameChecker<'a, '_> {
             if let Some(service) = &watch.stops {
                 self.check_service(service, &path.key("stops"));
             }
-            self.later_step(position, &watch.until.0, &path.key("until"));
+            if let Some(until) = &watch.until {
+                self.later_step(position, &until.0, &path.key("until"));
+            }
             let risk = watch.on_leave.as_ref().map(|on_leave| &on_leave.risk);
             self.check_texts(risk, &path.key("on_leave").key("risk"), scope);
         }

@@ -371,13 +371,9 @@ impl<'a> Planner<'a> {
         });
         self.push_for_each_row("then watches", &rows, Block::List, &|row| {
             let watches = step.watch.iter().map(|watch| {
-                let then = watch
-                    .stops
-                    .as_ref()
-                    .map_or("goes back".to_owned(), |service| format!("stops {service}"));
+                let (end, then) = (watch.describe_end(), watch.describe_reaction());
                 format!(
-                    "until step {}: {}; if not, {then}",
-                    watch.until,
+                    "until {end}: {}; if not, {then}",
                     row.describe_kind(&watch.kind)
                 )
             });

@@ -86,6 +86,8 @@ pub struct State {
     pub unenforced_blocks: Vec<(HostName, StepId)>,
     /// Hosts on which this session has blocked a start, and has not begun to unblock it.
     pub(super) blocked_hosts: BTreeSet<HostName>,
+    /// What the watches with `then: warn` have found last.
+    pub(super) warnings: BTreeMap<StepId, String>,
     pub step_times: crate::progress::step_times::StepTimes,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,

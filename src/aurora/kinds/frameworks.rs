@@ -42,6 +42,8 @@ fields! {
         pub logs: Option<String> = default,
         /// The register of an earlier result. The check then fails if `many` or `most` tasks are orphaned.
         pub earlier: Option<String> = default,
+        /// With `earlier`: true if it only checks that no new framework has registered since then. It has no outputs then.
+        pub none_new: bool = default,
     }
 }
 
@@ -202,6 +204,27 @@ impl ClusterFrameworks {
             .unwrap_or_default()
     }
 
+    /// Fails if the master has a framework of this cluster that was unknown then.
+    pub fn find_new(&self, state: &MasterState) -> Report {
+        let known = self.known_ids();
+        // If the master listed none then, only the frameworks themselves can show which one is new.
+        let new = state.aurora_frameworks().find(|one| {
+            !known.contains(&one.id) && (!self.listed.is_empty() || state.is_usurper(Some(&one.id)))
+        });
+        let Some(new) = new else {
+            return Report::passes("no new framework is listed");
+        };
+        let orphans: u64 = state
+            .orphaned_by(Some(&new.id))
+            .into_iter()
+            .map(MesosFramework::alive_tasks)
+            .sum();
+        Report::fails(format!(
+            "Aurora has registered as a NEW FRAMEWORK, and has orphaned {}. Go on with a backup from before that.",
+            count(orphans, "task")
+        ))
+    }
+
     /// A log with any other id comes from a later start with an empty log.
     pub fn known_ids(&self) -> BTreeSet<String> {
         self.identity
@@ -289,6 +312,9 @@ impl Probe for Frameworks {
             let by_name = state.aurora_frameworks().count();
             assign_frameworks(context.env, &identity, state).await;
             several = by_name > 1 || by_name != state.aurora_frameworks().count();
+        }
+        if self.none_new {
+            return Ok(earlier.find_new(&state?));
         }
         Ok(self.report(&state, identity, several, |one| {
             self.lost_ms(context, &earlier, one)

@@ -247,6 +247,9 @@ impl Dialogue {
                 if let Some(proof) = ui::proof_text(state, step, system_clock(), question::WIDTH) {
                     self.print(&proof);
                 }
+                for warning in state.watch_warnings() {
+                    self.print(&format!("! {warning}"));
+                }
                 self.printed_step = Some(step.clone());
             }
             since = Instant::now();

@@ -137,7 +137,10 @@ impl State {
 
     /// Marks the gates of earlier steps as being rechecked. The same decision also requests these checks.
     pub(super) fn begin_recheck(&mut self) {
-        self.rechecking = self.gates_to_recheck().collect();
+        self.rechecking = self
+            .gates_to_recheck()
+            .chain(self.warning_checks())
+            .collect();
     }
 
     /// Old findings do not count after a gap: all running checks start again, with their full time.

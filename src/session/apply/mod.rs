@@ -297,6 +297,7 @@ impl State {
             } => {
                 self.gate_rechecked(step, host, *gate, *finding, seen, at)?;
             }
+            Event::Watched { step, warning } => self.watched(step, warning.as_ref()),
             Event::ForecastExpected => self.forecast = crate::Forecast::Expected,
             Event::Forecast { warnings } => self.forecast = crate::Forecast::Made(warnings.clone()),
             Event::LockMissing { why } => self.missing_lock = Some(why.clone()),
@@ -393,6 +394,7 @@ impl State {
                 Arc::make_mut(&mut self.answers)
                     .retain(|_, answer| *answer != RecordedAnswer::Secret);
                 self.drift.clear();
+                self.warnings.clear();
                 self.begin_recheck();
                 self.restart_gates(at);
                 self.expire_phrases();

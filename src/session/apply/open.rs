@@ -85,6 +85,7 @@ impl State {
             foresight: None,
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),
+            warnings: std::collections::BTreeMap::new(),
             blocked_hosts: std::collections::BTreeSet::new(),
             step_times: crate::progress::step_times::StepTimes::default(),
             resumed_at: None,

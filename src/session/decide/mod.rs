@@ -13,6 +13,7 @@ mod requests;
 mod result;
 mod resume;
 mod stored_problems;
+mod warnings;
 mod watch;
 
 use thiserror::Error;

@@ -102,6 +102,9 @@ impl DecisionDraft<'_> {
         gate: usize,
         report: &Report,
     ) -> DecideResult {
+        if gate == super::warnings::WATCH_INDEX {
+            return self.warning_checked(step, report);
+        }
         let was_requested = self
             .state
             .rechecking
@@ -142,6 +145,9 @@ impl DecisionDraft<'_> {
         let gates: Vec<_> = self.state.gates_to_recheck().collect();
         for (step, host, gate) in gates {
             self.recheck_gate(&step, &host, gate, 0);
+        }
+        for (step, ..) in self.state.warning_checks() {
+            self.check_warning(&step, 0);
         }
     }
 

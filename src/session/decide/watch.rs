@@ -10,7 +10,7 @@ use crate::{
 };
 use runbook::{
     kind::catalog,
-    model::{HostName, Step, StepId, Target, Watch},
+    model::{HostName, Step, StepId, Target, Watch, WatchReaction},
 };
 
 /// Time between two checks, in milliseconds.
@@ -21,8 +21,12 @@ impl State {
     pub(crate) fn open_watch<'a>(&self, model: &'a Step, host: &HostName) -> Option<&'a Watch> {
         let (watch, step) = (model.watch.as_ref()?, self.step(&model.id)?);
         let has_begun = step.is_done() || step.reopen_reason.is_some();
+        let has_ended = match &watch.until {
+            Some(until) => self.step(self.on_this_route(until))?.is_closed(),
+            None => self.is_over(),
+        };
         (has_begun
-            && !self.step(self.on_this_route(&watch.until))?.is_closed()
+            && !has_ended
             && RenderContext::new(self, host).applies_if_known(watch.when.as_ref())?)
         .then_some(watch)
     }
@@ -43,7 +47,13 @@ impl DecisionDraft<'_> {
             return;
         }
         for model in self.before.runbook().all_steps() {
-            let Some(watch) = &model.watch else { continue };
+            let Some(watch) = model
+                .watch
+                .as_ref()
+                .filter(|watch| watch.then != Some(WatchReaction::Warn))
+            else {
+                continue;
+            };
             let hosts = match (&model.on, self.state.step(&model.id)) {
                 (_, None) => continue,
                 (_, Some(step)) if step.started_at.is_none() && step.reopen_reason.is_none() => {
@@ -99,6 +109,27 @@ impl DecisionDraft<'_> {
         Ok(())
     }
 
+    /// Does nothing if the session already knows that something has changed, or a person has accepted it.
+    fn recheck_for_watch(&mut self, id: &StepId, host: &HostName) -> DecideResult {
+        let (state, step) = (&self.state, self.step(id)?);
+        let is_trusted = step.row(host).is_some_and(|row| {
+            state.is_in_place(step, row)
+                && row.gates.iter().all(|gate| gate.override_reason.is_none())
+        });
+        let is_quiet = state.attempts.is_empty()
+            && state.rechecking.is_empty()
+            && !(state.is_paused || state.runs_side_action())
+            && state.current_position() > state.position(id);
+        if is_trusted && is_quiet && state.is_relied_on(step) {
+            self.emit(Event::RecheckStarted {
+                step: id.clone(),
+                host: host.clone(),
+            })?;
+            self.recheck();
+        }
+        Ok(())
+    }
+
     pub(super) fn watch_checked(
         &mut self,
         step: &StepId,
@@ -116,6 +147,9 @@ impl DecisionDraft<'_> {
             .state
             .open_watch(model, host)
             .filter(|_| report.finding == Finding::Fails);
+        if failed.is_some_and(|watch| watch.then == Some(WatchReaction::Recheck)) {
+            return self.recheck_for_watch(step, host);
+        }
         match failed.map(|watch| watch.stops.as_deref()) {
             Some(None) => _ = self.redo_outdated(OutdatedCause::NewFacts(model, &report.seen))?,
             Some(Some(service)) if !is_starting && !self.state.runs_side_action_on(host) => {

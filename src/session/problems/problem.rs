@@ -100,7 +100,10 @@ impl State {
         (kind, detail): (ProblemKind, String),
         now: Stamp,
     ) -> Problem {
+        let warnings = self.watch_warnings().join("\n");
         let detail = match (&kind, self.revert_cause()) {
+            // They are newer than the cause.
+            _ if !warnings.is_empty() => format!("{warnings}\n{detail}"),
             (ProblemKind::Outdated | ProblemKind::ServiceRuns { .. }, Some(cause)) => {
                 format!("{cause}\n{detail}")
             }

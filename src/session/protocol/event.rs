@@ -285,6 +285,11 @@ pub enum Event {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         automatic: bool,
     },
+    /// The watch of this step has looked again, and has this warning now.
+    Watched {
+        step: StepId,
+        warning: Option<String>,
+    },
     /// The actions will be predicted before the first change.
     ForecastExpected,
     /// The session pauses before each item of the checklist, until it is resumed.

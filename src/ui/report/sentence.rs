@@ -237,6 +237,14 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         }
         Event::Began => format!("{by} started the procedure"),
         Event::Learning => format!("{by} asked for a pause before each item"),
+        Event::Watched {
+            warning: Some(warning),
+            ..
+        } => format!("warning: {warning}"),
+        Event::Watched { step, .. } => format!(
+            "the watch of “{}” has no warning",
+            names.state().step_title(step)
+        ),
         Event::ForecastExpected => {
             "the actions will be predicted before the first change".to_owned()
         }

@@ -99,6 +99,9 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     } else if state.is_paused && state.lesson().is_none() && scene.situation.is_writing() {
         doc.warning("paused: ", "nothing new is started; p continues");
     }
+    for warning in state.watch_warnings() {
+        doc.warning("! ", warning);
+    }
     if let Some(text) = state
         .watch_stop_notice()
         .or_else(|| state.unblocked_start_warning())

@@ -79,6 +79,13 @@ pub fn frameworks(cluster: &Cluster, listing: Listing, kind: &Frameworks) -> Rep
             http_port: Some(8081),
         }]),
     );
+    if kind.none_new {
+        let earlier = aurora_kinds::frameworks::ClusterFrameworks {
+            identity,
+            ..Default::default()
+        };
+        return earlier.find_new(&state);
+    }
     let state = (listing == Listing::Complete)
         .then_some(state)
         .ok_or("the master lists no tasks".to_owned());

@@ -104,7 +104,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         }
         Typed::Frameworks(kind) => super::identity::frameworks(cluster, listing, kind),
         Typed::UnlistedSchedulers(_) => super::identity::unlisted(cluster),
-        Typed::ConfigManagement(_) => super::puppet::search(cluster),
+        Typed::ConfigManagement(kind) => kind.judge(super::puppet::search(cluster)),
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(cluster, rebuilt, known),
         Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),

@@ -48,7 +48,7 @@ fn a_reverted_change_names_its_cause_and_is_not_recommended_twice() {
             assert!(
                 problem
                     .detail
-                    .contains("pause Puppet on s1, s2, s3 (sudo puppet agent --disable"),
+                    .contains("Pause Puppet on s1, s2, s3 (sudo puppet agent --disable"),
                 "{problem:?}"
             );
             assert_eq!(problem.remedies[0].is_recommended, is_first, "{problem:?}");

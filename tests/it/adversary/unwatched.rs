@@ -56,3 +56,27 @@ fn a_person_has_to_tick_the_orphans_of_a_commit_but_an_answers_file_does_not() {
         walk.reach(&text, "restart-committed");
     });
 }
+
+#[test]
+fn the_first_page_after_a_resume_names_a_new_framework_and_a_new_puppet() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        let world = &mut walk.sim.world;
+        world.has_puppet = true;
+        (0..3).for_each(|at| super::puppet::converge(world, at));
+        world.advance_to(world.now + 1_000);
+        assert!(world.orphaned);
+        walk.kill_and_resume();
+        while walk.sim.state.is_rechecking() && walk.run_next() {}
+        let mut wizard = ui::ScriptedWizard::default();
+        wizard.press(walk, &[]);
+        let page = wizard.screen(walk);
+        assert!(
+            page.contains("NEW FRAMEWORK") && page.contains("Puppet"),
+            "{page}"
+        );
+        walk.sim.world.has_puppet = false;
+        (0..10).for_each(|_| walk.wait_for_the_watch());
+        assert_eq!(walk.sim.state.watch_warnings().len(), 1);
+    });
+}

@@ -88,13 +88,10 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
     }
     facts.extend(step.gates.iter().map(|gate| ("gate", gate_text(gate))));
     facts.extend(step.watch.iter().map(|watch| {
-        let (check, stops) = (
-            kind_text(&watch.kind),
-            &watch.stops.as_deref().unwrap_or("nothing, but goes back"),
-        );
+        let (end, then) = (watch.describe_end(), watch.describe_reaction());
         (
             "watch",
-            format!("{check}, or stops {stops}, until {}", watch.until),
+            format!("{}, or {then}, until {end}", kind_text(&watch.kind)),
         )
     }));
     let holds = step.holds_until.iter();

@@ -14,8 +14,8 @@ use tools::{ConfigTool, Trigger};
 pub const SCRIPT: &str = include_str!("signs.sh");
 
 fields! {
-    /// Looks for Puppet, Chef, Salt and ansible-pull among the processes, cron jobs and systemd timers of a group. It always
-    /// passes. A tool that pushes its changes over ssh leaves no such sign.
+    /// Looks for Puppet, Chef, Salt and ansible-pull among the processes, cron jobs and systemd timers of a group. Without
+    /// `paused`, it always passes. A tool that pushes its changes over ssh leaves no such sign.
     ///
     /// Outputs:
     /// - `found`: `yes` if one is active. `active` then names the tools and hosts, and `warning` adds how to pause them
@@ -27,6 +27,8 @@ fields! {
     pub struct ConfigManagement {
         /// The group.
         pub among: String,
+        /// True if it fails while a tool is active. Its message then says how to pause it.
+        pub paused: bool = default,
     }
 }
 
@@ -82,13 +84,13 @@ impl Probe for ConfigManagement {
                 .then(|| HostTools::parse(&String::from_utf8_lossy(&ran.stdout)))
         };
         let found = join_all(names.iter().map(search)).await;
-        Ok(Self::report(
+        Ok(self.judge(Self::report(
             &names
                 .iter()
                 .map(HostName::as_str)
                 .zip(found)
                 .collect::<Vec<_>>(),
-        ))
+        )))
     }
 }
 
@@ -108,6 +110,14 @@ fn list(tools: &HostsByTool<'_>, how: impl Fn(&Trigger) -> Option<String>) -> Op
 }
 
 impl ConfigManagement {
+    /// Applies `paused` to a report.
+    pub fn judge(&self, report: Report) -> Report {
+        match ManagementOutputs::read(&report.outputs).warning {
+            Some(warning) if self.paused => Report::fails(text::words::capitalized(&warning) + "."),
+            _ => report,
+        }
+    }
+
     /// `None` is a host that could not be searched.
     pub fn report(hosts: &[(&str, Option<HostTools>)]) -> Report {
         let (mut active, mut to_resume) = (HostsByTool::new(), HostsByTool::new());

@@ -1,0 +1,101 @@
+//! Watches with `then: warn`. They are part of each recheck, so a page that waits for it has their warnings, too.
+
+use super::{DecideResult, DecisionDraft};
+use crate::{CheckPurpose, Effect, Event, Finding, RenderContext, Report, State};
+use runbook::{
+    kind::Kind,
+    model::{HostName, LOCAL, Step, StepId, WatchReaction},
+};
+
+/// Stands for the watch among the gates of its step.
+pub(super) const WATCH_INDEX: usize = usize::MAX;
+/// Time until a warning is checked again, so that it goes away with its cause.
+const AGAIN_MS: u64 = 15_000;
+
+fn recheck_key(step: &StepId) -> (StepId, HostName, usize) {
+    (step.clone(), LOCAL.into(), WATCH_INDEX)
+}
+
+impl State {
+    /// The check of a step's watch, if it may warn now. Before a resume or a stop, the step's own result is recent enough.
+    fn warning_check(&self, model: &Step) -> Option<Kind> {
+        model
+            .watch
+            .as_ref()
+            .filter(|watch| watch.then == Some(WatchReaction::Warn))?;
+        let watch = self.open_watch(model, &LOCAL.into())?;
+        let (phase, _) = self.phase_and_step_at(self.current_position()?)?;
+        let matters = match self.downtime() {
+            Some((_, is_down)) => is_down,
+            None => self.resumed_at.is_some() || !self.service_changes.is_empty(),
+        };
+        if phase.serves || !matters {
+            return None;
+        }
+        RenderContext::local(self).render_kind(&watch.kind).ok()
+    }
+
+    pub(crate) fn warning_checks(&self) -> Vec<(StepId, HostName, usize)> {
+        self.runbook()
+            .all_steps()
+            .filter(|model| self.warning_check(model).is_some())
+            .map(|model| recheck_key(&model.id))
+            .collect()
+    }
+
+    /// In the order of the steps.
+    pub fn watch_warnings(&self) -> Vec<&str> {
+        let found = self.runbook().all_steps().filter_map(|model| {
+            let warning = self.warnings.get(&model.id)?;
+            self.warning_check(model).map(|_| warning.as_str())
+        });
+        found.collect()
+    }
+
+    pub(crate) fn watched(&mut self, step: &StepId, warning: Option<&String>) {
+        self.rechecking.remove(&recheck_key(step));
+        match warning {
+            Some(warning) => self.warnings.insert(step.clone(), warning.clone()),
+            None => self.warnings.remove(step),
+        };
+    }
+}
+
+impl DecisionDraft<'_> {
+    pub(super) fn check_warning(&mut self, id: &StepId, after_ms: u64) {
+        if let Some(kind) = self
+            .state
+            .runbook_step(id)
+            .and_then(|model| self.state.warning_check(model))
+        {
+            let (step, host, gate) = recheck_key(id);
+            let purpose = CheckPurpose::Recheck { step, host, gate };
+            self.push_effect(Effect::Check(self.check_request(
+                purpose,
+                &LOCAL.into(),
+                kind,
+                after_ms,
+            )));
+        }
+    }
+
+    pub(super) fn warning_checked(&mut self, step: &StepId, report: &Report) -> DecideResult {
+        let was_requested = self.state.rechecking.contains(&recheck_key(step));
+        let before = self.state.warnings.get(step).cloned();
+        let warning = match report.finding {
+            Finding::Holds => None,
+            Finding::Fails => Some(report.seen.clone()),
+            Finding::Unknown => before.clone(),
+        };
+        // An earlier warning has its series of checks already.
+        if warning.is_some() && !(was_requested && before.is_some()) {
+            self.check_warning(step, AGAIN_MS);
+        }
+        let is_known = !was_requested && warning == before;
+        let step = step.clone();
+        self.emit_unless(
+            is_known || self.state.is_over(),
+            Event::Watched { step, warning },
+        )
+    }
+}
