@@ -133,6 +133,10 @@ conditions:
   seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }
   seems_lost: { say: the log is lost, text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
   replaces_log: { say: the log is being replaced, text: "{{ inputs.keep_log }}", is: ["no"] }
+  stays_blocked:
+    say: starts stay blocked while the schedulers run
+    all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["yes"] }]
+  lifts_block: { say: starts cannot stay blocked, all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["no"] }] }
   can_recover_log: { say: the stopped log can be recovered, all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
   log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
   wants_earlier_state:

@@ -529,6 +529,17 @@
   do:
     - { write_risks: { service: scheduler, route: "{{ inputs.route }}" }, register: risks }
 
+- id: empty-risks
+  title: Look for risks of an empty log
+  why: A scheduler that starts with an empty log and its usual flags orphans every task.
+  expect: This service manager cannot prevent that, so the page of the stop warns you.
+  by_hand: Tell your colleagues to start no scheduler.
+  when: { all: [chose_official_route, lifts_block] }
+  danger: reads
+  warning: "{{ outputs.risks.warning }}"
+  do:
+    - { write_risks: { service: scheduler, route: official, empty: true }, register: risks }
+
 - id: unlisted
   title: Look for schedulers outside the inventory
   why: Firstlight cannot stop such a scheduler, or read its log. It would vote, and could reach Mesos with an empty log.

@@ -29,6 +29,7 @@
       - { step: other-backup, as: plan }
       - { step: choose-moment, as: plan }
       - { step: write-risks, as: route }
+      - { step: empty-risks, as: route }
       - { step: pause-management, as: tools }
   if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes

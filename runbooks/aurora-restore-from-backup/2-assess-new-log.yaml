@@ -176,8 +176,8 @@
   timeout: 3min
   undo: { unneeded: "the scheduler is stopped again" }
   do:
-    - service: { release: {} }
-    - isolation: { try: {} }
+    - { service: { release: {} }, when: lifts_block }
+    - isolation: { try: { held: true } }
       register: trial
     - service: { stop_unwatched: scheduler }
     - isolation: { clear: {} }
@@ -302,7 +302,7 @@
 
 - id: let-go
   title: Allow starts again
-  why: Every replica is complete, blank and voting. The next step starts the schedulers.
+  why: Every replica is complete, blank and voting. The next step starts the schedulers, and they cannot run behind this block.
   expect: >-
     The files that block the start are gone, and the service managers may start the schedulers again. No scheduler
     starts yet.
@@ -312,7 +312,7 @@
   on_paper: |-
     {{ service.scheduler.release }}
   on: schedulers
-  when: replaces_log
+  when: lifts_block
   unless: writes_whole_log
   danger: changes
   confirm: key

@@ -1,6 +1,7 @@
 # Restore: start the schedulers, still isolated from Mesos.
 #
-# Only a leader can commit a backup, and it needs a quorum of running schedulers.
+# Only a leader can commit a backup, and it needs a quorum of running schedulers. Where the service manager allows it,
+# only Firstlight can start them until the clean-up. That also holds if the session dies.
 
 - id: start-initialized
   title: Start every scheduler, isolated from Mesos
@@ -11,7 +12,9 @@
     Every scheduler runs, and none is registered with the master. Within a minute one becomes leader and stays.
     With a new log it reports that it found no framework id. That is harmless now, because it cannot reach the
     master.
-  by_hand: "{{ service.scheduler.start }}"
+  by_hand: |-
+    # A training that keeps its log needs only the start.
+    {{ service.scheduler.start_held }}
   on: schedulers
   unless: writes_whole_log
   danger: changes
@@ -21,8 +24,8 @@
   holds_until: commit
   undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
   guard:
-    - service: { free: {} }
-      say: its start is not blocked
+    - service: { may_start: {} }
+      say: nobody else blocks its start
     - flags:
         file:
           version: "{{ cluster.version }}"
@@ -35,7 +38,8 @@
   do:
     # If this step runs again, a former leader still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }
-    - service: { start: scheduler }
+    - { service: { start: scheduler }, when: { not: stays_blocked } }
+    - { service: { start_held: {} }, when: stays_blocked }
   gates:
     - flags:
         running:
@@ -58,3 +62,8 @@
     - master: { registered: false, brief: true, frameworks: frameworks }
       say: no scheduler is registered with the master
       within: 120s
+    - service: { held: {} }
+      say: its start stays blocked for others
+      when: stays_blocked
+  # Behind the block, nothing restarts a scheduler that has ended.
+  watch: { process: { present: scheduler }, when: stays_blocked, then: recheck, until: commit }

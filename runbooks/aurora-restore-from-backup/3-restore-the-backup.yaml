@@ -588,7 +588,8 @@
   expect: Every scheduler is stopped and started, still isolated from Mesos. Any of them may lead next.
   by_hand: |-
     {{ service.scheduler.stop }}
-    {{ service.scheduler.start }}
+    # A training that keeps its log needs only the start.
+    {{ service.scheduler.start_held }}
   on: schedulers
   unless: writes_whole_log
   danger: changes
@@ -598,8 +599,8 @@
   holds_until: verify-tasks
   undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
   guard:
-    - service: { free: {} }
-      say: its start is not blocked
+    - service: { may_start: {} }
+      say: nobody else blocks its start
     - flags:
         file:
           version: "{{ cluster.version }}"
@@ -611,7 +612,8 @@
       say: nothing answers at the new master address
   do:
     - service: { stop_unwatched: scheduler }
-    - service: { start: scheduler }
+    - { service: { start: scheduler }, when: { not: stays_blocked } }
+    - { service: { start_held: {} }, when: stays_blocked }
   gates:
     - process: { present: scheduler }
       say: the scheduler runs

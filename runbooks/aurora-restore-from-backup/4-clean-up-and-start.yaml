@@ -68,6 +68,8 @@
     diff {{ host.flags_file }}.firstlight-* {{ host.flags_file }}
   on_paper: |-
     sudo mv {{ host.flags_file }}.original {{ host.flags_file }}
+    # If its start is still blocked:
+    {{ service.scheduler.release }}
   on: schedulers
   when: has_changed
   danger: reads

@@ -734,6 +734,7 @@ impl<'a> NameChecker<'a, '_> {
                 path,
                 format_args!("`{name}` is not defined for a session"),
             ),
+            ["service", service, "runs_held"] => self.check_service(service, path),
             ["service", ..] if !scope.by_hand => {
                 self.checker.error(
                     path,

@@ -512,6 +512,7 @@ impl Lookup for RowContext<'_> {
             ["host", "name"] => Some(host?.as_str().into()),
             ["host", var] => self.runbook.host_var(inventory?, host?, var),
             ["hosts", group, var] => inventory?.joined_host_var(group, var),
+            ["service", name, "runs_held"] => inventory?.runs_held(name),
             ["service", name, verb] => inventory?
                 .service_command_lines(host?, name, verb)
                 .map(Value::from),

@@ -36,6 +36,10 @@ fields! {
             path: Text,
             /// The user that owns that directory.
             user: Text,
+            /// True to start it as `service: start_held` does.
+            held: bool = default,
+            /// The session; set automatically before the action runs.
+            by: Option<Text> = default,
         },
         /// Remove the files that `try` has left in the directory. A log that was ever used is refused.
         Clear {
@@ -109,6 +113,12 @@ impl Spec for Isolation {
         }
     }
 
+    fn assign_attempt_names(&mut self, tag: &str) {
+        if let Self::Try { held: true, by, .. } = self {
+            by.get_or_insert(tag.into());
+        }
+    }
+
     fn needed_registers(&self) -> Vec<&str> {
         match self {
             Self::Tried(register) => vec![register],
@@ -168,11 +178,27 @@ impl ActionImpl for Isolation {
                 log,
                 path,
                 user,
+                held,
+                by,
             } => {
                 stop_earlier_try(context, service, path).await?;
                 remove_unused_log(context, path, user).await?;
                 let logged_before = StartedMaster::in_log(context, log).await.ok();
-                Service::Start(service.clone()).act(context).await?;
+                let start = if *held
+                    && context
+                        .env
+                        .service(service)
+                        .is_ok_and(runbook::inventory::ServiceTemplates::runs_held)
+                {
+                    Service::StartHeld {
+                        service: service.clone(),
+                        beside: path.clone(),
+                        by: by.clone(),
+                    }
+                } else {
+                    Service::Start(service.clone())
+                };
+                start.act(context).await?;
                 let found = wait_for_flags(context, service, url, log, logged_before).await;
                 let (isolated, seen) = match found {
                     Ok(started) => (Some(started.is(master)), started.describe()),

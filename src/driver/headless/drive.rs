@@ -66,6 +66,7 @@ impl RetryState {
         let max = answers
             .retries
             .saturating_add(count_reopened_before(state, &key.0))
+            .saturating_add(u32::from(state.prevents_restart(&key.0)))
             .saturating_add(u32::from(was_left));
         let count = self.retries.entry(key.clone()).or_default();
         *count = count.saturating_add(1);

@@ -384,7 +384,9 @@ impl Lookup for KnownAtStart<'_> {
 
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         match path {
-            ["cluster", _] | ["session", "mode"] => RenderContext::local(self.state).get(path),
+            ["cluster", _] | ["session", "mode"] | ["service", _, "runs_held"] => {
+                RenderContext::local(self.state).get(path)
+            }
             ["inputs", id] => self
                 .inputs
                 .get(id)

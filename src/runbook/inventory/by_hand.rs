@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The actions on a service for which there is a command to type.
-pub const SERVICE_VERBS: [&str; 4] = ["start", "stop", "hold", "release"];
+pub const SERVICE_VERBS: [&str; 5] = ["start", "stop", "hold", "release", "start_held"];
 
 /// The values of names in the inventory's texts, for one host.
 #[derive(Debug, Clone, Copy)]
@@ -53,7 +53,13 @@ impl Inventory {
             None => String::new(),
         };
         let (words, no_command) = match verb {
-            "start" => (&templates.start, ""),
+            "start_held" if templates.runs_held() => {
+                let lines = ["release", "start", "hold"]
+                    .into_iter()
+                    .map(|verb| self.service_command_lines(host, service, verb));
+                return Some(lines.collect::<Option<Vec<_>>>()?.join("\n"));
+            }
+            "start" | "start_held" => (&templates.start, ""),
             "stop" => (&templates.stop, ""),
             "hold" => (
                 &templates.hold,

@@ -436,7 +436,15 @@ impl Checker<'_> {
         if let (Some(hold), Some(release)) = (raw.hold, raw.release) {
             (service.hold, service.release) = (hold, release);
         }
+        if raw.hold_keeps_running && !service.uses_own_hold() {
+            self.error_with_advice(
+                &path.key("hold_keeps_running"),
+                "this describes your own `hold`, but none is used",
+                "add `hold` and `release`. With systemd, Upstart or runit, remove this key",
+            );
+        }
         ServiceTemplates {
+            hold_keeps_running: raw.hold_keeps_running,
             flags: raw.flags,
             pid_file: raw.pid_file,
             matches: raw.matches,

@@ -280,12 +280,13 @@ impl Inventory {
     /// Under runit and Upstart, a block only prevents automatic starts.
     pub fn blocks_every_start(&self, service: &str) -> bool {
         let templates = self.services.get(service);
-        templates.is_some_and(|templates| match &templates.managed {
-            Some(managed) if managed.start_block_file().is_some() => {
-                managed.manager == super::ServiceManager::Systemd
-            }
-            _ => !templates.hold.is_empty(),
-        })
+        templates.is_some_and(|templates| templates.has_systemd() || templates.uses_own_hold())
+    }
+
+    /// The value of `service.NAME.runs_held`.
+    pub fn runs_held(&self, service: &str) -> Option<Value> {
+        let runs = self.services.get(service)?.runs_held();
+        Some(if runs { "yes" } else { "no" }.into())
     }
 
     /// Returns every host once, although it can be in several groups.

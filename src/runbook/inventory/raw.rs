@@ -115,6 +115,10 @@ pub struct RawService {
     pub hold: Option<Vec<Text>>,
     /// Unblocks its start.
     pub release: Option<Vec<Text>>,
+    /// True if `hold` leaves a running process alone, and prevents its restart. Starts can then stay blocked while
+    /// Firstlight runs the service. `start` must not return before the process exists.
+    #[serde(default)]
+    pub hold_keeps_running: bool,
     /// Commands for flags that are not in a file (`flags_form: command`).
     pub flags: Option<FlagCommands>,
     /// A file with the process's id in its first line.

@@ -31,6 +31,9 @@ pub struct ServiceTemplates {
     /// Unblocks its start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub release: Vec<Text>,
+    /// True if the inventory says that its `hold` leaves a running process alone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hold_keeps_running: bool,
     /// Its manager, if Firstlight knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<ManagedService>,
@@ -243,6 +246,26 @@ impl ManagedService {
 }
 
 impl ServiceTemplates {
+    pub fn has_systemd(&self) -> bool {
+        self.managed
+            .as_ref()
+            .is_some_and(|managed| managed.manager == ServiceManager::Systemd)
+    }
+
+    /// True if only the inventory's command blocks a start. A manager with a file for that comes first.
+    pub(super) fn uses_own_hold(&self) -> bool {
+        let file = self
+            .managed
+            .as_ref()
+            .and_then(ManagedService::start_block_file);
+        !self.hold.is_empty() && file.is_none()
+    }
+
+    /// True if the service can run while its start is blocked.
+    pub fn runs_held(&self) -> bool {
+        self.has_systemd() || self.hold_keeps_running
+    }
+
     /// True if `hold` and `release` come from the manager, and not from the inventory.
     fn uses_manager_start_block(&self) -> bool {
         let usual = self.managed.clone().map(ManagedService::templates);

@@ -205,6 +205,8 @@ pub struct KindFacts<'a> {
     pub checks_inventory: bool,
     /// True if it reads the files of `--backup`. A runbook without such a kind refuses that option.
     pub reads_local_backups: bool,
+    /// True if it starts a service, and leaves its start blocked.
+    pub keeps_block: bool,
     /// True if it only protects the start of a service, and no other action.
     pub guards_only_starts: bool,
     /// The earlier state with which it compares data, as a text with a placeholder.

@@ -37,8 +37,29 @@ impl State {
         })
     }
 
-    /// True if this session has stopped and blocked the service there, and has seen nothing else since.
-    fn is_stopped_and_blocked(&self, host: &HostName) -> bool {
+    /// True if this session starts the service without ending its block.
+    fn keeps_block(&self) -> bool {
+        let context = RenderContext::local(self);
+        let mut actions = self.runbook().all_steps().flat_map(|model| &model.actions);
+        actions.any(|action| {
+            action.kind.facts().keeps_block
+                && context.applies_if_known(action.when.as_ref()) == Some(true)
+        })
+    }
+
+    /// True if the block of this step keeps the service manager from restarting a service that has crashed.
+    pub fn prevents_restart(&self, step: &runbook::model::StepId) -> bool {
+        let mut kinds = self
+            .runbook_step(step)
+            .into_iter()
+            .flat_map(runbook::model::Step::action_kinds);
+        kinds.any(|kind| kind.facts().keeps_block)
+            && self.keeps_block()
+            && self.watch_stop_notice().is_none()
+    }
+
+    /// True if this session has blocked the service there, it is stopped or runs behind the block, and nothing else was seen since.
+    fn is_safely_blocked(&self, host: &HostName) -> bool {
         let is_secured = self.side_actions.iter().any(|action| {
             &action.host == host
                 && action.kind.stopped_service().is_some()
@@ -54,7 +75,8 @@ impl State {
                 .current_step()
                 .is_none_or(|step| step.reopen_reason.is_none());
         self.blocked_hosts.contains(host)
-            && (is_secured || is_undisturbed && last.is_some_and(|last| !last.is_start))
+            && (is_secured
+                || is_undisturbed && last.is_some_and(|last| !last.is_start || self.keeps_block()))
     }
 
     /// Says what [`Command::Secure`](crate::Command::Secure) does, if it is recommended before leaving.
@@ -67,7 +89,7 @@ impl State {
         };
         hosts
             .iter()
-            .any(|host| !self.is_stopped_and_blocked(host))
+            .any(|host| !self.is_safely_blocked(host))
             .then(|| format!("stop every {service}, and {block}"))
     }
 
@@ -81,8 +103,10 @@ impl State {
             .find(|change| change.service == service)?;
         let mut open = self.included_hosts(self.service_group(&first.host, service)?);
         open.retain(|host| {
-            !(self.inventory().blocks_every_start(service) && self.is_stopped_and_blocked(host))
+            !(self.inventory().blocks_every_start(service) && self.is_safely_blocked(host))
         });
+        let was_blocked =
+            self.keeps_block() && open.iter().all(|host| self.blocked_hosts.contains(host));
         let open = open
             .iter()
             .map(HostName::as_str)
@@ -92,6 +116,9 @@ impl State {
             _ if open.is_empty() => {
                 "Starts are blocked, so it stays down until you resume this session.".to_owned()
             }
+            _ if was_blocked => format!(
+                "Starts were blocked on {open}. Something has changed since, and MAY HAVE REMOVED THE BLOCK."
+            ),
             None => format!("Nothing keeps others from starting {service} on {open}."),
             Some(Guarded { on_leave, .. }) => format!(
                 "NOT SAFE without a running session: nothing prevents a start on {open}. {}",
@@ -110,9 +137,10 @@ impl State {
         }
     }
 
-    /// Lists the block as a change when it begins, because its result may be lost.
+    /// Lists the block as a change when it begins, because its result may be lost. A block that is kept is listed already.
     pub(crate) fn absence_block_started(&mut self, host: &HostName, kind: &Kind) {
         if kind.blocks_start()
+            && !self.keeps_block()
             && self.absence_block(host).is_none()
             && let Some(step) = self.guarded().map(|guarded| guarded.on_leave.block.clone())
             && let Some(entry) = kind

@@ -658,6 +658,7 @@ impl Lookup for RenderContext<'_> {
         let value = match path {
             ["cluster", name] => inventory.cluster_var(name),
             ["host", name] => self.state.runbook().host_var(inventory, self.host, name),
+            ["service", name, "runs_held"] => inventory.runs_held(name),
             ["service", name, verb] => inventory
                 .service_command_lines(self.host, name, verb)
                 .map(Value::String),

@@ -22,15 +22,21 @@ use session::Command;
 use ui::ScriptedWizard;
 
 const COMMANDS: &str = "start: [start], stop: [stop], status: [status]";
-const SYSTEMD: &str = "manager: systemd, unit: aurora";
+const OWN_HOLD: &str =
+    "start: [start], stop: [stop], status: [status], hold: [hold], release: [release]";
+pub const SYSTEMD: &str = "manager: systemd, unit: aurora";
 
-fn at_the_commit(service: &str, tell: impl FnOnce(&mut Simulation, &str)) {
-    let start = Sim::over(
+pub fn session_with(service: &str) -> Sim<Healthy> {
+    Sim::over(
         &INVENTORY.replace(COMMANDS, service),
         aurora_runbook(),
         Mode::Recovery,
         Healthy,
-    );
+    )
+}
+
+pub fn at_the_commit(service: &str, tell: impl FnOnce(&mut Simulation, &str)) {
+    let start = session_with(service);
     let mut walk = Simulation::over(
         [Some(Damaged); 3],
         &start,
@@ -61,7 +67,7 @@ impl Simulation<'_> {
 
 #[test]
 fn both_front_ends_recommend_stopping_the_schedulers_first() {
-    at_the_commit(SYSTEMD, |walk, _| {
+    at_the_commit(OWN_HOLD, |walk, _| {
         let mut wizard = ScriptedWizard::default();
         wizard.press(walk, &[KeyCode::Esc, KeyCode::Char('q')]);
         let ParsedInput::Print(lines) = parse_line(&walk.sim.state, None, ":leave", walk.sim.now)
@@ -85,6 +91,7 @@ fn both_front_ends_recommend_stopping_the_schedulers_first() {
 fn only_a_block_that_holds_is_a_promise() {
     for (service, holds) in [
         (SYSTEMD, true),
+        (OWN_HOLD, true),
         ("manager: runit, unit: /etc/service/aurora", false),
         (COMMANDS, false),
     ] {
@@ -97,7 +104,7 @@ fn only_a_block_that_holds_is_a_promise() {
             );
         });
     }
-    at_the_commit(SYSTEMD, |walk, _| {
+    at_the_commit(OWN_HOLD, |walk, _| {
         power_off(&mut walk.sim.world, 1);
         assert!(walk.secure().contains("nothing prevents a start on s2."));
     });
@@ -105,7 +112,7 @@ fn only_a_block_that_holds_is_a_promise() {
 
 #[test]
 fn the_block_lasts_until_the_resumed_session_starts_the_schedulers() {
-    at_the_commit(SYSTEMD, |walk, text| {
+    at_the_commit(OWN_HOLD, |walk, text| {
         walk.secure();
         walk.kill_and_resume();
         walk.wait_for_the_watch();
@@ -118,7 +125,7 @@ fn the_block_lasts_until_the_resumed_session_starts_the_schedulers() {
 
 #[test]
 fn an_abort_removes_the_block() {
-    at_the_commit(SYSTEMD, |walk, text| {
+    at_the_commit(OWN_HOLD, |walk, text| {
         walk.secure();
         walk.kill_and_resume();
         walk.abandon();

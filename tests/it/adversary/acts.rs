@@ -117,7 +117,13 @@ fn try_isolation(cluster: &mut Cluster, at: usize, isolation: &Isolation) -> Out
     if matches!(isolation, Isolation::Clear { .. }) {
         return done("cleared");
     }
-    if machine.start_blocked_by.is_some() {
+    if let Isolation::Try { held: true, by, .. } = isolation
+        && cluster.runs_held
+    {
+        if !block_again(machine, by.as_ref()) {
+            return Outcome::refused("another session holds it");
+        }
+    } else if machine.start_blocked_by.is_some() {
         return Outcome::failed("its manager does not start it: it is held down".to_owned());
     }
     let isolated = match machine.flags_at_start() {
@@ -137,6 +143,11 @@ fn session_of(by: Option<&runbook::text::Text>) -> String {
         .unwrap_or_default()
 }
 
+/// False if another session blocks the start.
+fn block_again(machine: &mut Machine, by: Option<&runbook::text::Text>) -> bool {
+    *machine.start_blocked_by.get_or_insert(session_of(by)) == session_of(by)
+}
+
 fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Service) -> Outcome {
     let machine = &mut cluster.machines[at];
     let was = if machine.process.is_some() {
@@ -144,12 +155,17 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
     } else {
         "stopped"
     };
+    if let Service::StartHeld { by, .. } = service
+        && !block_again(machine, by.as_ref())
+    {
+        return Outcome::refused("another session holds it");
+    }
     match service {
         Service::Stop(_) | Service::StopUnwatched(_) => cluster.stop(at),
         Service::Start(_) if machine.start_blocked_by.is_some() => {
             return Outcome::failed("its manager does not start it: it is held down".to_owned());
         }
-        Service::Start(_) => {
+        Service::Start(_) | Service::StartHeld { .. } => {
             let is_new = |log: Log| matches!(log.holds, ModelContent::Blank | ModelContent::Anew);
             if machine.process.is_none()
                 && machine.flags_at_start() != machine.flags
@@ -187,7 +203,7 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
                 return Outcome::refused("another session holds it".to_owned());
             }
             (machine.start_blocked_by, machine.stays_blocked) = (Some(session), *stays);
-            if !super::outcome::can_block(at) {
+            if !cluster.can_block(at) {
                 return Outcome::Done(
                     Report::passes("wrote a file").with_outputs(json!({ "enforced": false })),
                 );

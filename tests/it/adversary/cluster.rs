@@ -129,6 +129,8 @@ pub struct Cluster {
     pub refuses_login: bool,
     pub lacks: Option<super::needs::Lack>,
     pub has_puppet: bool,
+    /// The schedulers can run while their start is blocked.
+    pub runs_held: bool,
     /// A leader fails while it loads the backup from its log.
     pub rejects_backup: bool,
     /// When a scheduler has last registered.
@@ -212,6 +214,7 @@ impl Cluster {
             refuses_login: false,
             lacks: None,
             has_puppet: false,
+            runs_held: false,
             rejects_backup: false,
             last_registered: None,
             lacks_host: false,
@@ -234,6 +237,11 @@ impl Cluster {
             undone: false,
             next_outcome: None,
         }
+    }
+
+    /// Without systemd, the last host cannot block a start.
+    pub fn can_block(&self, at: usize) -> bool {
+        self.runs_held || at != 2
     }
 
     pub fn is_unlisted(&self, at: usize) -> bool {

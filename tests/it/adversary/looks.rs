@@ -563,8 +563,9 @@ fn run_check_on_host(
             machine.start_blocked_by.is_some(),
             "whether it is held down",
         )
-        .with_outputs(json!({ "enforced": super::outcome::can_block(at) })),
-        Typed::Service(Service::Free { .. }) => {
+        .with_outputs(json!({ "enforced": cluster.can_block(at) })),
+        Typed::Service(Service::MayStart { .. }) if cluster.runs_held => Report::passes("its block can be lifted"),
+        Typed::Service(Service::Free { .. } | Service::MayStart { .. }) => {
             is(machine.start_blocked_by.is_none(), "whether it is free")
         }
         Typed::Service(Service::Running(_)) => is(machine.process.is_some(), "whether it runs"),

@@ -16,6 +16,7 @@ mod best_answer;
 mod by_hand;
 mod cluster;
 mod direct;
+mod held;
 mod identity;
 mod invariants;
 mod isolation;
@@ -63,11 +64,11 @@ fn number(name: &str) -> Option<u64> {
 
 /// Runs one seed, and returns its result and its trace.
 fn run_seed(
-    [whole, lacking]: &[Sim<Healthy>; 2],
+    [whole, lacking, held]: &[Sim<Healthy>; 3],
     seed: u64,
     traced: bool,
 ) -> (Result<(), String>, Vec<String>) {
-    let start = if seed % 5 == 4 { lacking } else { whole };
+    let start = [whole, held, whole, held, lacking][seed as usize % 5];
     let mut walk = Simulation::new(start, seed, traced);
     let ended = catch_unwind(AssertUnwindSafe(|| walk.run()));
     let ended = ended.unwrap_or_else(|_| Err("it panicked".to_owned()));
@@ -125,6 +126,7 @@ fn session_keeps_its_invariants_and_ends_under_interference() {
     let start = [
         Sim::new(aurora_runbook(), Mode::Recovery, Healthy),
         identity::session_without_s3(),
+        absence::session_with(absence::SYSTEMD),
     ];
     if let Some(seed) = number("FIRSTLIGHT_SEED") {
         let (ended, story) = run_seed(&start, seed, true);

@@ -9,11 +9,6 @@ use runbook::model::HostName;
 use session::{Availability, Event};
 use ui::report::StatusReport;
 
-/// The service manager of the last host cannot block a start.
-pub fn can_block(at: usize) -> bool {
-    at != 2
-}
-
 fn ensure(is_true: bool, claim: &str) -> Result<(), String> {
     is_true
         .then_some(())
@@ -144,7 +139,7 @@ fn host_is_true(
         "a block that stays",
     )?;
     ensure(
-        !is_held || can_block(at) || summary.may_start.contains(&host),
+        !is_held || walk.sim.world.can_block(at) || summary.may_start.contains(&host),
         "a start that nothing prevents",
     )?;
     ensure(

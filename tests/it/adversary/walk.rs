@@ -129,6 +129,7 @@ impl<'a> Simulation<'a> {
             .inventory()
             .host(&looks::HOSTS[UNLISTED].into())
             .is_none();
+        world.runs_held = start.state.inventory().services["scheduler"].runs_held();
         world.advance_to(start.now.mono_ms);
         let trace = traced.then(|| vec![format!("the logs hold {logs:?}")]);
         Self {
@@ -148,10 +149,14 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// Runs to the end: first with interference, then without.
-    pub fn run(&mut self) -> Result<(), String> {
+    pub fn begin(&mut self) {
         self.sim.begin();
         self.take_over_pending();
+    }
+
+    /// Runs to the end: first with interference, then without.
+    pub fn run(&mut self) -> Result<(), String> {
+        self.begin();
         if self.rng.u8(..3) == 0 {
             self.take_direct_route();
         }
@@ -190,8 +195,7 @@ impl<'a> Simulation<'a> {
     /// Runs to the end without interference, with a careful user who has given this answer.
     pub fn undisturbed(&mut self, input: &str, answer: &str) -> Result<(), String> {
         self.steady = true;
-        self.sim.begin();
-        self.take_over_pending();
+        self.begin();
         self.send_command(&Command::Answer {
             input: input.into(),
             given: GivenAnswer::Text(answer.to_owned()),
@@ -241,7 +245,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// True if the session waits for the user, as far as the screen would show.
-    fn waits(&self) -> bool {
+    pub fn waits(&self) -> bool {
         use session::{StepDisplayStatus, display_status};
         let state = &self.sim.state;
         if state.lifecycle == SessionLifecycle::Opening || state.is_paused {
@@ -475,7 +479,7 @@ impl<'a> Simulation<'a> {
         self.due.clear();
     }
 
-    fn run_puppet(&mut self) {
+    pub fn run_puppet(&mut self) {
         self.interfered = self.sim.now.mono_ms;
         for at in 0..3 {
             if self.rng.u8(..4) > 0 {
@@ -493,7 +497,7 @@ impl<'a> Simulation<'a> {
         self.reopen();
     }
 
-    fn kill(&mut self) {
+    pub fn kill(&mut self) {
         let (kept, handed_out) = self.fresh.unwrap_or((self.sim.events.len(), self.asked));
         let torn = self.fresh.is_some() && self.rng.bool();
         if torn {
@@ -525,7 +529,7 @@ impl<'a> Simulation<'a> {
         self.note(|walk| format!("KILLED, torn: {torn}, at {:?}", walk.sim.current()));
     }
 
-    fn reopen(&mut self) {
+    pub fn reopen(&mut self) {
         self.send_command(&Command::Resume {
             operator: "bob".into(),
             machine: "m".into(),

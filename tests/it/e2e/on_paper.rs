@@ -112,7 +112,6 @@ fn the_printed_plan_recovers_a_lost_log() {
         "Prove that every",
         "Forbid starts again",
         "Initialize every replica",
-        "Allow starts again",
         "Start every scheduler",
     ] {
         reader.follow(title);

@@ -42,7 +42,7 @@ pub struct StartBlock {
     /// Since when, in UTC.
     pub since: String,
     /// Whether the start was already blocked by someone else.
-    was_blocked: bool,
+    pub(super) was_blocked: bool,
     /// Whether the session ended and left the block on purpose. Another session may take it over.
     pub stays: bool,
 }
@@ -53,6 +53,8 @@ pub struct BlockReason<'a> {
     pub because: &'a Text,
     /// Whether the block remains when the session ends.
     pub stays: bool,
+    /// Whether the service is about to run behind the block.
+    pub will_run: bool,
 }
 
 impl StartBlock {
@@ -164,8 +166,10 @@ fn manager_block_file(
 }
 
 /// The state of a service's block.
-struct BlockState {
-    block: Option<StartBlock>,
+pub(super) struct BlockState {
+    pub block: Option<StartBlock>,
+    /// Whether the lock file is still at its `lifted_path`.
+    is_lifted: bool,
     /// Whether the manager blocks the start; `None` if that is not visible.
     manager_blocks: Option<bool>,
     /// Whether this systemd supports assertions.
@@ -183,14 +187,41 @@ struct ManagerSupport {
     ignores_overrides: bool,
 }
 
+/// Where the lock file is during Firstlight's own start. It stays there if the host dies at that moment.
+pub(super) fn lifted_path(lock_path: &str) -> String {
+    format!("{lock_path}.lifted")
+}
+
+/// Reads the state before a change, and puts a lifted lock file back.
+async fn repair_block_state(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    lock_path: &str,
+) -> Result<BlockState, ActionError> {
+    let state = read_block_state(context, templates, lock_path)
+        .await
+        .map_err(ActionError::Failed)?;
+    if state.is_lifted {
+        context
+            .host
+            .rename(&lifted_path(lock_path), lock_path)
+            .await?;
+    }
+    Ok(state)
+}
+
 /// Reads the lock file and the manager's file, and asks the manager in parallel.
-async fn read_block_state(
+pub(super) async fn read_block_state(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     lock_path: &str,
 ) -> Result<BlockState, String> {
     let (manager, file) = manager_block_file(context, templates)?.unzip();
-    let paths: Vec<&str> = std::iter::once(lock_path).chain(file.as_deref()).collect();
+    let lifted = lifted_path(lock_path);
+    let paths: Vec<&str> = [lock_path, &lifted]
+        .into_iter()
+        .chain(file.as_deref())
+        .collect();
     let (contents, support_result) =
         tokio::join!(context.host.read_files(&paths, FILE_BYTES_MAX), async {
             match (manager, file.as_deref()) {
@@ -204,9 +235,10 @@ async fn read_block_state(
     let mut texts = contents?
         .into_iter()
         .map(|file| Some(String::from_utf8_lossy(&file?.bytes).into_owned()));
-    let block = texts
-        .next()
-        .flatten()
+    let (in_place, lifted) = (texts.next().flatten(), texts.next().flatten());
+    let is_lifted = in_place.is_none() && lifted.is_some();
+    let block = in_place
+        .or(lifted)
         .map(|text| StartBlock::parse(lock_path, &text))
         .transpose()?;
     let manager_file = texts.next().flatten();
@@ -217,7 +249,11 @@ async fn read_block_state(
                 && manager_file
                     .as_ref()
                     .is_some_and(|text| text.contains(TITLE) && !text.contains(CONDITION));
-            Some(support.has_read_file.unwrap_or(manager_file.is_some()) && !is_ignored)
+            Some(
+                support.has_read_file.unwrap_or(manager_file.is_some())
+                    && !is_ignored
+                    && !is_lifted,
+            )
         }
         Some(ServiceManager::Upstart) if support.ignores_overrides => None,
         Some(ServiceManager::Upstart) => Some(manager_file.is_some_and(|text| {
@@ -229,6 +265,7 @@ async fn read_block_state(
     };
     Ok(BlockState {
         block,
+        is_lifted,
         manager_blocks: held,
         has_assertions: support.has_assertions,
     })
@@ -299,9 +336,7 @@ pub async fn block_service(
     if !path.starts_with('/') {
         return failed(format!("{path:?} is not an absolute path"));
     }
-    let before = read_block_state(context, templates, path)
-        .await
-        .map_err(ActionError::Failed)?;
+    let before = repair_block_state(context, templates, path).await?;
     let was_blocked = match before.block {
         Some(block) if block.session != session && !block.stays => {
             return refused(format!("{path}: {}", block.describe()));
@@ -321,7 +356,8 @@ pub async fn block_service(
     };
     // Tell the manager even if the file exists: an earlier run may have been killed between the two.
     if !templates.hold.is_empty() || !was_blocked {
-        block_in_manager(context, templates, path, before.has_assertions).await?;
+        let drop_in = drop_in_text(path, before.has_assertions, reason.will_run);
+        block_in_manager(context, templates, drop_in).await?;
     }
     let after = read_block_state(context, templates, path).await;
     match after.map_err(ActionError::InDoubt)?.manager_blocks {
@@ -353,8 +389,7 @@ fn with_manual(before: Option<&str>) -> String {
 async fn block_in_manager(
     context: &Context<'_>,
     templates: &ServiceTemplates,
-    lock_path: &str,
-    asserts: bool,
+    drop_in: String,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
     let Some((manager, file)) =
@@ -370,19 +405,29 @@ async fn block_in_manager(
             run_checked(context, "hold", &templates.hold).await?;
         }
         ServiceManager::Systemd => {
-            write_drop_in(context, templates, &file, lock_path, asserts).await?;
+            write_drop_in(context, templates, &file, drop_in).await?;
         }
         ServiceManager::Sysv | ServiceManager::Supervisor => {}
     }
     Ok(())
 }
 
+fn drop_in_text(lock_path: &str, asserts: bool, will_run: bool) -> String {
+    // A failed assertion is reported to anyone who starts the service; a failed condition is silent.
+    let directive = if asserts { ASSERTION } else { CONDITION };
+    // The block must not depend on whether a release of systemd checks them before its own restarts, too.
+    let no_restart = text_if(will_run, "[Service]\nRestart=no\n");
+    format!(
+        "# {TITLE}\n[Unit]\n{directive}!{}\n{no_restart}",
+        lock_path.replace('%', "%%")
+    )
+}
+
 async fn write_drop_in(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     file: &str,
-    lock_path: &str,
-    asserts: bool,
+    drop_in: String,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
     let directory = parent_dir(file);
@@ -395,13 +440,7 @@ async fn write_drop_in(
         host.make_dir(directory, &with_mode(parent_stat.attributes, DIR_MODE))
             .await?;
     }
-    // A failed assertion is reported to anyone who starts the service; a failed condition is silent.
-    let directive = if asserts { ASSERTION } else { CONDITION };
-    let text = format!(
-        "# {TITLE}\n[Unit]\n{directive}!{}\n",
-        lock_path.replace('%', "%%")
-    );
-    edit_file(host, file, |_| text).await?;
+    edit_file(host, file, |_| drop_in).await?;
     run_if_given(context, "reload", &reload_command(templates)).await
 }
 
@@ -434,9 +473,7 @@ pub async fn unblock_service(
     let path = &lock_file_path(protected_dir);
     let templates = context.env.service(name).map_err(ActionError::Failed)?;
     let session = session_of(by)?;
-    let before = read_block_state(context, templates, path)
-        .await
-        .map_err(ActionError::Failed)?;
+    let before = repair_block_state(context, templates, path).await?;
     let Some(block) = before.block else {
         // An interrupted block left at most an incomplete lock file.
         host.remove(path).await?;
@@ -654,6 +691,7 @@ async fn is_still_running(context: &Context<'_>, name: &Text) -> bool {
     };
     templates.managed.is_some()
         && !templates.hold.is_empty()
+        && !templates.runs_held()
         && current_state(context, templates).await == ServiceState::Running
 }
 

@@ -7,6 +7,7 @@
 //! `block_start`, also writes files and cannot be taken over.
 
 pub mod block_start;
+mod held_start;
 mod managers;
 pub mod signs;
 mod stopping;
@@ -82,6 +83,23 @@ fields! {
             /// The session; set automatically before the action runs.
             by: Option<Text> = default,
         },
+        /// Start it, and keep its start blocked for everyone else. One command on the host lifts the block, starts it, and
+        /// sets the block again. This needs `service.NAME.runs_held`, and an earlier `hold`, whose undo ends the block.
+        StartHeld {
+            /// The service.
+            service: Text,
+            /// The directory to protect. The file has its name and `.held`.
+            beside: Text,
+            /// The session; set automatically before the action runs.
+            by: Option<Text> = default,
+        },
+        /// Check: as `free`, but a block that `start_held` can lift passes, too.
+        MayStart {
+            /// The service.
+            service: Text,
+            /// The directory to protect. The file has its name and `.held`.
+            beside: Text,
+        },
         /// Check: its status says that it runs.
         Running(Text),
         /// Check: its status says that it is stopped, and that no restart is coming.
@@ -121,6 +139,8 @@ impl Service {
             | Self::Kill { service: name, .. }
             | Self::Hold { service: name, .. }
             | Self::Release { service: name, .. }
+            | Self::StartHeld { service: name, .. }
+            | Self::MayStart { service: name, .. }
             | Self::Held { service: name, .. }
             | Self::Free { service: name, .. } => name,
         }
@@ -162,6 +182,10 @@ impl Spec for Service {
             Self::Stop(name) | Self::StopUnwatched(name) => {
                 ("stops a service", Some(Self::Start(name)), None)
             }
+            // A running service does not show that the block is back.
+            Self::StartHeld { service, .. } => {
+                ("starts a service", Some(Self::Stop(service)), None)
+            }
             Self::Restart(_) => ("restarts a service", None, None),
             Self::Kill { service, start } => (
                 "ends a service with SIGKILL",
@@ -192,7 +216,11 @@ impl Spec for Service {
                 None,
                 Some(Self::Free { service, beside }),
             ),
-            Self::Running(_) | Self::Stopped(_) | Self::Held { .. } | Self::Free { .. } => {
+            Self::Running(_)
+            | Self::Stopped(_)
+            | Self::Held { .. }
+            | Self::Free { .. }
+            | Self::MayStart { .. } => {
                 return None;
             }
         };
@@ -230,6 +258,10 @@ impl Spec for Service {
                 argv.iter().map(runbook::describe::quote_word).joined(" ")
             ),
             Self::Stop(_) | Self::StopUnwatched(_) => format!("stop service {name}"),
+            Self::StartHeld { .. } => {
+                format!("start service {name}, and keep its start blocked for others")
+            }
+            Self::MayStart { .. } => format!("nobody else blocks the start of service {name}"),
             Self::Restart(_) => format!("restart service {name}"),
             Self::Kill { start, .. } => format!(
                 "kill -KILL the processes of service {name}{}",
@@ -275,6 +307,10 @@ impl Spec for Service {
         let line = |argv: &[Text]| on.command_line(argv);
         match self {
             Self::Start(_) => line(&templates.start),
+            Self::StartHeld { .. } => format!(
+                "{} (with the block lifted meanwhile)",
+                line(&templates.start)
+            ),
             Self::Stop(_) | Self::StopUnwatched(_) => line(&templates.stop),
             Self::Restart(_) => format!("{} && {}", line(&templates.stop), line(&templates.start)),
             Self::Running(_) if templates.managed.is_some() => {
@@ -302,6 +338,7 @@ impl Spec for Service {
         Some(match self {
             Self::Start(_)
             | Self::StartWith { .. }
+            | Self::StartHeld { .. }
             | Self::Restart(_)
             | Self::Kill { start: true, .. } => Role::Starts(service),
             Self::Stop(_) | Self::StopUnwatched(_) | Self::Kill { .. } => Role::Stops(service),
@@ -319,6 +356,13 @@ impl Spec for Service {
         })
     }
 
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            keeps_block: matches!(self, Self::StartHeld { .. }),
+            ..KindFacts::default()
+        }
+    }
+
     fn forced_variant(&self) -> Option<Kind> {
         let start = match self {
             Self::Stop(_) | Self::StopUnwatched(_) => false,
@@ -334,7 +378,7 @@ impl Spec for Service {
             return Vec::new();
         };
         let commands = match self {
-            Self::Start(_) => [&templates.start, &templates.status],
+            Self::Start(_) | Self::StartHeld { .. } => [&templates.start, &templates.status],
             Self::StartWith { argv, .. } => [argv, &templates.status],
             Self::Restart(_) => [&templates.start, &templates.stop],
             _ => [&templates.stop, &templates.status],
@@ -356,7 +400,8 @@ impl Spec for Service {
     }
 
     fn assign_attempt_names(&mut self, tag: &str) {
-        if let Self::Hold { by, .. } | Self::Release { by, .. } = self {
+        if let Self::Hold { by, .. } | Self::Release { by, .. } | Self::StartHeld { by, .. } = self
+        {
             by.get_or_insert(tag.into());
         }
     }
@@ -399,6 +444,9 @@ impl ActionImpl for Service {
             Service::Free { beside, .. } => {
                 return block_start::check_not_blocked(context, name, beside).await;
             }
+            Service::MayStart { beside, .. } => {
+                return held_start::check(context, name, beside).await;
+            }
             _ => return not_a_check(),
         };
         let (state, ran) = read_status(context, context.env.service(name)?).await?;
@@ -422,6 +470,9 @@ impl ActionImpl for Service {
         match self {
             Service::Start(_) => change_state(context, StartOrStop::Start, name).await,
             Service::StartWith { argv, .. } => start_with(context, name, argv).await,
+            Service::StartHeld { beside, by, .. } => {
+                held_start::start(context, name, beside, by.as_ref()).await
+            }
             Service::Stop(_) => change_state(context, StartOrStop::Stop, name).await,
             Service::StopUnwatched(_) => {
                 change_state(context, StartOrStop::StopUnwatched, name).await
@@ -463,6 +514,7 @@ impl ActionImpl for Service {
                 let reason = block_start::BlockReason {
                     because,
                     stays: *stays,
+                    will_run: false,
                 };
                 block_start::block_service(context, name, beside, &reason, by.as_ref()).await
             }
@@ -488,7 +540,7 @@ impl ActionImpl for Service {
             ..
         } = templates;
         let (commands, lock_file) = match self {
-            Self::Start(_) => (vec![start], None),
+            Self::Start(_) | Self::StartHeld { .. } => (vec![start], None),
             Self::StartWith { argv, .. } => {
                 needs::require(
                     context,
@@ -557,10 +609,20 @@ impl ActionImpl for Service {
         ))
     }
 
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
+    fn preconditions(&self, context: &Context<'_>, _: &Report) -> Vec<Precondition> {
         match self {
             Service::Held { beside, .. } => vec![Precondition::Exists(lock_file_path(beside))],
-            Service::Free { beside, .. } => vec![Precondition::Absent(lock_file_path(beside))],
+            Service::MayStart { service, .. }
+                if context
+                    .env
+                    .service(service)
+                    .is_ok_and(ServiceTemplates::runs_held) =>
+            {
+                Vec::new()
+            }
+            Service::Free { beside, .. } | Service::MayStart { beside, .. } => {
+                vec![Precondition::Absent(lock_file_path(beside))]
+            }
             // A short shell test cannot ask the manager.
             _ => Vec::new(),
         }

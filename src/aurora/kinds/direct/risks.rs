@@ -1,4 +1,4 @@
-//! `write_risks`: what the engineer has to know before the stop, if Firstlight will write a whole log.
+//! `write_risks`: what the engineer has to know before the stop, if Firstlight will replace the log.
 
 use actions::prelude::*;
 use aurora::version::AuroraVersion;
@@ -14,6 +14,8 @@ fields! {
         pub service: Text,
         /// `direct` for the direct route. Any other value stands for a recovered log.
         pub route: Text,
+        /// True if the schedulers will run with an empty log instead. It then says whether starts stay blocked meanwhile.
+        pub empty: bool = default,
     }
 }
 
@@ -44,6 +46,16 @@ impl Spec for WriteRisks {
 
 impl Probe for WriteRisks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
+        if self.empty {
+            let warning = (!context.env.service(&self.service)?.runs_held()).then(|| {
+                "Starts are NOT BLOCKED while the logs are empty: stay until the commit.".to_owned()
+            });
+            let seen = warning
+                .as_deref()
+                .unwrap_or("starts stay blocked")
+                .to_owned();
+            return Ok(Report::passes(seen).with_outputs(Outputs { warning }.into()));
+        }
         let inventory = &context.env.inventory;
         let unblocked = (!inventory.blocks_every_start(self.service.as_str())).then(|| {
             "Starts CANNOT BE BLOCKED here: tell others to start no scheduler.".to_owned()

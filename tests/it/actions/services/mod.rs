@@ -1,6 +1,8 @@
 //! Controls services through their managers. runit, supervisord and Debian's `service` are real, each with its own
 //! directory. systemd and Upstart are fakes that record their commands and answer with the texts of the real ones.
 
+mod held_start;
+
 use std::{
     fs,
     os::unix::fs::PermissionsExt as _,
@@ -483,8 +485,8 @@ case "$1" in
   reset-failed) [ -e "$home/stubborn" ] || rm -f "$home/limit" ;;
   start)
     if [ -e "$home/limit" ]; then cat "$home/limit" >&2; exit 1; fi
-    if grep -q ^Condition "$home/asserts" 2> /dev/null; then exit 0; fi
-    if [ -e "$home/asserts" ] && [ ! -e "$home/old" ]; then echo "Assertion failed on job for $2.service." >&2; exit 1; fi
+    if [ -e "$home/db.held" ] && grep -q ^Condition "$home/asserts" 2> /dev/null; then exit 0; fi
+    if [ -e "$home/db.held" ] && [ -e "$home/asserts" ] && [ ! -e "$home/old" ]; then echo "Assertion failed on job for $2.service." >&2; exit 1; fi
     echo active > "$home/active"; echo running > "$home/sub" ;;
   daemon-reload) [ ! -e "$home/broken" ] || exit 1; echo "$home"/units/*.d/* > "$home/read"; rm -f "$home/asserts"; cat "$home"/units/*.d/* > "$home/asserts" 2> /dev/null || rm "$home/asserts" ;;
   *) echo "Unknown operation $1." >&2; exit 1 ;;
