@@ -119,6 +119,7 @@ fn session(place: &Path, number: usize) -> Result<String> {
     let path = dir.join("inventory.yaml");
     if !path.exists() {
         let options = Options {
+            blocks_starts: true,
             busy: false,
             tasks: None,
             dir: Some(dir),

@@ -80,6 +80,9 @@ pub struct ClusterArgs {
     /// Elect the leader with a lock file, even if `ZooKeeper` is installed.
     #[arg(long)]
     pub no_zookeeper: bool,
+    /// Use a supervisor that cannot block starts, like supervisord.
+    #[arg(long)]
+    pub no_start_block: bool,
 }
 
 impl ClusterArgs {
@@ -89,6 +92,7 @@ impl ClusterArgs {
         Ok(Options {
             dir: self.dir.clone(),
             busy: self.busy,
+            blocks_starts: !self.no_start_block,
             scenario: self.scenario.unwrap_or(defaults.scenario),
             schedulers: self.schedulers.unwrap_or(defaults.schedulers),
             seed: self.seed.unwrap_or(defaults.seed),
@@ -111,6 +115,7 @@ impl ClusterArgs {
             dir: merge_option("--dir", before.dir, self.dir)?,
             busy: before.busy || self.busy,
             no_zookeeper: before.no_zookeeper || self.no_zookeeper,
+            no_start_block: before.no_start_block || self.no_start_block,
         })
     }
 }
@@ -126,7 +131,8 @@ fn merge_option<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Opti
 /// Options that select a cluster.
 const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
 /// Options that create a cluster.
-const CLUSTER_OPTIONS: [&str; 8] = [
+const CLUSTER_OPTIONS: [&str; 9] = [
+    "--no-start-block",
     "--busy",
     "--tasks",
     "--scenario",
@@ -166,6 +172,7 @@ impl PracticeArgs {
             (cluster.speed.is_some(), "--speed"),
             (cluster.busy, "--busy"),
             (cluster.no_zookeeper, "--no-zookeeper"),
+            (cluster.no_start_block, "--no-start-block"),
         ];
         all.into_iter()
             .filter_map(|(given, name)| given.then_some(name))

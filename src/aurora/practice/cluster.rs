@@ -305,6 +305,7 @@ fn make_plan(options: &Options) -> Result<ClusterPlan> {
         seed: options.seed,
         tasks: options.tasks,
         busy: options.busy,
+        blocks_starts: options.blocks_starts && options.machines.is_none(),
         slow_snapshots: options.scenario == crate::Scenario::KilledJobs,
         speed: options.speed,
         program,

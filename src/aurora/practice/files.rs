@@ -142,12 +142,19 @@ fn command_line(layout: &Layout, plan: &ClusterPlan, subcommand: &str, verb: &st
 }
 
 fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
-    let scheduler = json!({
+    let mut scheduler = json!({
         "start": command_line(layout, plan, "service", "start"),
         "stop": command_line(layout, plan, "service", "stop"),
         "status": command_line(layout, plan, "service", "status"),
         "pid_file": "{{ host.home }}/run/aurora-scheduler.pid",
     });
+    if let Value::Object(keys) = &mut scheduler {
+        keys.extend(
+            plan.block_keys(layout)
+                .into_iter()
+                .map(|(key, value)| (key.to_owned(), value)),
+        );
+    }
     let prepared_address = format!("zk://localhost:{}/mesos/master", plan.dead_port);
     let zookeeper = plan.zookeeper().unwrap_or_else(|| "none".to_owned());
     let value = json!({

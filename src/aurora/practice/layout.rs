@@ -161,6 +161,11 @@ impl SchedulerHome {
         self.dir.join("run/aurora-scheduler.pid")
     }
 
+    /// While this file exists, the supervisor neither starts nor restarts the scheduler.
+    pub fn no_start_file(&self) -> PathBuf {
+        self.dir.join("run/aurora-scheduler.no-start")
+    }
+
     /// While this file exists the scheduler was stopped, and stays so when the cluster is started again.
     pub fn stopped_file(&self) -> PathBuf {
         self.dir.join("run/aurora-scheduler.stopped")

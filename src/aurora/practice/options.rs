@@ -175,6 +175,7 @@ pub struct Machines {
 
 /// Choices for a new cluster.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the choices are independent")]
 pub struct Options {
     /// Its directory. `None` means [`super::layout::default_dir`] of its scenario.
     pub dir: Option<PathBuf>,
@@ -187,6 +188,8 @@ pub struct Options {
     pub tasks: Option<usize>,
     /// Whether cron, an update and a crashing job keep changing tasks.
     pub busy: bool,
+    /// Whether the supervisor can block starts.
+    pub blocks_starts: bool,
     /// The factor by which waits are shortened.
     pub speed: f64,
     /// Whether a real ZooKeeper may be used if one is installed.
@@ -209,6 +212,7 @@ impl Options {
             seed: 1,
             tasks: None,
             busy: false,
+            blocks_starts: true,
             speed: SPEED_DEFAULT,
             zookeeper: true,
             machines: None,

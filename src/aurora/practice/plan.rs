@@ -44,6 +44,9 @@ pub struct ClusterPlan {
     /// Whether cron, an update and a crashing job keep changing tasks.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub busy: bool,
+    /// Whether its inventory has commands that block a start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocks_starts: bool,
     /// Whether snapshots come in real time, because they truncate the log.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub slow_snapshots: bool,
@@ -120,6 +123,23 @@ pub struct Pids {
 }
 
 impl ClusterPlan {
+    /// The keys of an inventory's service that block a start.
+    pub fn block_keys(&self, layout: &Layout) -> Vec<(&'static str, serde_json::Value)> {
+        if !self.blocks_starts {
+            return Vec::new();
+        }
+        let file = layout
+            .home("{{ host.name }}")
+            .no_start_file()
+            .display()
+            .to_string();
+        vec![
+            ("hold", serde_json::json!(["touch", file])),
+            ("release", serde_json::json!(["rm", "-f", file])),
+            ("hold_keeps_running", true.into()),
+        ]
+    }
+
     /// Reads the plan of a cluster.
     pub fn read(layout: &Layout) -> Result<Self> {
         let path = layout.plan();

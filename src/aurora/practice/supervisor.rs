@@ -331,7 +331,7 @@ impl SchedulerUnit {
             if waits_to_restart && Instant::now() >= self.restart_at {
                 self.start();
             }
-            let waits_to_restart = waits_to_restart && self.child.is_none();
+            let waits_to_restart = waits_to_restart && self.should_run && self.child.is_none();
             tokio::select! {
                 message = inbox.recv() => match message {
                     Some((service, verb, reply)) => {
@@ -357,6 +357,12 @@ impl SchedulerUnit {
     }
 
     fn start(&mut self) {
+        // Like systemd, it does not try again when the block ends.
+        if self.home.no_start_file().exists() {
+            self.should_run = false;
+            let _ = fs::write(self.home.stopped_file(), "");
+            return;
+        }
         let _ = fs::remove_file(self.home.deadlock_file());
         match self.spawn() {
             Ok(child) => self.child = Some(child),
@@ -456,6 +462,9 @@ impl SchedulerUnit {
     fn status(&self) -> ControlReply {
         match &self.child {
             Some(child) => ControlReply::Running { pid: pid_of(child) },
+            None if self.home.no_start_file().exists() => {
+                ControlReply::stopped("its start is blocked")
+            }
             None if self.should_run => ControlReply::stopped("it ended, and will be restarted"),
             None => ControlReply::stopped(&format!("stopped; port {} is closed", self.http_port)),
         }

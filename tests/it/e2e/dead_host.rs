@@ -263,6 +263,7 @@ fn restore_resumes_without_a_host_that_died_midway() {
         .filter(|path| path.extension().is_some_and(|end| end == "held"))
         .collect();
     held.iter()
+        .chain([&home.no_start_file()])
         .for_each(|mark| std::fs::remove_file(mark).unwrap());
     switch(&rig, DEAD, ControlVerb::Start);
     // An empty replica copies from a quorum, so both others must run until it votes.

@@ -86,6 +86,7 @@ impl PracticeHome {
         });
         DiscoveredService {
             control: ServiceControl::Commands(commands),
+            block_keys: self.plan.block_keys(&self.layout),
             matches: LOG_DIR_PATTERN.to_owned(),
             source: "the supervisor of the practice cluster".to_owned(),
         }

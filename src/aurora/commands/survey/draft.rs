@@ -400,6 +400,9 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
             }
         }
     }
+    for (key, value) in &service.block_keys {
+        lines.line(&format!("    {key}: {value}"));
+    }
     lines.value(4, "matches", &service.matches, "");
 }
 
@@ -488,6 +491,7 @@ mod tests {
         };
         let service = Some(DiscoveredService {
             control,
+            block_keys: Vec::new(),
             matches: "x".to_owned(),
             source: "its control group".to_owned(),
         });

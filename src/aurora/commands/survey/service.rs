@@ -50,6 +50,8 @@ pub enum ServiceControl {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DiscoveredService {
     pub control: ServiceControl,
+    /// The inventory's keys that block a start, if no manager does that.
+    pub block_keys: Vec<(&'static str, serde_json::Value)>,
     /// A text that its process's command line contains.
     pub matches: String,
     /// How it was found, in words.
@@ -65,6 +67,7 @@ impl DiscoveredService {
                 unit,
                 program,
             },
+            block_keys: Vec::new(),
             matches: LOG_DIR_PATTERN.to_owned(),
             source: from.to_owned(),
         }
