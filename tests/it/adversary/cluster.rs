@@ -315,7 +315,7 @@ impl Cluster {
             .iter()
             .take(QUORUM)
             .filter_map(logs)
-            .max_by_key(|log| log.end);
+            .max_by_key(|log| (log.end, !log.has_holes));
         let end = all
             .iter()
             .filter_map(logs)
@@ -344,13 +344,14 @@ impl Cluster {
                 holds,
                 begin: winner.begin,
                 end,
+                has_holes: false,
                 version,
             });
         }
         (self.leader, self.led_since, self.registered) = (Some(leader), self.now, None);
     }
 
-    /// An empty replica catches up if a quorum votes.
+    /// An empty replica catches up if a quorum votes. A returned one accepts the next write, and keeps its old state.
     fn join(&mut self) {
         let Some(known) = self.leader.and_then(|at| self.machines[at].log) else {
             return;
@@ -358,10 +359,11 @@ impl Cluster {
         for machine in self
             .machines
             .iter_mut()
-            .filter(|machine| machine.log.is_none())
+            .filter(|machine| machine.process.is_some())
         {
-            if machine.process.is_some() {
-                machine.log = Some(known);
+            let log = machine.log.get_or_insert(known);
+            if log.votes() && log.end < known.begin {
+                (log.end, log.version, log.has_holes) = (known.end, known.version, true);
             }
         }
     }

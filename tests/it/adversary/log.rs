@@ -29,6 +29,8 @@ pub struct Log {
     /// replica.
     pub begin: u32,
     pub end: u32,
+    /// It has accepted writes far beyond its old end, and lacks the positions between.
+    pub has_holes: bool,
     /// Changes with each write. It stands for the names, lengths and times of the files.
     pub version: u32,
 }
@@ -40,6 +42,7 @@ impl Log {
             holds,
             begin: 0,
             end,
+            has_holes: false,
             version,
         }
     }
@@ -78,7 +81,7 @@ pub fn quorum_holds(logs: &[Option<Log>]) -> bool {
 /// True if this host's log could replace the quorum's state in an election: it has a different
 /// state, votes, and its end reaches the positions of their logs.
 pub fn is_conflicting(logs: &[Option<Log>; 3], at: usize) -> bool {
-    let Some(own) = logs[at].filter(Log::is_good) else {
+    let Some(own) = logs[at].filter(|log| log.is_good() && !log.has_holes) else {
         return false;
     };
     let others: Vec<Log> = logs

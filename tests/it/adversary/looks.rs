@@ -347,6 +347,7 @@ pub fn log_of(outputs: &Value) -> Option<Log> {
         holds,
         begin: number("begin"),
         end: number("end"),
+        has_holes: outputs["has_holes"] == true,
         version: number("version"),
     })
 }
@@ -434,7 +435,7 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
             .is_none_or(|judged| judged.as_str() == state),
     ];
     is(fits.iter().all(|fits| *fits), format!("the replica is {word}, {fits:?}")).with_outputs(json!({
-        "state": state, "holds": word, "begin": log.map(|log| log.begin), "end": log.map(|log| log.end), "version": log.map(|log| log.version),
+        "has_holes": log.map(|log| log.has_holes), "state": state, "holds": word, "begin": log.map(|log| log.begin), "end": log.map(|log| log.end), "version": log.map(|log| log.version),
         "lock_holder": machine.process.map(|_| 1), "last": log.map_or(0, |log| log.end).to_string(),
         "status": if log.is_none() { "EMPTY" } else { "VOTING" },
         "start_loses": if holds(ModelContent::Damaged) { "yes" } else { "no" },
