@@ -7,6 +7,7 @@
 //! `block_start`, also writes files and cannot be taken over.
 
 pub mod block_start;
+mod commands;
 mod held_start;
 mod managers;
 pub mod signs;
@@ -16,21 +17,21 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+pub use self::commands::{run_checked, run_command};
 use self::{
+    commands::{reset_start_limit, run_change, run_rendered_change},
     managers::{ServiceState, parse_state, shows_coming_restart},
     stopping::StopWatcher,
 };
 use crate::{
     needs::{self, Need},
     prelude::*,
-    program::{command_line, message_lines},
+    program::command_line,
 };
-use hosts::{
-    DetachedId, DiscardOutput, OutputSink, Precondition, ProgramEnd, Run, RunResult, parent_dir,
-};
+use hosts::{DiscardOutput, Precondition, RunResult, parent_dir};
 use runbook::{
     describe::HostLookup,
-    inventory::{HostVars, ManagedService, ServiceTemplates},
+    inventory::{HostVars, ServiceTemplates},
 };
 
 fields! {
@@ -429,8 +430,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const RECHECK_DELAY: Duration = Duration::from_secs(1);
 /// Part of the time that is reserved for reporting.
 const MARGIN_MIN: Duration = Duration::from_millis(500);
-/// Maximum number of shown lines of a failed command. systemd explains a refused start in four.
-const MESSAGE_LINES_MAX: usize = 6;
 
 impl ActionImpl for Service {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
@@ -655,99 +654,6 @@ enum StartOrStop {
     Start,
     Stop,
     StopUnwatched,
-}
-
-/// Runs a command of a service in the C locale, so that its messages can be parsed.
-pub async fn run_command(
-    context: &Context<'_>,
-    texts: &[Text],
-    output: &dyn OutputSink,
-) -> Result<(Run, RunResult), ActionError> {
-    let argv = context.render_all(texts).map_err(ActionError::Failed)?;
-    exec_command(context, argv, output, None).await
-}
-
-async fn exec_command(
-    context: &Context<'_>,
-    argv: Vec<String>,
-    output: &dyn OutputSink,
-    detached: Option<DetachedId>,
-) -> Result<(Run, RunResult), ActionError> {
-    // Some time is reserved for checking the result.
-    let timeout = context
-        .time_left()
-        .saturating_sub(stopping::reserved_time(context));
-    let mut run = Run::new(argv, timeout);
-    run.env.insert("LC_ALL".to_owned(), "C".to_owned());
-    run.detached = detached;
-    let ran = context.exec(&run, output).await?;
-    Ok((run, ran))
-}
-
-/// Runs a command of a service that changes something and must succeed.
-pub async fn run_checked(
-    context: &Context<'_>,
-    label: &str,
-    texts: &[Text],
-) -> Result<RunResult, ActionError> {
-    run_change(context, label, texts)
-        .await?
-        .map_err(ActionError::Failed)
-}
-
-/// Runs a command of a service that changes something. An exit code other than 0 is returned as text. The error
-/// means that it was not started or that its result is unknown.
-async fn run_change(
-    context: &Context<'_>,
-    label: &str,
-    texts: &[Text],
-) -> Result<Result<RunResult, String>, ActionError> {
-    let argv = context.render_all(texts).map_err(ActionError::Failed)?;
-    run_rendered_change(context, label, argv).await
-}
-
-async fn run_rendered_change(
-    context: &Context<'_>,
-    label: &str,
-    argv: Vec<String>,
-) -> Result<Result<RunResult, String>, ActionError> {
-    context.sink.note(&command_line(&argv));
-    let (run, ran) = exec_command(context, argv, &context.sink, context.next_detached_id()).await?;
-    let description = format!(
-        "{label}: {}{}",
-        describe_exit(&ran, &run),
-        message_suffix(&ran)
-    );
-    match ran.end {
-        ProgramEnd::Exited(0) => Ok(Ok(ran)),
-        ProgramEnd::Exited(_) => Ok(Err(description)),
-        _ => in_doubt(description),
-    }
-}
-
-/// Returns the last lines that a command printed, after a colon. The reason is often in the first of them.
-fn message_suffix(ran: &RunResult) -> String {
-    let mut lines = message_lines(ran);
-    lines.retain(|line| !line.trim().is_empty());
-    let last = lines
-        .iter()
-        .skip(lines.len().saturating_sub(MESSAGE_LINES_MAX));
-    let message = last.map(|line| line.trim()).joined(" ");
-    text_if(!message.is_empty(), format!(": {message}"))
-}
-
-/// Clears systemd's count of starts, because a crash loop uses up the start limit. This comes before every start: a
-/// stopped unit does not show the count, and with `--no-block` a refused start reports no error.
-async fn reset_start_limit(context: &Context<'_>, templates: &ServiceTemplates) {
-    let managed = templates.managed.as_ref();
-    if let Some(command) = managed.and_then(ManagedService::reset_command)
-        && !context.programs.is_reattached
-        && let Ok(argv) = context.render_all(&command)
-    {
-        context.sink.note(&command_line(&argv));
-        // It fails for a unit that is not loaded, which has no count. Otherwise the start shows whether it matters.
-        let _ = run_command(context, &command, &DiscardOutput).await;
-    }
 }
 
 async fn change_state(context: &Context<'_>, verb: StartOrStop, name: &Text) -> ActionResult {
