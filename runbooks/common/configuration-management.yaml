@@ -29,7 +29,7 @@
     means: >-
       It can put files back, remove a start block, and start services. Pause it on these hosts, and then continue:
       Firstlight looks again, and reminds you at the end.
-    table: { from: management, list: rows, show: [tool, hosts, pause] }
+    costs: "{{ outputs.management.how }}"
   danger: reads
   confirm: key
   timeout: 30s

@@ -73,3 +73,17 @@ fn a_reverted_change_names_its_cause_and_is_not_recommended_twice() {
         }
     });
 }
+
+#[test]
+fn the_command_that_pauses_puppet_has_a_line_of_its_own() {
+    story([Some(Damaged); 3], |walk| {
+        walk.sim.world.has_puppet = true;
+        walk.reach(&answers(Scenario::CorruptLog), "pause-management");
+        let page = ui::question_text(&walk.sim.state, &"pause-management".into(), 78);
+        assert!(
+            page.lines()
+                .any(|line| line.trim() == "sudo puppet agent --disable Firstlight"),
+            "{page}"
+        );
+    });
+}

@@ -20,7 +20,7 @@ fields! {
     /// Outputs:
     /// - `found`: `yes` if one is active. `active` then names the tools and hosts, and `warning` adds how to pause them
     /// - `partial`: only if a host could not be searched fully
-    /// - `rows`: a table with `tool`, `hosts` and `pause`
+    /// - `rows`: a table with `tool`, `hosts` and `pause`. `how` has the same as lines, so that no command is cut off
     /// - `hint`: one line if none was found, otherwise empty
     /// - `reminder`: how to switch them on again, if there is one to switch on
     /// - `if_reverted`: for the step key of that name
@@ -45,6 +45,7 @@ outputs! {
         active: Option<String>,
         warning: Option<String>,
         rows: Vec<Row>,
+        how: String,
         hint: String,
         reminder: Option<String>,
         if_reverted: String,
@@ -96,16 +97,28 @@ impl Probe for ConfigManagement {
 
 type HostsByTool<'a> = BTreeMap<(ConfigTool, Trigger), Vec<&'a str>>;
 
+/// What to do, by a text such as `Puppet on s1, s2`.
+fn to_do(
+    tools: &HostsByTool<'_>,
+    how: impl Fn(&Trigger) -> Option<String>,
+) -> BTreeMap<String, Vec<String>> {
+    let mut to_do = BTreeMap::<_, Vec<_>>::new();
+    for ((tool, trigger), hosts) in tools {
+        if let Some(text) = how(trigger) {
+            to_do
+                .entry(format!("{} on {}", tool.name(), hosts.join(", ")))
+                .or_default()
+                .push(text);
+        }
+    }
+    to_do
+}
+
 /// Such as `Puppet on s1, s2 (COMMAND)`.
 fn list(tools: &HostsByTool<'_>, how: impl Fn(&Trigger) -> Option<String>) -> Option<String> {
-    let each = tools.iter().filter_map(|((tool, trigger), hosts)| {
-        Some(format!(
-            "{} on {} ({})",
-            tool.name(),
-            hosts.join(", "),
-            how(trigger)?
-        ))
-    });
+    let each = to_do(tools, how)
+        .into_iter()
+        .map(|(tool, texts)| format!("{tool} ({})", texts.join(", and ")));
     Some(each.joined(", ")).filter(|text| !text.is_empty())
 }
 
@@ -166,7 +179,11 @@ impl ConfigManagement {
             hosts: hosts.join(", "),
             pause: trigger.pause(),
         });
+        let how = to_do(&active, |trigger| Some(trigger.pause()))
+            .into_iter()
+            .map(|(tool, texts)| format!("{tool}:\n  {}", texts.join("\n  ")));
         let outputs = ManagementOutputs {
+            how: how.joined("\n"),
             found: pause.is_some(),
             partial: (!unread.is_empty()).then_some(true),
             active: pause.as_ref().map(|_| names),
