@@ -88,6 +88,7 @@ pub struct State {
     pub(super) blocked_hosts: BTreeSet<HostName>,
     /// What the watches with `then: warn` have found last.
     pub(super) warnings: BTreeMap<StepId, String>,
+    pub(super) watch_reminders: BTreeSet<String>,
     pub step_times: crate::progress::step_times::StepTimes,
     /// The failure of a step, once for each time that it was answered.
     pub(super) answered_failures: Arc<Vec<(StepId, Failure)>>,

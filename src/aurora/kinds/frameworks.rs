@@ -220,7 +220,7 @@ impl ClusterFrameworks {
             .map(MesosFramework::alive_tasks)
             .sum();
         Report::fails(format!(
-            "Aurora has registered as a NEW FRAMEWORK, and has orphaned {}. Go on with a backup from before that.",
+            "Aurora has registered as a NEW FRAMEWORK, and has orphaned {}. Continue: any backup from before that has the old framework.",
             count(orphans, "task")
         ))
     }

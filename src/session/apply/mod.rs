@@ -297,7 +297,14 @@ impl State {
             } => {
                 self.gate_rechecked(step, host, *gate, *finding, seen, at)?;
             }
-            Event::Watched { step, warning } => self.watched(step, warning.as_ref()),
+            Event::Watched {
+                step,
+                warning,
+                reminder,
+            } => {
+                self.watched(step, warning.as_ref());
+                self.watch_reminders.extend(reminder.clone());
+            }
             Event::ForecastExpected => self.forecast = crate::Forecast::Expected,
             Event::Forecast { warnings } => self.forecast = crate::Forecast::Made(warnings.clone()),
             Event::LockMissing { why } => self.missing_lock = Some(why.clone()),

@@ -86,6 +86,7 @@ impl State {
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),
             warnings: std::collections::BTreeMap::new(),
+            watch_reminders: std::collections::BTreeSet::new(),
             blocked_hosts: std::collections::BTreeSet::new(),
             step_times: crate::progress::step_times::StepTimes::default(),
             resumed_at: None,

@@ -1,10 +1,13 @@
 //! Watches with `then: warn`. They are part of each recheck, so a page that waits for it has their warnings, too.
 
 use super::{DecideResult, DecisionDraft};
-use crate::{CheckPurpose, Effect, Event, Finding, RenderContext, Report, State};
+use crate::{
+    CheckPurpose, Effect, Event, Finding, RenderContext, Report, State, shared_outputs::Warned,
+};
 use runbook::{
     kind::Kind,
     model::{HostName, LOCAL, Step, StepId, WatchReaction},
+    output::Output as _,
 };
 
 /// Stands for the watch among the gates of its step.
@@ -91,11 +94,25 @@ impl DecisionDraft<'_> {
         if warning.is_some() && !(was_requested && before.is_some()) {
             self.check_warning(step, AGAIN_MS);
         }
-        let is_known = !was_requested && warning == before;
-        let step = step.clone();
-        self.emit_unless(
-            is_known || self.state.is_over(),
-            Event::Watched { step, warning },
-        )
+        if self.state.is_over() || !was_requested && warning == before {
+            return Ok(());
+        }
+        // The report has the notes.
+        if let Some(text) = warning.clone()
+            && self.state.notes.iter().all(|note| note.text != text)
+        {
+            self.emit(Event::Noted {
+                text,
+                takes_over: false,
+                automatic: true,
+            })?;
+        }
+        self.emit(Event::Watched {
+            step: step.clone(),
+            reminder: Warned::read(&report.outputs)
+                .reminder
+                .filter(|_| warning.is_some()),
+            warning,
+        })
     }
 }

@@ -63,9 +63,15 @@ impl State {
     /// The work that the completed steps leave for afterwards.
     pub fn reminders(&self) -> Vec<String> {
         let context = RenderContext::local(self);
-        self.done_models()
+        let own: Vec<_> = self
+            .done_models()
             .filter_map(|model| context.render_if_known(model.reminder.as_ref()))
-            .collect()
+            .collect();
+        let later = self
+            .watch_reminders
+            .iter()
+            .filter(|text| !own.contains(text));
+        own.iter().chain(later).cloned().collect()
     }
 
     /// The runbook that follows a session that is over, if it has left nothing to undo.

@@ -289,6 +289,8 @@ pub enum Event {
     Watched {
         step: StepId,
         warning: Option<String>,
+        /// What the warning leaves to do at the end.
+        reminder: Option<String>,
     },
     /// The actions will be predicted before the first change.
     ForecastExpected,

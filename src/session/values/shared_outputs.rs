@@ -19,6 +19,11 @@ outputs! {
         no_result: Option<bool>,
     }
 
+    /// The result of a watch that warns.
+    pub struct Warned {
+        reminder: Option<String>,
+    }
+
     /// What an entry of a list is.
     pub struct EntryName {
         name: Option<String>,

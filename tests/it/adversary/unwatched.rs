@@ -33,6 +33,10 @@ fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
             commands.any(|one| matches!(one, session::Command::ExcludeHost { .. })),
             "{problem:?}"
         );
+        let mut wizard = ui::ScriptedWizard::default();
+        wizard.press(walk, &[]);
+        let page = wizard.screen(walk);
+        assert!(page.contains("Continue without s3"), "{page}");
         // An answers file still waits for a host that reboots.
         assert_eq!(
             walk.follow_file(&text, &|walk| walk.sim.now.since(died) > 15_000),
@@ -78,5 +82,11 @@ fn the_first_page_after_a_resume_names_a_new_framework_and_a_new_puppet() {
         walk.sim.world.has_puppet = false;
         (0..10).for_each(|_| walk.wait_for_the_watch());
         assert_eq!(walk.sim.state.watch_warnings().len(), 1);
+        walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
+        let report = walk.report_text();
+        assert!(
+            report.contains("NEW FRAMEWORK") && report.contains("switch on Puppet"),
+            "{report}"
+        );
     });
 }

@@ -126,7 +126,9 @@ impl ConfigManagement {
     /// Applies `paused` to a report.
     pub fn judge(&self, report: Report) -> Report {
         match ManagementOutputs::read(&report.outputs).warning {
-            Some(warning) if self.paused => Report::fails(text::words::capitalized(&warning) + "."),
+            Some(warning) if self.paused => {
+                Report::fails(text::words::capitalized(&warning) + ".").with_outputs(report.outputs)
+            }
             _ => report,
         }
     }
