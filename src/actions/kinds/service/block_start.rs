@@ -617,7 +617,8 @@ fn lock_file_text(
             "This is on purpose. The next session for this cluster takes it over. To start the service without a \
              session, type:"
         } else {
-            "The session undoes this itself. Only if the session is lost and nobody resumes it, undo it by hand:"
+            "The session undoes this itself; `firstlight resume` continues it. Only if nobody can resume it, undo it by \
+             hand, with all of these lines:"
         },
         host = context.host_name,
         since = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"),

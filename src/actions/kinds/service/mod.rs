@@ -326,6 +326,20 @@ impl Spec for Service {
                 &line(&templates.hold),
                 &format!("write {}", lock_file_path(beside)),
             ),
+            // The drop-in has to go, too: it may switch off the restarts.
+            Self::Release {
+                service, beside, ..
+            } if let Some(host) = on.host.filter(|_| templates.has_systemd())
+                && let Some(lines) =
+                    on.inventory
+                        .service_command_lines(host, service.as_str(), "release") =>
+            {
+                format!(
+                    "{}; sudo rm {}",
+                    lines.replace('\n', "; "),
+                    quoted(&lock_file_path(beside))
+                )
+            }
             Self::Release { beside, .. } => describe_block_change(
                 &line(&templates.release),
                 &format!("sudo rm {}", quoted(&lock_file_path(beside))),

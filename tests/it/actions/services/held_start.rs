@@ -90,3 +90,19 @@ fn the_block_of_runit_cannot_be_declared_harmless() {
         "{problems}"
     );
 }
+
+#[test]
+fn unblocking_by_hand_also_removes_the_drop_in() {
+    let bench = systemd();
+    let line = runbook::plan::describe_on(
+        &bench.release("scheduler", OURS),
+        &bench.world.inventory,
+        &"s1".into(),
+    );
+    assert!(
+        ["zz-firstlight-hold.conf", "daemon-reload", "db.held"]
+            .iter()
+            .all(|part| line.contains(part)),
+        "{line}"
+    );
+}
