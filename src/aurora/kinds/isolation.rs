@@ -36,7 +36,7 @@ fields! {
             path: Text,
             /// The user that owns that directory.
             user: Text,
-            /// True to start it as `service: start_held` does.
+            /// True to start it as `service: start_held` does, if the service can run so.
             held: bool = default,
             /// The session; set automatically before the action runs.
             by: Option<Text> = default,

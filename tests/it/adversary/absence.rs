@@ -22,7 +22,7 @@ use session::Command;
 use ui::ScriptedWizard;
 
 const COMMANDS: &str = "start: [start], stop: [stop], status: [status]";
-const OWN_HOLD: &str =
+pub const OWN_HOLD: &str =
     "start: [start], stop: [stop], status: [status], hold: [hold], release: [release]";
 pub const SYSTEMD: &str = "manager: systemd, unit: aurora";
 

@@ -1,7 +1,7 @@
 //! Starts stay blocked while the schedulers run with an empty log.
 
 use super::{
-    absence::{SYSTEMD, at_the_commit, session_with},
+    absence::{OWN_HOLD, SYSTEMD, at_the_commit, session_with},
     cluster::TASKS_IN_BACKUP,
     log::ModelContent::{Damaged, Original},
     mischief::supervised,
@@ -98,7 +98,7 @@ impl Simulation<'_> {
                     0 => {
                         _ = self.send_command(&Command::Abandon {
                             reason: "enough".to_owned(),
-                        })
+                        });
                     }
                     1..4 => self.run_puppet(),
                     _ => self.die_and_return(),
@@ -143,4 +143,13 @@ fn no_scheduler_registers_with_an_empty_log_whenever_the_session_dies() {
             run(true).unwrap_err()
         );
     }
+}
+
+#[test]
+fn the_same_interference_orphans_the_tasks_if_the_block_is_lifted() {
+    let start = session_with(OWN_HOLD);
+    assert!((0..50).any(|seed| {
+        let mut walk = Simulation::over([None; 3], &start, fastrand::Rng::with_seed(seed), false);
+        walk.run_unwatched().is_err() && walk.sim.world.orphaned
+    }));
 }
