@@ -621,6 +621,7 @@
       say: its HTTP port accepts connections
       every: 250ms
       within: 120s
+  watch: { process: { present: scheduler }, when: stays_blocked, then: recheck, until: verify-tasks }
 
 - id: new-leader
   title: Wait for the new leader

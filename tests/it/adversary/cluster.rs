@@ -133,6 +133,8 @@ pub struct Cluster {
     pub runs_held: bool,
     /// A leader fails while it loads the backup from its log.
     pub rejects_backup: bool,
+    /// So many of the next leaders exit as soon as they are elected.
+    pub leader_exits: u32,
     /// When a scheduler has last registered.
     pub last_registered: Option<u64>,
     /// The inventory lacks the last host.
@@ -216,6 +218,7 @@ impl Cluster {
             has_puppet: false,
             runs_held: false,
             rejects_backup: false,
+            leader_exits: 0,
             last_registered: None,
             lacks_host: false,
             leader: None,
@@ -308,6 +311,11 @@ impl Cluster {
     /// The first quorum to answer decides. Its replica with the highest end position wins, and all
     /// others copy that replica's state.
     fn elect(&mut self, leader: usize, mut voters: Vec<usize>) {
+        if self.leader_exits > 0 {
+            self.leader_exits -= 1;
+            self.machines[leader].process = None;
+            return;
+        }
         let all = voters.clone();
         self.rng.shuffle(&mut voters);
         let logs = |at: &usize| self.machines[*at].log;

@@ -67,6 +67,18 @@ fn an_answers_file_survives_a_scheduler_that_crashes_at_its_start() {
     });
 }
 
+#[test]
+fn an_answers_file_restarts_leaders_that_exit_after_the_commit_but_not_for_ever() {
+    for (exits, exit) in [(2, Exit::Done), (u32::MAX, Exit::Blocked)] {
+        at_the_commit(SYSTEMD, |walk, text| {
+            walk.reach(text, "new-leader");
+            let world = &mut walk.sim.world;
+            (world.leader, world.leader_exits) = (None, exits);
+            walk.end_with(text, exit);
+        });
+    }
+}
+
 impl Simulation<'_> {
     /// The session dies, and Puppet has the hosts to itself for a minute.
     fn die_and_return(&mut self) {
