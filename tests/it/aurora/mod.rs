@@ -6,6 +6,7 @@ pub mod client;
 pub mod direct;
 pub mod flags;
 mod frameworks;
+mod guesses;
 mod holes;
 pub mod hostile;
 mod huge_files;

@@ -79,8 +79,10 @@ pub struct RouteFacts {
     pub unwritable: Option<String>,
     pub inventory_differs: bool,
     pub both_fail: Option<String>,
-    /// A check for both routes that has no result.
+    /// A check for the official route, or for both, that has no result. It runs again before the stop.
     pub doubt: Option<String>,
+    pub direct_doubt: Option<String>,
+    pub login_doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
     pub backup_bytes: u64,
     /// Also true if that is unknown.
@@ -133,7 +135,7 @@ impl Probe for RestoreRoutes {
                 })
             })
             .collect();
-        let problem = |register: &String| {
+        let problem = |register: &String, has_result: bool| {
             let needs_dirs = [&self.official, &self.direct].contains(&register);
             let mut problems = context
                 .results::<Tolerated>(register)
@@ -141,6 +143,7 @@ impl Probe for RestoreRoutes {
                     !(context.is_excluded(host)
                         || needs_dirs && new_hosts.iter().any(|new| new.host == **host))
                 })
+                .filter(|(_, found)| found.no_result.is_none() == has_result)
                 .filter_map(|(host, found)| Some((host, found.problem?)));
             let (host, first) = problems.next()?;
             if host.as_str() == runbook::model::LOCAL {
@@ -153,29 +156,24 @@ impl Probe for RestoreRoutes {
         let newest = listed_backups(context, &self.backups)
             .into_iter()
             .min_by_key(|entry| entry.rank);
-        let has_failed = |register: &String| {
-            context
-                .results::<Tolerated>(register)
-                .any(|(_, found)| found.problem.is_some() && found.no_result.is_none())
-        };
-        let known = self
-            .shared
-            .iter()
-            .filter(|register| has_failed(register))
-            .find_map(problem);
+        let failure = |register: &String| problem(register, true);
+        let doubt = |register: &String| problem(register, false);
         let facts = RouteFacts {
-            official_fails: problem(&self.official),
-            direct_fails: problem(&self.direct),
-            no_login: problem(&self.login),
-            unreadable: self.readable.as_ref().and_then(problem),
-            unwritable: self
-                .writable
+            official_fails: failure(&self.official),
+            direct_fails: failure(&self.direct),
+            no_login: failure(&self.login),
+            unreadable: self.readable.as_ref().and_then(failure),
+            unwritable: self.writable.as_ref().and_then(failure),
+            inventory_differs: self.inventory.iter().find_map(failure).is_some(),
+            both_fail: self.shared.iter().find_map(failure),
+            doubt: self
+                .shared
                 .iter()
-                .filter(|register| has_failed(register))
-                .find_map(problem),
-            inventory_differs: self.inventory.iter().any(has_failed),
-            both_fail: known,
-            doubt: self.shared.iter().find_map(problem),
+                .chain([&self.official])
+                .chain(&self.readable)
+                .find_map(doubt),
+            direct_doubt: doubt(&self.direct),
+            login_doubt: doubt(&self.login),
             new_hosts: new_hosts.clone(),
             backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
             is_managed: context
@@ -206,11 +204,13 @@ impl RouteFacts {
         lacks.extend(self.unreadable.clone());
         // The check before the stop has a problem of both routes repaired.
         lacks.retain(|why| Some(why) != direct_fails.as_ref());
-        let only_direct = official_fails.clone().filter(|_| direct_fails.is_none());
+        let direct_passes = direct_fails.is_none() && self.direct_doubt.is_none();
+        let only_direct = official_fails.clone().filter(|_| direct_passes);
         let is_exposed = self.is_managed && !self.block_holds;
         let direct = match (&direct_fails, &only_direct) {
             (Some(_), _) => "it FAILS its checks",
             _ if is_exposed => "UNSAFE while configuration management can start a scheduler",
+            _ if !direct_passes => "one of its checks had no result",
             (_, Some(_)) => "the official one fails its checks",
             _ if self.is_managed => "one start; pause configuration management first",
             _ => "one start, no changed flags",
@@ -218,9 +218,13 @@ impl RouteFacts {
         let known = self
             .both_fail
             .or(official_fails.clone().filter(|_| direct_fails.is_some()));
+        let doubt = self
+            .doubt
+            .or(self.login_doubt.clone())
+            .or(self.direct_doubt);
         let (lead, obstacle) = [
             ("To repair before the stop", known),
-            ("To check before the stop", self.doubt),
+            ("To check before the stop", doubt),
             ("To repair for the official route", self.unreadable),
             ("To repair for new backups", self.unwritable.clone()),
         ]
@@ -261,7 +265,7 @@ impl RouteFacts {
                     "; never run with this release",
                 ),
             recommended: only_direct.filter(|_| !is_exposed),
-            no_login: self.no_login,
+            no_login: self.no_login.or(self.login_doubt),
             official_lacks: (!lacks.is_empty()).then(|| {
                 format!(
                     "Repair this before a restore by the official route: {}",
