@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::kinds::{run_check, single_host_world};
-use session::EarlierOutputs;
+use super::kinds::{run_check, single_host_world, world};
+use session::{EarlierOutputs, Finding};
 
 fn on_s1<const N: usize>(registers: [(&str, &Value); N]) -> EarlierOutputs {
     registers
@@ -40,4 +40,12 @@ async fn only_checks_with_results_switch_the_route() {
             "{found}"
         );
     }
+}
+
+#[tokio::test]
+async fn puppet_does_not_count_as_paused_on_a_silent_host() {
+    let hosts = json!([{ "name": "s1", "reach": { "ssh": { "to": "127.0.0.1", "port": 1 } } }]);
+    let kind = json!({ "config_management": { "among": "schedulers", "paused": true } });
+    let report = run_check(&world(&hosts), kind, &EarlierOutputs::new()).await;
+    assert_eq!(report.finding, Finding::Unknown, "{}", report.seen);
 }

@@ -85,13 +85,16 @@ impl Probe for ConfigManagement {
                 .then(|| HostTools::parse(&String::from_utf8_lossy(&ran.stdout)))
         };
         let found = join_all(names.iter().map(search)).await;
-        Ok(self.judge(Self::report(
-            &names
-                .iter()
-                .map(HostName::as_str)
-                .zip(found)
-                .collect::<Vec<_>>(),
-        )))
+        let hosts: Vec<_> = names.iter().map(HostName::as_str).zip(found).collect();
+        let report = self.judge(Self::report(&hosts));
+        // The tool may be active on the host that did not answer.
+        if self.paused
+            && report.finding == Finding::Holds
+            && hosts.iter().any(|(_, tools)| tools.is_none())
+        {
+            return Err(report.seen);
+        }
+        Ok(report)
     }
 }
 
