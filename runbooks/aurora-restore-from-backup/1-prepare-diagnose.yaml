@@ -127,7 +127,7 @@
   title: Compare the framework ids
   why: >-
     A scheduler that starts with an empty log registers as a new framework. It then looks healthy, but the old tasks run
-    without a scheduler, until Mesos kills them.
+    without a scheduler.
   expect: One id in the logs and the backups, and no other framework of this cluster with tasks at the master.
   by_hand: |-
     firstlight backup inspect FILE   # its framework id

@@ -12,7 +12,7 @@ use crate::{
     roster::{build_roster, rendered_var},
 };
 use actions::{Environment, declare::register_names, prelude::*};
-use aurora::mesos::state::{ClusterIdentity, MasterState, MesosFramework};
+use aurora::mesos::state::{ClusterIdentity, FrameworkStatus, MasterState, MesosFramework};
 use logs::logscan::LeaderEnd;
 use text::words::{count, duration, utc_time};
 
@@ -89,6 +89,9 @@ struct OrphanedFramework {
     tasks: u64,
     timeout_ms: Option<u64>,
     deadline_ms: Option<i64>,
+    /// A master starts the failover timer only when it sees a scheduler disconnect.
+    #[serde(default, skip_serializing_if = "is_default")]
+    lacks_timer: bool,
 }
 
 impl Orphans {
@@ -109,6 +112,7 @@ impl Orphans {
                     .failover_timeout_secs
                     .map(|seconds| (seconds * 1e3) as u64),
                 deadline_ms: lost_ms(one).and_then(|at| one.removal(Some(at))?.earliest_ms),
+                lacks_timer: one.status != FrameworkStatus::Disconnected,
             });
         let mut found = Self {
             share: OrphanShare::Many,
@@ -148,9 +152,12 @@ impl Orphans {
         }
     }
 
-    /// Says when Mesos kills them.
+    /// Says whether Mesos kills them, and when.
     pub fn fate(&self) -> String {
         let each = self.frameworks.iter().map(|one| {
+            if one.lacks_timer {
+                return format!("The tasks of framework {} run until someone ends them, because the new Mesos master has started no failover timer.", one.id);
+            }
             let when = match (one.timeout_ms.map(duration), one.deadline_ms.map(utc_time)) {
                 (Some(timeout), Some(deadline)) => {
                     format!("its failover timeout of {timeout} ends, at about {deadline}")

@@ -43,6 +43,13 @@ fn an_id_or_a_host_makes_a_framework_ours_and_a_name_does_not() {
         (from("aurora2.west.example", 9081, true), &[], false),
         // A copy of another cluster's backup.
         (from("aurora2.east.example", 8081, true), &[OLD], false),
+        // A second cluster of 0.17 on the same hosts.
+        (
+            json!({ "webui_url": "", "active": true, "connected": true }),
+            &[],
+            false,
+        ),
+        (json!({ "active": true, "connected": true }), &[OLD], false),
         (json!({ "tasks": [] }), &[OLD], false),
     ] {
         assert_eq!(
@@ -66,4 +73,15 @@ fn a_deadline_needs_the_time_of_the_disconnection() {
         "{without}"
     );
     assert!(with.contains("2027-01-21 03:13"), "{with}");
+}
+
+#[test]
+fn mesos_kills_no_orphans_after_its_own_failover() {
+    let fate = orphans(&json!({ "recovered": true }), &[], None)
+        .unwrap()
+        .fate();
+    assert!(
+        fate.contains("until someone ends them") && !fate.contains("kills"),
+        "{fate}"
+    );
 }

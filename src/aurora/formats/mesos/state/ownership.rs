@@ -108,8 +108,24 @@ impl MesosFramework {
 impl MasterState {
     /// Sets whose each framework is. One that may be ours stays unknown, and its name or its tasks decide.
     pub fn assign_frameworks(&mut self, identity: &ClusterIdentity, roster: &Roster) {
-        let is_proven =
-            |one: &MesosFramework| identity.in_logs.contains(&one.id) || one.is_from(roster);
+        let has_ids = identity.ids().next().is_some();
+        let is_in_files = |one: &MesosFramework| identity.ids().any(|id| *id == one.id);
+        let is_served = self
+            .frameworks
+            .iter()
+            .any(|one| is_in_files(one) && one.has_scheduler());
+        // Up to 0.17, Aurora gives the master no port, so a second cluster on our hosts has our address. A new framework of
+        // ours begins without tasks, and the old one has no scheduler then.
+        let is_neighbour = |one: &MesosFramework| {
+            has_ids
+                && !is_in_files(one)
+                && one.scheduler.http_port.is_none()
+                && one.has_scheduler()
+                && (is_served || one.alive_tasks() > 0)
+        };
+        let is_proven = |one: &MesosFramework| {
+            identity.in_logs.contains(&one.id) || one.is_from(roster) && !is_neighbour(one)
+        };
         let is_served_elsewhere =
             |one: &MesosFramework| one.has_scheduler() && !one.scheduler.names.is_empty();
         let present = || {
@@ -119,7 +135,6 @@ impl MasterState {
         };
         let has_proven = present().any(is_proven);
         let has_own = has_proven || present().any(|one| identity.in_backups.contains(&one.id));
-        let has_ids = identity.ids().next().is_some();
         for one in &mut self.frameworks {
             one.belonging = if is_proven(one) {
                 Belonging::Own
@@ -163,8 +178,13 @@ impl MasterState {
 
     /// This cluster's frameworks whose tasks have no scheduler while the schedulers use this id.
     pub fn orphaned_by(&self, id: Option<&str>) -> Vec<&MesosFramework> {
+        // If the schedulers use this id already, another connected framework has a scheduler of its own.
+        let is_in_use = id
+            .and_then(|id| self.framework(id))
+            .is_some_and(MesosFramework::has_scheduler);
         self.own_frameworks()
             .filter(|one| Some(one.id.as_str()) != id && one.alive_tasks() > 0)
+            .filter(|one| !(is_in_use && one.has_scheduler()))
             .collect()
     }
 
