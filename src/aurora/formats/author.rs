@@ -4,6 +4,8 @@ use crate::types::{ScheduleStatus, ScheduledTask};
 
 /// Begins the message of each event that a repair adds.
 pub(crate) const OWN_MARK: &str = "Firstlight: ";
+/// Without a login, every user has this name.
+pub const ANONYMOUS: &str = "UNSECURE";
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Author {
@@ -35,6 +37,9 @@ impl Author {
             })
         })?;
         let message = event.message.as_deref().unwrap_or_default();
+        if let Some(user) = message.strip_prefix("Transition forced by ") {
+            return Some((Self::Person(text::clean::line(user)), event.timestamp_ms));
+        }
         let by = message
             .strip_prefix("Killed by ")
             .or(message.strip_prefix("Restarted by "));
@@ -94,6 +99,7 @@ mod tests {
         let deploy = || Some(Author::Person("deploy".to_owned()));
         for (events, expected) in [
             (vec![(Running, "")], None),
+            (vec![(Failed, "Transition forced by deploy")], deploy()),
             (vec![(Killing, "Killed by deploy"), (Failed, "")], deploy()),
             (
                 vec![

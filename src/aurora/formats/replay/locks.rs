@@ -12,7 +12,7 @@ use crate::{
 
 /// The fields of a lock.
 const KEY: i16 = 1;
-const TOKEN: i16 = 2;
+pub(super) const TOKEN: i16 = 2;
 const USER: i16 = 3;
 const TIME: i16 = 4;
 

@@ -13,12 +13,12 @@ use crate::{
     author::Author,
     changes::TransactionWords,
     log_entry::{Op, op_id},
-    types::{JobUpdateStatus, ScheduleStatus, Snapshot},
+    types::{JobUpdateStatus, ScheduleStatus, Snapshot, locked_job},
 };
 use text::{clean, words::count};
 
 /// Kills of several jobs are one change if each follows the last within this time, as those of a script do.
-const ONE_CHANGE_MS: i64 = 15_000;
+pub(super) const ONE_CHANGE_MS: i64 = 15_000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Deed {
@@ -39,6 +39,8 @@ pub struct Moment {
     pub users: BTreeSet<String>,
     /// The jobs that it changes, and the roles of its quotas.
     pub subjects: BTreeSet<String>,
+    /// True if a client held the lock of a killed job. Up to 0.10, a client can roll out an update in this way.
+    pub(super) may_be_update: bool,
     /// The last known time at or before its end.
     pub(super) until_ms: Option<i64>,
     /// The first known time at or after its start.
@@ -154,6 +156,7 @@ impl List {
                 for (job, tasks) in more {
                     *jobs.entry(job.clone()).or_default() += tasks;
                 }
+                last.may_be_update |= moment.may_be_update;
                 last.users.extend(moment.users);
                 last.subjects.extend(moment.subjects);
                 last.until_ms = moment.at_ms.or(last.until_ms);
@@ -174,6 +177,7 @@ struct Transaction {
     /// The jobs with a task that has ended. Its successor is in the same transaction.
     restarted: BTreeSet<String>,
     settings: Vec<Op>,
+    may_be_update: bool,
 }
 
 impl Transaction {
@@ -206,6 +210,10 @@ impl Transaction {
         done.started.retain(|job, _| {
             !done.restarted.contains(job) && !is_updating(store, job) && !store.has_cron_job(job)
         });
+        done.may_be_update = done
+            .killed
+            .iter()
+            .any(|(job, _)| is_locked_by_client(store, job));
         Ok(done)
     }
 
@@ -294,6 +302,7 @@ impl Transaction {
             users,
             subjects,
             until_ms,
+            may_be_update: self.may_be_update,
             from_ms: None,
         })
     }
@@ -311,5 +320,17 @@ fn is_updating(store: &Store<'_>, job: &str) -> bool {
             update.status(),
             Some(JobUpdateStatus::RollingForward | JobUpdateStatus::RollingBack)
         )
+    })
+}
+
+/// An update that the scheduler runs has a lock, too, and stores its token.
+fn is_locked_by_client(store: &Store<'_>, job: &str) -> bool {
+    let mut locks = store.rest.locks.iter().flat_map(|all| all.iter());
+    locks.any(|lock| {
+        locked_job(lock).as_deref() == Some(job)
+            && store
+                .updates
+                .values()
+                .all(|update| update.lock_token.as_deref() != lock.str(super::locks::TOKEN))
     })
 }

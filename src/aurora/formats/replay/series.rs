@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Deed, Moment, Moments, Wanted};
+use super::{Deed, Moment, Moments, Wanted, moments::ONE_CHANGE_MS};
+use crate::author::ANONYMOUS;
 
 /// A script that waits for each job to end makes pauses up to this long.
 pub(super) const PAUSE_MAX_MS: i64 = 120_000;
@@ -33,6 +34,21 @@ impl Series<'_> {
             Some(first) if all.is_empty() => first.deed.describe(),
             _ => Deed::Killed(all).describe(),
         }
+    }
+
+    /// True if it may be an update, or the work of several people who share one name.
+    fn is_unclear(&self) -> bool {
+        let kills = || {
+            self.0
+                .iter()
+                .filter(|moment| moment.users.contains(ANONYMOUS))
+        };
+        let has_pause = kills().zip(kills().skip(1)).any(|(one, next)| {
+            next.from_ms
+                .zip(one.until_ms)
+                .is_some_and(|(now, then)| now.saturating_sub(then) > ONE_CHANGE_MS)
+        });
+        has_pause || self.0.iter().any(|moment| moment.may_be_update)
     }
 
     /// A change without a time counts as late as it can have been, so that an undo rather begins too early.
@@ -106,6 +122,9 @@ impl Moments {
         let suspect = self
             .suspect()
             .filter(|_| self.kill_beyond_reach().is_none())?;
+        if suspect.is_unclear() && self.mass_kill.is_none() {
+            return None;
+        }
         let rival = |other: &Series<'_>| {
             let jobs = other
                 .0

@@ -106,9 +106,9 @@ pub(super) fn outputs(moments: &Moments, backups: &[BackupEntry]) -> RecentChang
         reach: since_ms.map(short_time),
         damage: moments.mass_kill.as_ref().map(|kill| {
             let share = if kill.left == 0 { "ALL" } else { "MOST" };
+            let by = text_if(kill.user != aurora::author::ANONYMOUS, format!(" by the user {}", kill.user));
             format!(
-                "{share} TASKS WERE KILLED by the user {}, starting at {}",
-                kill.user,
+                "{share} TASKS WERE KILLED{by}, starting at {}",
                 short_time(kill.first_ms)
             )
         }),

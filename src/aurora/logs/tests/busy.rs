@@ -26,9 +26,16 @@ fn before(position: u64) -> Vec<u8> {
 
 /// Replaces the script with these kills. Each has its job, its second and its message.
 fn with_kills(kills: &[(&str, i64, &str)]) -> Moments {
+    with_kills_after(None, kills)
+}
+
+fn with_kills_after(first: Option<Op>, kills: &[(&str, i64, &str)]) -> Moments {
     let (mut log, state) = (log(), decode_snapshot(&before(FIRST_KILL)).unwrap());
     log.entries.retain(|position, _| *position < FIRST_KILL);
     log.end = FIRST_KILL - 1;
+    if let Some(op) = first {
+        append(&mut log, transaction(&[op]));
+    }
     for (job, second, message) in kills {
         let mut tasks = state.tasks.clone().unwrap().0;
         tasks.retain(|task| task.status.is_active() && task.id().starts_with(job));
@@ -117,6 +124,20 @@ fn only_a_series_that_stands_out_is_the_mistake() {
             vec![("ads", 0, a), ("late", 9, "Killed for job update.")],
             None,
         ),
+        (
+            vec![
+                ("ads", 0, "Killed by UNSECURE"),
+                ("www", 5, "Killed by UNSECURE"),
+            ],
+            Some(0),
+        ),
+        (
+            vec![
+                ("ads", 0, "Killed by UNSECURE"),
+                ("www", 60, "Killed by UNSECURE"),
+            ],
+            None,
+        ),
         (vec![], None),
     ] {
         assert_eq!(
@@ -189,4 +210,24 @@ fn a_cron_job_between_two_runs_is_not_gone() {
         .map(|job| job.name)
         .collect();
     assert_eq!(gone, ["late/prod/new"]);
+}
+
+#[test]
+fn an_update_by_an_old_client_is_not_taken_for_the_mistake() {
+    use aurora::value::Struct;
+    let job = Struct::new().with(1, "www").with(2, "prod").with(3, "web");
+    let lock = Struct::new()
+        .with(1, Struct::new().with(1, job))
+        .with(2, "token");
+    let save_lock = Op::Other {
+        id: 12,
+        fields: Struct::new().with(1, lock),
+    };
+    let kills = [("www", 0, "Killed by a")];
+    assert!(with_kills(&kills).mistake().is_some());
+    assert!(
+        with_kills_after(Some(save_lock), &kills)
+            .mistake()
+            .is_none()
+    );
 }
