@@ -12,6 +12,7 @@ use futures_util::{StreamExt as _, future::join_all, stream::FuturesUnordered};
 use runbook::{inventory::InventoryHost, model::HostName};
 use text::units::host::{self, HostPort};
 use tokio::{
+    io::AsyncReadExt as _,
     net::UnixStream,
     time::{sleep, timeout},
 };
@@ -150,11 +151,15 @@ impl Gateway {
                 login.name()
             )
         })?;
-        self.master
-            .forward(&own)
-            .await
-            .map(drop)
-            .map_err(|_| self.forwards_nothing())
+        if let Ok(tunnel) = self.master.forward(&own).await
+            && greets(tunnel).await
+        {
+            return Ok(());
+        }
+        Err(format!(
+            "{}; the test was a tunnel to its own port, {own}",
+            self.forwards_nothing()
+        ))
     }
 
     async fn resolve(&self, name: &str) -> Vec<IpAddr> {
@@ -171,6 +176,11 @@ impl Gateway {
         lock(&self.resolved).insert(name.to_owned(), addresses.clone());
         addresses
     }
+}
+
+/// Before OpenSSH 6.7, ssh confirms a tunnel before sshd has answered. So only the first byte proves it.
+async fn greets(mut tunnel: UnixStream) -> bool {
+    matches!(timeout(ANSWER_MAX, tunnel.read_u8()).await, Ok(Ok(_)))
 }
 
 async fn stdout_of(host: &ShellHost, argv: &[&str]) -> Result<String, String> {
@@ -277,4 +287,21 @@ pub async fn resolve_on_hosts(name: &str, limit: Duration) -> BTreeSet<IpAddr> {
     )
     .await;
     answers.into_iter().flatten().flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_tunnel_that_closes_at_once_proves_nothing() {
+        for greeting in ["", "SSH-2.0"] {
+            let (tunnel, mut server) = UnixStream::pair().unwrap();
+            server.write_all(greeting.as_bytes()).await.unwrap();
+            drop(server);
+            assert_eq!(greets(tunnel).await, !greeting.is_empty());
+        }
+    }
 }
