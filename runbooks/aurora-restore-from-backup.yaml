@@ -266,6 +266,7 @@ defaults:
   log_fits: { frameworks: frameworks }
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }
+  log_path: { path: "{{ host.log_dir }}", service: scheduler, url: "{{ host.api_url }}" }
   master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
   new_log: { among: schedulers, path: "{{ host.log_dir }}", user: "{{ cluster.scheduler_user }}", from: [direct, rebuilt] }
   newest_backup: { frameworks: frameworks }

@@ -57,6 +57,7 @@
     alert: "{{ outputs.plans.damage }}. {{ outputs.verdict.diagnosis }}. Ask whether the kills were intended."
     means: "Seen: {{ outputs.verdict.seen }}. {{ outputs.verdict.elsewhere }}"
     costs: |-
+      {{ outputs.routes.other_log }}
       {{ outputs.plans.beyond_reach }}
       {{ outputs.plans.warning }}
       {{ outputs.routes.obstacle }}
@@ -69,6 +70,7 @@
       - { step: compare-routes, as: routes }
   danger: reads
   confirm: key
+  warning: "{{ outputs.routes.other_log }}"
   inputs:
     - id: course
       title: What do you want to do?

@@ -104,6 +104,18 @@
     - elections: { logs: logs, watched: watched }
       register: elections
 
+- id: log-path
+  title: Check the path of an empty log
+  why: With a wrong log_dir in the inventory, a healthy log looks lost.
+  expect: The scheduler and its last start name no other directory. Skip this step only if you have moved the log on purpose.
+  by_hand: grep native_log_file_path {{ host.log_file }} | tail -n 1
+  on: schedulers
+  danger: reads
+  may_skip: true
+  timeout: 180s
+  do:
+    - { log_path: { if_empty: "{{ host.log_file }}" }, register: paths }
+
 - id: replicas
   title: Check each replica of the log
   why: >-
@@ -293,6 +305,7 @@
         shared: [accepted, master_fits, port]
         readable: access
         writable: writable
+        paths: paths
         management: tools
         backups: early
         service: scheduler

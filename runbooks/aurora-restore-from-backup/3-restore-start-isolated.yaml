@@ -65,5 +65,8 @@
     - service: { held: {} }
       say: its start stays blocked for others
       when: stays_blocked
+    - log_path: {}
+      say: it uses no other log than the inventory's
+      within: 120s
   # Behind the block, nothing restarts a scheduler that has ended.
   watch: { process: { present: scheduler }, when: stays_blocked, then: recheck, until: commit }

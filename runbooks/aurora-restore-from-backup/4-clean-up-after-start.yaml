@@ -26,7 +26,7 @@
 - id: verify-snapshot
   title: Check that the leader has loaded the backup
   why: The state of the leader counts, not what was written to its log.
-  expect: A line in its log file with the time of the backup.
+  expect: It continues the new log. Its log file, if it has one, has the time of the backup.
   by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
   on: { host: "{{ outputs.last_leader.name }}" }
   when: { all: [runs_to_the_end, starts_direct_log] }
@@ -36,6 +36,8 @@
   gates:
     - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
       say: its log file says that it applied the backup's snapshot
+    - log_path: { continues: last }
+      say: it continues the restored log
 
 - id: sweep-time
   title: Find out when Aurora kills unknown tasks

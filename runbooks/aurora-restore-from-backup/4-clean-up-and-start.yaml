@@ -338,3 +338,6 @@
       # A leader that cannot load the new log closes it. The next step finds out why.
       when: { all: [runs_to_the_end, { not: starts_direct_log }] }
       within: 120s
+    - log_path: {}
+      say: it uses no other log than the inventory's
+      within: 120s

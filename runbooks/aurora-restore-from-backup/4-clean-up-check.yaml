@@ -43,6 +43,21 @@
       say: it is registered with the master
       within: 180s
 
+- id: uses-new-log
+  title: Check that the leader uses the new log
+  why: A leader with other data would pass every other check.
+  expect: It has locked the log that was checked before the start, and that log has the same framework.
+  by_hand: sudo fuser {{ host.log_dir }}/LOCK
+  on: { host: "{{ outputs.leads.name }}" }
+  when: { all: [has_leader, { any: [has_committed, ends_recovered] }] }
+  danger: reads
+  may_skip: true
+  degrades: true
+  gates:
+    - log_path: { continues: last }
+      say: it continues the new log
+      within: 60s
+
 - id: sweep-ahead
   title: Find out when the next reconciliation comes
   why: >-

@@ -7,7 +7,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::{Replica, flags::running::StartedMaster, initialize_log::remove_unused_log};
+use crate::{
+    Replica,
+    flags::running::StartedMaster,
+    initialize_log::remove_unused_log,
+    log_path::{Evidence, wrong_start},
+};
 use actions::{
     kinds::{Service, process::find_processes},
     prelude::*,
@@ -66,6 +71,7 @@ outputs! {
     struct Trial {
         isolated: Option<bool> as OrUnknown,
         seen: String,
+        other_log: Option<String>,
     }
 }
 
@@ -141,9 +147,16 @@ impl ActionImpl for Isolation {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Self::Tried(register) => {
-                let Trial { isolated, seen } = context
+                let Trial {
+                    isolated,
+                    seen,
+                    other_log,
+                } = context
                     .result_of(register, context.host_name)
                     .ok_or("Firstlight has not started it")?;
+                if let Some(both) = other_log {
+                    return Ok(Report::fails(wrong_start(&both)));
+                }
                 Ok(match isolated {
                     Some(true) => Report::passes(seen),
                     Some(false) => Report::fails(format!(
@@ -204,7 +217,18 @@ impl ActionImpl for Isolation {
                     Ok(started) => (Some(started.is(master)), started.describe()),
                     Err(why) => (None, format!("it did not show its flags: {why}")),
                 };
-                Ok(Report::passes(&seen).with_outputs(Trial { isolated, seen }.into()))
+                let other_log = match Evidence::of_process(context, path, service, url).await {
+                    Ok(Evidence::Other(both)) => Some(both),
+                    _ => None,
+                };
+                Ok(Report::passes(&seen).with_outputs(
+                    Trial {
+                        isolated,
+                        seen,
+                        other_log,
+                    }
+                    .into(),
+                ))
             }
             Self::Clear { path, user } => {
                 remove_unused_log(context, path, user).await?;

@@ -28,6 +28,7 @@ mod log_begin;
 mod log_fits;
 mod log_group;
 mod log_lines;
+mod log_path;
 mod log_source;
 mod login;
 mod losses;
@@ -93,6 +94,7 @@ actions::kinds! {
     "backups" = Backups in backups: "Read all backups in a directory.",
     "local_backups" = LocalBackups in local_backups: "Read the backups that `--backup` has named.",
     "scheduler_dirs" = SchedulerDirs in scheduler_dirs: "Create or check the directories of a scheduler.",
+    "log_path" = LogPath in log_path: "Check which directory the scheduler uses for its log.",
     "backup" = Backup in backup: "Read one backup file.",
     "replayed_backup" = ReplayedBackup in replayed_backup: "Add the later changes of a damaged log to the newest backup.",
     "recovery_plans" = RecoveryPlans in plans: "Compare the ways to recover, with what each one loses.",

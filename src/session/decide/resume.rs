@@ -146,6 +146,16 @@ impl DecisionDraft<'_> {
         for (step, host) in rows.collect::<Vec<_>>() {
             self.begin_gates(&step, self.runbook_step(&step)?, &host)?;
         }
+        if let Some(problem) = self.state.problem(self.now)
+            && let crate::ProblemKind::Stopped(_, Some(crate::Cause::WrongDirectory)) = problem.kind
+        {
+            let stopped = self
+                .step(&problem.step)?
+                .hosts_where(|row| matches!(row.status, RowStatus::Stopped { .. }));
+            for host in stopped {
+                self.retry(&problem.step, &host)?;
+            }
+        }
         Ok(())
     }
 

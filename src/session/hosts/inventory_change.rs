@@ -136,7 +136,11 @@ pub(crate) fn first_step_to_repeat<'a>(state: &'a State, old: &Inventory) -> Opt
 /// True if an action or a check contains one of these names, or if the names are unknown.
 fn uses_any_name(kind: &Kind, names: Option<&[&str]>) -> bool {
     let json = serde_json::to_string(kind).unwrap_or_default();
-    names.is_none_or(|names| names.iter().any(|name| json.contains(name)))
+    names.is_none_or(|names| {
+        names
+            .iter()
+            .any(|name| json.contains(name) || kind.host_vars().contains(name))
+    })
 }
 
 /// Why a new value is impossible: this step has used the old one for a change on this host.

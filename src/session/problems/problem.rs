@@ -101,18 +101,20 @@ impl State {
         now: Stamp,
     ) -> Problem {
         let warnings = self.watch_warnings().join("\n");
+        let may_need_inventory = match &kind {
+            ProblemKind::Gate { gate, .. } => model
+                .gates
+                .get(*gate)
+                .is_some_and(|gate| gate.needs_repair.is_some()),
+            other => matches!(other, ProblemKind::Stopped(_, Some(Cause::WrongDirectory))),
+        };
         let detail = match (&kind, self.revert_cause()) {
             // They are newer than the cause.
             _ if !warnings.is_empty() => format!("{warnings}\n{detail}"),
             (ProblemKind::Outdated | ProblemKind::ServiceRuns { .. }, Some(cause)) => {
                 format!("{cause}\n{detail}")
             }
-            (ProblemKind::Gate { gate, .. }, _)
-                if model
-                    .gates
-                    .get(*gate)
-                    .is_some_and(|gate| gate.needs_repair.is_some()) =>
-            {
+            _ if may_need_inventory => {
                 format!(
                     "{detail}\nThe inventory is {}",
                     self.session.opened.inventory_name
@@ -392,6 +394,7 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
         Cause::DiskFull => format!("A disk is full{on}"),
         Cause::PermissionDenied => format!("Permission is denied{on}"),
         Cause::UnusableFile => "The chosen file cannot be used".to_owned(),
+        Cause::WrongDirectory => format!("The inventory names the wrong directory{on}"),
         Cause::TimeLimit { ms } => format!("There was no answer within {}{on}", duration(*ms)),
         Cause::HostUnreachable { .. }
         | Cause::ServiceRuns { .. }

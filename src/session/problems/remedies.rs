@@ -348,6 +348,9 @@ impl State {
                     "a step that lacks a program will stop",
                 ),
             ],
+            ProblemKind::Stopped(_, Some(Cause::WrongDirectory)) => {
+                vec![inventory, retry("if you have moved the data")]
+            }
             ProblemKind::Stopped(_, cause) => {
                 let retry = retry(match cause {
                     Some(Cause::DiskFull) => "after you have freed some space",

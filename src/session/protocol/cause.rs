@@ -29,6 +29,8 @@ pub enum Cause {
     PermissionDenied,
     /// A file that was chosen, such as a backup, cannot be used.
     UnusableFile,
+    /// The program uses another directory than the inventory names.
+    WrongDirectory,
     /// There was no answer within this time.
     TimeLimit {
         ms: u64,

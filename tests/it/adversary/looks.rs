@@ -527,7 +527,7 @@ fn run_check_on_host(
                 .is_some_and(|log| log.holds == ModelContent::Backup);
             is(lines.snapshot.is_none() || restored, "its log")
         }
-        Typed::SchedulerDirs(_) | Typed::Possible(_) | Typed::Port(Port::MasterAddress(_) | Port::Reachable { .. }) => {
+        Typed::LogPath(_) | Typed::SchedulerDirs(_) | Typed::Possible(_) | Typed::Port(Port::MasterAddress(_) | Port::Reachable { .. }) => {
             super::needs::check(cluster, kind)
         }
         Typed::Isolation(isolation) => is_isolated(machine, isolation, at, known),

@@ -1,8 +1,13 @@
 //! A check without a result, or a path without evidence, decides nothing.
 
+use std::fs;
+
 use serde_json::{Value, json};
 
-use super::kinds::{run_check, single_host_world, world};
+use super::{
+    kinds::{run_check, single_host_world, world},
+    logs::disk::write_recorded,
+};
 use session::{EarlierOutputs, Finding};
 
 fn on_s1<const N: usize>(registers: [(&str, &Value); N]) -> EarlierOutputs {
@@ -48,4 +53,74 @@ async fn puppet_does_not_count_as_paused_on_a_silent_host() {
     let kind = json!({ "config_management": { "among": "schedulers", "paused": true } });
     let report = run_check(&world(&hosts), kind, &EarlierOutputs::new()).await;
     assert_eq!(report.finding, Finding::Unknown, "{}", report.seen);
+}
+
+#[tokio::test]
+async fn only_a_start_with_another_directory_is_evidence() {
+    for (starts, logs, finding, hint) in [
+        (&["db", "real"][..], &["real"][..], Finding::Fails, None),
+        (&["real"], &["db", "real"], Finding::Holds, None),
+        (&["real", "db"], &["real"], Finding::Holds, None),
+        (&["link"], &[], Finding::Holds, None),
+        (
+            &["in-a-container"],
+            &[],
+            Finding::Holds,
+            Some("in-a-container"),
+        ),
+        (&[], &["real"], Finding::Holds, Some("real may be")),
+        (&[], &["db.aside-1", "db.copy-1"], Finding::Holds, None),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name);
+        for log in logs {
+            write_recorded("returning/old", &path(log));
+        }
+        fs::create_dir_all(path("db")).unwrap();
+        std::os::unix::fs::symlink("db", path("link")).unwrap();
+        let lines: Vec<_> = starts
+            .iter()
+            .map(|name| {
+                format!(
+                    "I1122 16:04:37.693 [main, CommandLine] -native_log_file_path: {} \n",
+                    path(name).display()
+                )
+            })
+            .collect();
+        fs::write(path("log.1"), lines.concat()).unwrap();
+        fs::write(path("log"), "").unwrap();
+        let kind = json!({ "log_path": { "path": path("db"), "service": "scheduler", "url": "http://127.0.0.1:1", "if_empty": path("log") } });
+        let report = run_check(&single_host_world(), kind, &EarlierOutputs::new()).await;
+        assert_eq!(report.finding, finding, "{report:?}");
+        assert_eq!(
+            report.outputs.get("hint").is_some(),
+            hint.is_some(),
+            "{report:?}"
+        );
+        assert!(report.seen.contains(hint.unwrap_or_default()), "{report:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_log_that_nobody_uses_or_that_was_replaced_is_not_continued() {
+    let dir = tempfile::tempdir().unwrap();
+    let world = single_host_world();
+    let path = dir.path().join("db");
+    write_recorded("returning/old", &path);
+    let before = run_check(
+        &world,
+        json!({ "replica": { "path": path } }),
+        &EarlierOutputs::new(),
+    )
+    .await;
+    for expected in ["neither locked", "no longer has the log"] {
+        let kind = json!({ "log_path": { "path": path, "service": "scheduler", "url": "http://127.0.0.1:1", "continues": "last" } });
+        let report = run_check(&world, kind, &on_s1([("last", &before.outputs)])).await;
+        assert!(
+            report.finding == Finding::Fails && report.seen.contains(expected),
+            "{report:?}"
+        );
+        fs::remove_dir_all(&path).unwrap();
+        write_recorded("returning/new", &path);
+    }
 }

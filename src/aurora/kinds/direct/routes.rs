@@ -1,6 +1,6 @@
 //! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
 
-use crate::{plans::listed_backups, site_release};
+use crate::{log_path::LogPathOutputs, plans::listed_backups, site_release};
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
 use logs::replog::from_backup::BACKUP_BYTES_MAX;
 use session::shared_outputs::Tolerated;
@@ -43,6 +43,8 @@ fields! {
         pub readable: Option<String> = default,
         /// The register of `scheduler_dirs: usable`.
         pub writable: Option<String> = default,
+        /// The register of `log_path`. Its hint becomes the output `other_log`.
+        pub paths: Option<String> = default,
     }
 }
 
@@ -55,6 +57,7 @@ outputs! {
     struct Outputs {
         new_dirs: Vec<NewDirs>,
         obstacle: Option<String>,
+        other_log: Option<String>,
         inventory_differs: Option<bool>,
         new_hosts: Option<String>,
         recommended: Option<String>,
@@ -81,6 +84,7 @@ pub struct RouteFacts {
     pub both_fail: Option<String>,
     /// A check for the official route, or for both, that has no result. It runs again before the stop.
     pub doubt: Option<String>,
+    pub other_log: Option<String>,
     pub direct_doubt: Option<String>,
     pub login_doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
@@ -114,6 +118,7 @@ impl Spec for RestoreRoutes {
         .chain(&self.inventory)
         .chain(&self.readable)
         .chain(&self.writable)
+        .chain(&self.paths)
         .map(String::as_str)
         .collect()
     }
@@ -172,6 +177,13 @@ impl Probe for RestoreRoutes {
                 .chain([&self.official])
                 .chain(&self.readable)
                 .find_map(doubt),
+            other_log: self
+                .paths
+                .iter()
+                .flat_map(|register| context.results::<LogPathOutputs>(register))
+                .find_map(|(host, found)| {
+                    Some(format!("Check the path first: on {host}, {}.", found.hint?))
+                }),
             direct_doubt: doubt(&self.direct),
             login_doubt: doubt(&self.login),
             new_hosts: new_hosts.clone(),
@@ -249,6 +261,7 @@ impl RouteFacts {
             );
         let outputs = Outputs {
             inventory_differs: self.inventory_differs.then_some(true),
+            other_log: self.other_log,
             new_dirs: self.new_hosts,
             new_hosts,
             obstacle: obstacle

@@ -158,7 +158,10 @@ async fn is_other_directory(host: &dyn Host, actual: &str, configured: &str) -> 
 }
 
 /// Returns the device and the inode of a directory, after following links.
-async fn inode(host: &dyn Host, directory: &str) -> Result<Option<(u64, u64)>, HostError> {
+pub(crate) async fn inode(
+    host: &dyn Host,
+    directory: &str,
+) -> Result<Option<(u64, u64)>, HostError> {
     let stat = host
         .stat(&format!("{}/.", directory.trim_end_matches('/')))
         .await?;
@@ -213,7 +216,7 @@ async fn difference_in_answer(
 }
 
 /// Returns the flags that the scheduler was started with, and where they were found.
-pub(super) async fn startup_flags(
+pub(crate) async fn startup_flags(
     context: &Context<'_>,
     service: &Text,
     (log, url): FallbackSources<'_>,
