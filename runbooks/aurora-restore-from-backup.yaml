@@ -199,6 +199,7 @@ conditions:
   direct_is_recommended: { all: [{ mode: recovery }, { text: "{{ outputs.routes.recommended }}", known: true }] }
   inventory_differs: { say: the flags contradict the inventory, text: "{{ outputs.routes.inventory_differs }}", known: true }
   has_run_before: { say: the host is not new, not: { text: "{{ outputs.dirs.never_ran }}", known: true } }
+  has_log_file: { say: the scheduler has a log file, not: { text: "{{ host.log_file }}", is: [none] } }
   has_new_hosts: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }
   has_local_backups: { say: you named a file with --backup, text: "{{ session.local_backups }}", is: ["yes"] }
   waits_for_gc: { say: a GC executor has tasks to kill, all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }] }

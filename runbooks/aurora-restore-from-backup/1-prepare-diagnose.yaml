@@ -86,7 +86,7 @@
   do:
     - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}" } }, may_fail: true, register: dirs }
     - log_lines: {}
-      when: has_run_before
+      when: { all: [has_run_before, has_log_file] }
       register: logs
 
 - id: elections
@@ -279,7 +279,7 @@
       may_fail: true
       register: master_fits
     - { port: { reachable: {} }, may_fail: true, register: port }
-    - { scheduler_dirs: { look: {} }, may_fail: true, register: dirs }
+    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}" } }, may_fail: true, register: dirs }
     - { scheduler_dirs: { readable: { listed: early } }, may_fail: true, register: access }
     - { scheduler_dirs: { usable: {} }, may_fail: true, register: writable }
 
@@ -291,6 +291,7 @@
   danger: reads
   timeout: 120s
   warning: "{{ outputs.routes.official_lacks }}"
+  reminder: "{{ outputs.routes.no_log_file }}"
   do:
     - { config_management: {}, register: tools }
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }

@@ -659,3 +659,4 @@
       within: 120s
     - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
       say: its log file says that it applied the backup's snapshot
+      when: has_log_file

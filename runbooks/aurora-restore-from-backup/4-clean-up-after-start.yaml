@@ -36,6 +36,7 @@
   gates:
     - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
       say: its log file says that it applied the backup's snapshot
+      when: has_log_file
     - log_path: { continues: last }
       say: it continues the restored log
 

@@ -377,7 +377,7 @@ fn format_error(value: &str, format: ValueFormat<'_>, inventory: &Inventory) -> 
         ValueFormat::Parsed(problem) => problem(value),
         ValueFormat::MasterAddress => MasterAddress::parse(value).err().map(error_text),
         ValueFormat::Port => port_error(value),
-        ValueFormat::Log if value.starts_with(JOURNAL_PREFIX) => None,
+        ValueFormat::Log if value == NO_LOG_FILE || value.starts_with(JOURNAL_PREFIX) => None,
         ValueFormat::Path | ValueFormat::Log | ValueFormat::FlagsFile => path_error(value),
         ValueFormat::OwnDirectory => path_error(value).or_else(|| top_level_error(value)),
 
@@ -456,6 +456,9 @@ pub fn url_error(text: &str) -> Option<String> {
         .is_ok_and(|url| matches!(url.scheme(), "http" | "https") && url.host_str().is_some());
     (!is_valid).then(|| format!("`{text}` is not a web address: enter it like http://s1:8081"))
 }
+
+/// Stands for the log of a program that keeps none.
+pub const NO_LOG_FILE: &str = "none";
 
 /// Prefix of a unit's name.
 pub const JOURNAL_PREFIX: &str = "journal:";

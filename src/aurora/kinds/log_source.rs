@@ -10,7 +10,7 @@ use jiff::tz::TimeZone;
 use tokio::io::AsyncReadExt as _;
 
 use actions::{
-    inventory_values::{JOURNAL_PREFIX, ZONE_VAR},
+    inventory_values::{JOURNAL_PREFIX, NO_LOG_FILE, ZONE_VAR},
     prelude::*,
 };
 use hosts::{
@@ -75,6 +75,7 @@ pub(super) struct LogSources {
 
 /// Finds the sources of a configured name.
 pub(super) async fn find_sources(host: &dyn Host, log_name: &str) -> Result<LogSources, String> {
+    require_log(log_name)?;
     if let Some(unit) = log_name.strip_prefix(JOURNAL_PREFIX) {
         return Ok(LogSources {
             sources: vec![LogSource::Journal(unit.to_owned())],
@@ -109,6 +110,13 @@ pub(super) async fn find_sources(host: &dyn Host, log_name: &str) -> Result<LogS
     } else {
         Ok(sources)
     }
+}
+
+fn require_log(log_name: &str) -> Result<(), String> {
+    if log_name == NO_LOG_FILE {
+        return Err("the inventory names no log file".to_owned());
+    }
+    Ok(())
 }
 
 async fn sources_in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, String> {
@@ -267,6 +275,7 @@ pub(super) async fn read_tail(
     bytes: u64,
     timeout: Duration,
 ) -> Result<Vec<u8>, String> {
+    require_log(log_name)?;
     if let Some(unit) = log_name.strip_prefix(JOURNAL_PREFIX) {
         let mut argv = journalctl_argv(unit, TAIL_ENTRIES_MAX);
         argv.push("--output=cat".to_owned());

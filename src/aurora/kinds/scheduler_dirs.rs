@@ -1,7 +1,7 @@
 //! `scheduler_dirs`: the directories for a scheduler's log and backups, which a new host does not have yet.
 
 use crate::outputs::BackupList;
-use actions::{prelude::*, program::sh};
+use actions::{inventory_values::NO_LOG_FILE, prelude::*, program::sh};
 use hosts::{DiscardOutput, ProgramEnd, Run};
 use runbook::{
     kind::{Fields as _, KindField},
@@ -44,6 +44,7 @@ outputs! {
     pub struct DirsOutputs {
         missing: Option<String>,
         never_ran: Option<bool>,
+        no_log_file: Option<bool>,
     }
 }
 
@@ -238,6 +239,7 @@ async fn report_missing(context: &Context<'_>, dirs: &Dirs, paths: String) -> Ch
     let outputs = DirsOutputs {
         missing,
         never_ran: never_ran.then_some(true),
+        no_log_file: (dirs.log_file == Some(NO_LOG_FILE.into())).then_some(true),
     };
     Ok(Report::passes(seen).with_outputs(outputs.into()))
 }

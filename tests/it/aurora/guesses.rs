@@ -124,3 +124,20 @@ async fn a_log_that_nobody_uses_or_that_was_replaced_is_not_continued() {
         write_recorded("returning/new", &path);
     }
 }
+
+#[tokio::test]
+async fn without_a_log_file_a_failed_start_keeps_the_new_log() {
+    let hosts = json!([{ "name": "s1", "reach": "local", "vars": { "log": "none", "url": "http://127.0.0.1:1" } }]);
+    let kind = json!({ "first_start": { "log_var": "log", "url_var": "url", "since": "note" } });
+    let report = run_check(
+        &world(&hosts),
+        kind,
+        &on_s1([("note", &json!({ "at_ms": 1 }))]),
+    )
+    .await;
+    assert_eq!(report.finding, Finding::Holds, "{}", report.seen);
+    assert_eq!(
+        [&report.outputs["registered"], &report.outputs["never"]],
+        ["no", "no"]
+    );
+}

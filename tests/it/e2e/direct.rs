@@ -267,3 +267,25 @@ fn after_a_failed_start_the_official_route_restores_another_backup() {
         .expect(0);
     before.assert_has_the_backup(&rig);
 }
+
+#[test]
+#[ignore = "long"]
+fn neither_route_needs_a_log_file() {
+    for route in ["official", "direct"] {
+        let rig = Rig::up(Scenario::WipedLog, 1);
+        let before = Before::of(&rig);
+        super::unprepared::edit_inventory(&rig, |inventory| {
+            inventory["groups"]["schedulers"]["hosts"][0]["vars"]["log_file"] = "none".into();
+        });
+        rig.start_recovery(&with_route(&rig, Scenario::WipedLog, route))
+            .wait(RECOVERY_TIMEOUT)
+            .expect(0);
+        before.assert_has_the_backup(&rig);
+        let report = rig.report();
+        assert!(
+            report.contains("Give the scheduler a log file on s1")
+                && report.contains("it continues the log in"),
+            "{report}"
+        );
+    }
+}

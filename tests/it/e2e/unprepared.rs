@@ -11,7 +11,7 @@ use super::{
 use crate::{actions::services::script, driver::plain::answered_seeing};
 use practice::Scenario;
 
-fn edit_inventory(rig: &Rig, edit: impl FnOnce(&mut Value)) {
+pub(super) fn edit_inventory(rig: &Rig, edit: impl FnOnce(&mut Value)) {
     let mut inventory = serde_yaml::from_slice(&fs::read(rig.inventory()).unwrap()).unwrap();
     edit(&mut inventory);
     fs::write(rig.inventory(), inventory.to_string()).unwrap();

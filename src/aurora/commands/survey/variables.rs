@@ -66,7 +66,7 @@ pub const HOST_VARIABLES: [Variable; 11] = [
     ("backup_dir", "the directory of the backups (-backup_dir)"),
     (
         "log_file",
-        "the scheduler's log: a file, a directory, or journal:UNIT",
+        "the scheduler's log: a file, a directory, journal:UNIT, or none",
     ),
     (
         "mesos_log",

@@ -1,6 +1,8 @@
 //! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
 
-use crate::{log_path::LogPathOutputs, plans::listed_backups, site_release};
+use crate::{
+    log_path::LogPathOutputs, plans::listed_backups, scheduler_dirs::DirsOutputs, site_release,
+};
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
 use logs::replog::from_backup::BACKUP_BYTES_MAX;
 use session::shared_outputs::Tolerated;
@@ -17,6 +19,7 @@ fields! {
     /// - `unwritable`: a scheduler cannot write new backups, in a sentence. That blocks no route
     /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
+    /// - `no_log_file`: the checks that are left out because a scheduler has no log file
     /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     ///
     /// `official` and `direct` always describe the two routes.
@@ -58,6 +61,7 @@ outputs! {
         new_dirs: Vec<NewDirs>,
         obstacle: Option<String>,
         other_log: Option<String>,
+        no_log_file: Option<String>,
         inventory_differs: Option<bool>,
         new_hosts: Option<String>,
         recommended: Option<String>,
@@ -85,6 +89,7 @@ pub struct RouteFacts {
     /// A check for the official route, or for both, that has no result. It runs again before the stop.
     pub doubt: Option<String>,
     pub other_log: Option<String>,
+    pub without_log_file: Vec<HostName>,
     pub direct_doubt: Option<String>,
     pub login_doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
@@ -130,7 +135,7 @@ impl Spec for RestoreRoutes {
 
 impl Probe for RestoreRoutes {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let dirs = context.results::<crate::scheduler_dirs::DirsOutputs>(&self.dirs);
+        let dirs = context.results::<DirsOutputs>(&self.dirs);
         let new_hosts: Vec<_> = dirs
             .filter(|(host, _)| !context.is_excluded(host))
             .filter_map(|(host, dirs)| {
@@ -184,6 +189,11 @@ impl Probe for RestoreRoutes {
                 .find_map(|(host, found)| {
                     Some(format!("Check the path first: on {host}, {}.", found.hint?))
                 }),
+            without_log_file: context
+                .results::<DirsOutputs>(&self.dirs)
+                .filter(|(_, dirs)| dirs.no_log_file.is_some())
+                .map(|(host, _)| host.clone())
+                .collect(),
             direct_doubt: doubt(&self.direct),
             login_doubt: doubt(&self.login),
             new_hosts: new_hosts.clone(),
@@ -262,6 +272,10 @@ impl RouteFacts {
         let outputs = Outputs {
             inventory_differs: self.inventory_differs.then_some(true),
             other_log: self.other_log,
+            no_log_file: (!self.without_log_file.is_empty()).then(|| format!(
+                "Give the scheduler a log file on {}. Without one, its earlier elections, its errors and its line about the loaded snapshot were NOT CHECKED.",
+                self.without_log_file.iter().joined(", ")
+            )),
             new_dirs: self.new_hosts,
             new_hosts,
             obstacle: obstacle

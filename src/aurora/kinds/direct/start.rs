@@ -9,9 +9,13 @@ use futures_util::future::join_all;
 use crate::{
     log_lines::scan_tail, log_source::host_zone, registration::Registrations, roster::required_var,
 };
-use actions::prelude::*;
+use actions::{inventory_values::NO_LOG_FILE, prelude::*};
 use logs::logscan::LeaderTerm;
 
+const LEADING: [&str; 2] = [
+    "scheduler_lifecycle_LEADER_AWAITING_REGISTRATION",
+    "scheduler_lifecycle_ACTIVE",
+];
 const TAIL_BYTES: u64 = 1 << 20;
 /// After this time without any leader, the start has failed.
 const PATIENCE: Duration = Duration::from_mins(3);
@@ -86,6 +90,32 @@ impl FirstStart {
             .ok()?;
         (scan.matched > 0).then_some(scan.elections)
     }
+
+    /// True if a scheduler has no log file, and the metrics show no leader that still loads its log.
+    async fn metrics_show_no_leader(&self, context: &Context<'_>, hosts: &[&HostName]) -> bool {
+        let var = |host, name| required_var(context.env, host, name).unwrap_or_default();
+        if hosts
+            .iter()
+            .all(|host| var(host, &self.log_var) != NO_LOG_FILE)
+        {
+            return false;
+        }
+        for host in hosts {
+            let may_lead = match crate::vars::fetch(context, &Text(var(host, &self.url_var))).await
+            {
+                Ok(vars) => LEADING.iter().any(|name| {
+                    vars.values
+                        .get(*name)
+                        .is_some_and(|value| value.to_string() == "1")
+                }),
+                Err(error) => !error.is_refused(),
+            };
+            if may_lead {
+                return false;
+            }
+        }
+        true
+    }
 }
 
 impl Probe for FirstStart {
@@ -124,9 +154,11 @@ impl Probe for FirstStart {
         let is_late = notes
             .iter()
             .all(|(_, note)| at_ms - note.at_ms > PATIENCE.as_millis() as i64);
+        let hosts: Vec<_> = notes.iter().map(|(host, _)| *host).collect();
+        let is_over = self.stopped || is_late && self.metrics_show_no_leader(context, &hosts).await;
         Ok(judge(
             &terms,
-            self.stopped,
+            is_over,
             is_late && answers.first_unknown().is_none(),
         ))
     }
@@ -145,11 +177,7 @@ fn registered(host: &HostName) -> Report {
 }
 
 /// Takes the leaders since the start; `None` for a log file that cannot be read.
-fn judge(
-    hosts: &[(&HostName, Option<Vec<LeaderTerm>>)],
-    is_stopped: bool,
-    is_late: bool,
-) -> Report {
+fn judge(hosts: &[(&HostName, Option<Vec<LeaderTerm>>)], is_over: bool, is_late: bool) -> Report {
     let terms = || {
         hosts
             .iter()
@@ -164,11 +192,11 @@ fn judge(
         .filter_map(|(host, term)| Some((term.started_ms, host, &term.ended_at.as_ref()?.text)))
         .min();
     let error = first.map_or_else(
-        || "The cause is unknown: read the end of each scheduler's log file.".to_owned(),
+        || "The cause is unknown: read the end of each scheduler's output.".to_owned(),
         |(_, host, line)| clean::line(format!("{host}: {}", innermost(line))),
     );
     let has_failed =
-        is_stopped || ended > hosts.len() / 2 || is_late && are_read && ended == terms().count();
+        is_over || ended > hosts.len() / 2 || is_late && are_read && ended == terms().count();
     passes_if(has_failed, format!("no scheduler has registered; {error}")).with_outputs(
         Outputs {
             registered: false,
