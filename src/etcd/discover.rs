@@ -208,6 +208,24 @@ async fn search(
                  different machines, correct their `HostName` in your ssh configuration"
             ));
         }
+        for member in &mut on_host {
+            notes.extend(
+                member
+                    .config_problem
+                    .iter()
+                    .map(|why| format!("{name}: {why}")),
+            );
+            if let Some(script) = member.peers_script()
+                && let Ok(lines) =
+                    command_stdout(&*host, &["sh", "-c", SUDO_WRAPPER, "sh", &script, sudo]).await
+            {
+                member.peers = lines
+                    .lines()
+                    .filter(|line| line.contains('='))
+                    .map(str::to_owned)
+                    .collect();
+            }
+        }
         members.extend(on_host);
     }
     (members, notes)

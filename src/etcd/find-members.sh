@@ -19,12 +19,6 @@ mounts() {
         } }
       if (longest >= 0 && outside != $5) print "MOUNT", $5, outside }' /proc/self/mountinfo "$1/mountinfo" 2>/dev/null
 }
-# A configuration file has the flags for clients' certificates in a part of its own.
-configured() {
-  awk -v file="$2" '/^[a-z]/ { part = $1 } /^ / && part != "client-transport-security:" { next }
-    match($0, /^ *[a-z0-9-]+: *[^ ]/) { gsub(/["\047]/, ""); sub(/^ */, ""); sub(/: */, "="); print "SET " $0 }
-    END { print "FILE " file }' "$1" 2>/dev/null
-}
 # Prints the directories that a manifest mounts.
 volumes() {
   awk 'function put() { if (name && inside) at[name] = inside; if (name && host) of[name] = path; name = inside = host = path = "" }
@@ -34,15 +28,15 @@ volumes() {
     END { put(); for (name in at) if (name in of) print "MOUNT", at[name], of[name] }' "$1"
 }
 # Prints the value of flag $2 or of variable $3, from the lines $1.
-value() { printf '%s\n' "$1" | sed -n "/^ARG --*$2\$/{n;s/^ARG //p;}; s/^ARG --*$2=//p; s/^SET $2=//p; s/^ENV $3=//p" | head -n 1; }
-# Prints the lines $1, after those of the configuration file that they name. $2 is the root of the member's files.
+value() { printf '%s\n' "$1" | sed -n "/^ARG --*$2\$/{n;s/^ARG //p;}; s/^ARG --*$2=//p; s/^ENV $3=//p" | head -n 1; }
+# Prints the lines $1, and those of the configuration file that they name. $2 is the member's process in /proc, if it runs.
 settings() {
+  printf '%s\n' "$1" "ROOT ${2:+$2/root}"
   file=$(value "$1" config-file ETCD_CONFIG_FILE)
-  lines=$([ -z "$file" ] || configured "$2$file" "$file"; printf '%s\n' "$1")
-  printf '%s\n' "$lines"
-  # The flags of the first member do not name those that joined later. Free pages of the database also have former ones.
-  LC_ALL=C timeout 5 grep -saoE '"peerURLs":\["[^"]*"[^{}]*"name":"[^"]+"' "$2$(value "$lines" data-dir ETCD_DATA_DIR)/member/snap/db" |
-    sed 's/^"peerURLs":\["\([^"]*\)".*"name":"\([^"]*\)"$/PEER \2=\1/' | sort -u
+  [ -n "$file" ] || return 0
+  case $file in /*) ;; *) file=$(readlink "$2/cwd")/$file ;; esac
+  printf '%s\n' "FILE $file" YAML
+  awk '{ print "YAML " $0 }' "${2:+$2/root}$file" 2>/dev/null
 }
 from_manifest() {
   echo "MEMBER $1"
@@ -84,7 +78,7 @@ for process in /proc/[0-9]*; do
   [ -n "$started" ] || continue
   found=yes; echo "MEMBER running process ${process#/proc/}"
   printf '%s\n' "$started" | sed -n '1s/^ARG/PROGRAM/p'
-  settings "$(printf '%s\n' "$started"; grep -z ^ETCD_ "$process/environ" | said ENV)" "$process/root"
+  settings "$(printf '%s\n' "$started"; grep -z ^ETCD_ "$process/environ" | said ENV)" "$process"
   mounts "$process"
   peer=$(printf '%s\n' "$started" | sed -n 's/^ARG \(--initial-advertise-peer-urls=.*\)/\1/p')
   if grep -q kubepods "$process/cgroup" || grep -qsF -e "${peer:-no address}" $manifest; then

@@ -93,7 +93,13 @@ pub struct EtcdMember {
     mounts: Vec<String>,
     start_method: Option<StartMethod>,
     /// The members that its database names, perhaps also former ones, as `NAME=PEER`.
-    peers: Vec<String>,
+    pub peers: Vec<String>,
+    /// The text of its `--config-file`.
+    config_text: Option<String>,
+    /// Why that file gave no settings.
+    pub config_problem: Option<String>,
+    /// Where the host sees the files of its process. Empty if it is stopped.
+    root: String,
 }
 
 impl EtcdMember {
@@ -114,12 +120,43 @@ impl EtcdMember {
                     mounts: Vec::new(),
                     start_method: None,
                     peers: Vec::new(),
+                    config_text: None,
+                    config_problem: None,
+                    root: String::new(),
                 });
             } else if let Some(member) = members.last_mut() {
                 member.add_line(word, rest.to_owned());
             }
         }
+        members.iter_mut().for_each(Self::apply_config_file);
         members
+    }
+
+    fn apply_config_file(&mut self) {
+        let Some(text) = &self.config_text else {
+            return;
+        };
+        self.settings.clear();
+        self.has_data_dir_arg = false;
+        self.has_name_arg = false;
+        let file = self.file.as_deref().unwrap_or_default();
+        match etcd_formats::config_file::parse(text) {
+            _ if text.trim().is_empty() => {
+                self.config_problem = Some(format!("{file} is empty, or cannot be read"))
+            }
+            Ok(settings) => self.settings.extend(settings),
+            Err(why) => self.config_problem = Some(format!("{file} is not valid YAML: {why}")),
+        }
+    }
+
+    /// A script that prints its `peers`. The flags of the first member do not name those that joined later.
+    pub fn peers_script(&self) -> Option<String> {
+        let database = format!("{}{}/member/snap/db", self.root, self.setting("data-dir")?);
+        Some(format!(
+            r#"LC_ALL=C timeout 5 grep -saoE '"peerURLs":\["[^"]*"[^{{}}]*"name":"[^"]+"' -- {} |
+            sed 's/^"peerURLs":\["\([^"]*\)".*"name":"\([^"]*\)"$/\2=\1/' | sort -u"#,
+            shlex::try_quote(&database).ok()?
+        ))
     }
 
     /// Adds a line of the script's output.
@@ -137,11 +174,11 @@ impl EtcdMember {
                     self.settings.push((name, value.to_owned()));
                 }
             }
-            "SET" => self.settings.extend(
-                rest.split_once('=')
-                    .map(|(name, value)| (name.to_owned(), value.to_owned())),
-            ),
-            "PEER" => self.peers.push(rest),
+            "YAML" => self
+                .config_text
+                .get_or_insert_default()
+                .extend([&rest, "\n"]),
+            "ROOT" => self.root = rest,
             "PROGRAM" if self.program.is_none() => {
                 self.program = rest.starts_with('/').then_some(rest);
             }
@@ -196,7 +233,7 @@ impl EtcdMember {
 
     /// False for a package that nobody has set up.
     pub fn is_configured(&self) -> bool {
-        !self.settings.is_empty()
+        !self.settings.is_empty() || self.config_text.is_some()
     }
 
     /// Returns its name; `default` if it has none.
@@ -475,6 +512,29 @@ mod tests {
             );
         }
         assert_eq!(inventory.cluster_var("cert_file"), None, "{}", draft.yaml);
+    }
+
+    #[test]
+    fn a_configuration_file_is_yaml_and_replaces_all_other_settings() {
+        for (yaml, data_dir) in [
+            ("data-dir: /a  # fast", Some("/a")),
+            ("\"data-dir\":\n  '/a # b'", Some("/a # b")),
+            ("{ \"data-dir\": \"/a\" }", Some("/a")),
+            ("peer-transport-security: { cert-file: /peer }", None),
+            ("data-dir: [", None),
+        ] {
+            let stdout = format!("{SERVICE}YAML {}", yaml.replace('\n', "\nYAML "));
+            let member = EtcdMember::parse_all(&Reach::Local, &stdout).remove(0);
+            assert_eq!(
+                (
+                    member.name(),
+                    member.setting("data-dir"),
+                    member.setting("cert-file")
+                ),
+                ("default", data_dir, None),
+                "{yaml}"
+            );
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Reads etcd's files, and judges members and snapshots. Nothing here does I/O, and nothing keeps the value of a key.
 
 mod bolt;
+pub mod config_file;
 pub mod database;
 pub mod diagnosis;
 pub mod diff;

@@ -45,7 +45,13 @@ fn is_missing(facts: &Printed, address: &str) -> bool {
 
 /// For a member that does not answer, after its files were read.
 pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
-    if let Ok(log) = host.ask(include_str!("scripts/log.sh"), &[]).await {
+    if let Ok(log) = host
+        .ask(
+            include_str!("scripts/log.sh"),
+            &[facts.get("log-outputs").unwrap_or_default()],
+        )
+        .await
+    {
         member.last_error = last_error(&log.all("line").collect::<Vec<_>>());
     }
     let free = &member.limits.free;

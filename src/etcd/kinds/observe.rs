@@ -12,7 +12,10 @@ use crate::{
     member_host::{MemberHost, Printed},
 };
 use actions::prelude::*;
-use etcd_formats::member::{EtcdMemberFacts, ListedMember, MemberData, MemberState, Obstacle};
+use etcd_formats::{
+    config_file,
+    member::{EtcdMemberFacts, ListedMember, MemberData, MemberState, Obstacle},
+};
 
 /// After a start, it takes some seconds to elect a leader.
 const ELECTION_SECONDS: usize = 3;
@@ -35,7 +38,20 @@ pub async fn host_facts(host: &MemberHost<'_>, depth: Depth) -> Result<Printed, 
         Depth::Settings => "limits",
         Depth::Thorough => "search",
     };
-    host.ask(include_str!("scripts/facts.sh"), &[more]).await
+    let script = include_str!("scripts/facts.sh");
+    let facts = host.ask(script, &[more]).await?;
+    if !facts.has("yaml") {
+        return Ok(facts);
+    }
+    // The settings of a broken file stay unknown.
+    let mut settings = config_file::parse(&facts.all("yaml").joined("\n")).unwrap_or_default();
+    // Other users can see a command line.
+    settings.retain(|name, _| !name.contains("token") && !name.contains("discovery"));
+    let lines = settings
+        .iter()
+        .map(|(name, value)| format!("{name}={value}"))
+        .joined("\n");
+    host.ask(script, &[more, &lines]).await
 }
 
 /// A cluster of one member has no others to remove.

@@ -9,7 +9,10 @@ use std::{fs, path::PathBuf};
 
 /// Which files may name something, as prefixes of their paths below `src/`.
 const ONLY_IN: &[(&str, &[&str])] = &[
-    ("serde_yaml", &["runbook/raw.rs"]),
+    (
+        "serde_yaml",
+        &["runbook/raw.rs", "etcd/formats/config_file.rs"],
+    ),
     ("saphyr_parser", &["runbook/locate.rs"]),
     (
         "clap",

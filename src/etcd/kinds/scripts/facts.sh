@@ -1,5 +1,6 @@
 #!/bin/sh
-# facts.sh [search|limits]: prints what the host knows about the member, as lines of NAME VALUE. It judges nothing.
+# facts.sh search|limits|'' [SETTINGS]: prints what the host knows about the member, as lines of NAME VALUE. It judges nothing.
+# If the member has a configuration file, it prints only that, until it gets the file's SETTINGS as lines of NAME=VALUE.
 # shellcheck disable=SC3013 # Every shell on Linux has -ef.
 . ./settings.sh
 . ./programs.sh
@@ -8,7 +9,14 @@
 [ ! -e "$DATA_DIR" ] || ls "$DATA_DIR" >/dev/null || exit 1
 usual=$(usual_files)
 files=$(named_file; echo "$usual")
-setting() { if [ -n "$own" ]; then flag "$own" "$1"; else in_text "$files" "$1"; fi; }
+if [ -n "$own" ]; then config=$(config_of "$own"); elif is_config_named; then config=$(find_settings "$SETTINGS_FILE"); else
+  config=$(in_text "$files" config-file)
+fi
+if [ $# -lt 2 ] && [ -s "$config" ] && awk '{ print "yaml " $0 }' "$config"; then exit 0; fi
+configured=${2:-}
+setting() {
+  if [ -n "$config" ]; then printf '%s\n' "$configured" | sed -n "s/^$1=//p"; elif [ -n "$own" ]; then given "$own" "$1"; else in_text "$files" "$1"; fi
+}
 # Prints a path of the member as this host sees it.
 outside() { case $own:$1 in :*) echo "$1" ;; *:/*) echo "/proc/$own/root$1" ;; *) echo "/proc/$own/cwd/$1" ;; esac; }
 names() { for file in "$2"/*; do [ ! -s "$file" ] || echo "$1 ${file##*/}"; done; }
@@ -20,7 +28,7 @@ echo "wal-dir $wal"
 [ ! -d "$WAL_DIR" ] || [ "$(outside "$wal")" -ef "$WAL_DIR" ] || echo "other-wal-dir yes"
 [ ! -d "$DATA_DIR/member" ] || echo "member-dir yes"
 echo "force-new-cluster $(setting force-new-cluster)"
-echo "force-new-cluster $(in_text "$files" force-new-cluster)"
+if [ -n "$config" ]; then echo "log-outputs $(setting log-outputs)"; else echo "force-new-cluster $(in_text "$files" force-new-cluster)"; fi
 [ ! -e "$DATA_DIR/member/snap/db" ] || [ -s "$DATA_DIR/member/snap/db" ] || echo "empty-database yes"
 names snap "$DATA_DIR/member/snap"
 names wal "${WAL_DIR:-$DATA_DIR/member/wal}"
@@ -68,7 +76,7 @@ fi
 # A member that keeps crashing can end during these checks.
 if [ -n "$own" ] && grep -qsa . "/proc/$own/cmdline"; then
   echo "running yes"
-  [ ! -r "/proc/$own/environ" ] || echo "flags-known yes"
+  if [ -r "/proc/$own/environ" ] && { [ -z "$config" ] || [ -n "$configured" ]; }; then echo "flags-known yes"; fi
 elif [ -s "$DATA_DIR/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$DATA_DIR/member/snap/db" true; then
   echo "running yes"
 fi

@@ -6,7 +6,8 @@
 [ ! -d "$DATA_DIR" ] || echo "there yes"
 case $WAL_DIR in '' | "$DATA_DIR"/*) ;; *) [ ! -d "$WAL_DIR" ] || echo "apart yes" ;; esac
 [ -z "$SETTINGS_FILE" ] || echo "path $(find_settings "$SETTINGS_FILE")"
-named_file | sed -n 's/^initial-cluster-state: .*/list configuration/p; s/^ *- --initial-cluster=.*/list manifest/p; s/^ *ETCD_INITIAL_CLUSTER=.*/list file/p'
+! is_config_named || echo "list configuration"
+named_file | sed -n 's/^ *- --initial-cluster=.*/list manifest/p; s/^ *ETCD_INITIAL_CLUSTER=.*/list file/p'
 # A start script can take the list from any variable.
 { named_file; usual_files; } | tr -d "\"'" | grep -oE '[^ =,]+=https?://[^ ;]+' | sed 's/^/written /'
 if [ -n "$own" ]; then

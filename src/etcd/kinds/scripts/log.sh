@@ -1,8 +1,8 @@
 #!/bin/sh
-# Prints the end of the member's log.
+# log.sh OUTPUTS: prints the end of the member's log. OUTPUTS are those of its configuration file.
 . ./settings.sh
 
-file=${LOG_FILE:-$(in_text "$(named_file | tr -d '[]'; usual_files)" log-outputs | tr , '\n' | grep -m 1 ^/)}
+file=${LOG_FILE:-$(echo "${1:-$(in_text "$(named_file; usual_files)" log-outputs)}" | tr , '\n' | grep -m 1 ^/)}
 [ -n "$file" ] || [ -n "$UNIT" ] || case ${SETTINGS_FILE:-/manifests/} in */manifests/*)
   file=$(find /var/log/pods/kube-system_etcd-* -name '*.log' -size +0 -printf '%T@ %p\n' 2>/dev/null | sort -rn | sed -n '1s/^[^ ]* //p')
 esac

@@ -19,11 +19,17 @@ variable() { echo "ETCD_$1" | tr a-z- A-Z_; }
 given() {
   on_line "$1" "$2" | grep . || tr '\0' '\n' 2>/dev/null <"/proc/$1/environ" | sed -n "s/^$(variable "$2")=//p" | head -n 1
 }
-# With a configuration file, etcd ignores its command line and its environment.
-flag() {
+# Prints the path of the configuration file of process $1, as this host sees it.
+config_of() {
   file=$(given "$1" config-file)
-  [ -n "$file" ] || { given "$1" "$2"; return; }
-  sed -n "s/^ *$2: *//p" "/proc/$1/root$file" 2>/dev/null | tr -d "\"'" | head -n 1
+  case $file in '') ;; /*) echo "/proc/$1/root$file" ;; *) echo "/proc/$1/cwd/$file" ;; esac
+}
+# With a configuration file, etcd ignores its command line and its environment.
+advertises() {
+  file=$(config_of "$1")
+  if [ -z "$file" ]; then given "$1" initial-advertise-peer-urls; else
+    sed 's/#.*//' "$file" 2>/dev/null | tr -d "\"'\r" | tr '\n}' '  ' | sed -n 's/.*initial-advertise-peer-urls *:[ >|-]*\([^ ]*\).*/\1/p'
+  fi | tr , '\n' | grep -qxF -e "$2"
 }
 
 # Prints the process with the member's peer address, or else the one that has its database open. Several members can run on one
@@ -32,7 +38,7 @@ process() {
   peer=${MEMBER#*=} pids=$(pids_of etcd)
   for one in $pids; do
     grep -qsaF -e "$peer" -e config-file -e ETCD_CONFIG_FILE "/proc/$one/cmdline" "/proc/$one/environ" || continue
-    case ,$(flag "$one" initial-advertise-peer-urls), in *,"$peer",*) echo "$one"; return ;; esac
+    ! advertises "$one" "$peer" || { echo "$one"; return; }
   done
   [ -e "$DATA_DIR/member/snap/db" ] || return
   for one in $pids; do
@@ -52,6 +58,7 @@ usual_files() {
   case $text in *"$DATA_DIR"*) echo "$text" ;; esac
 }
 named_file() { [ -z "$SETTINGS_FILE" ] || grep -sv '^ *#' "$(find_settings "$SETTINGS_FILE")"; }
+is_config_named() { named_file | tr -d "\"'" | grep -qE '(^|[{,]) *(data-dir|initial-cluster(-state)?) *:'; }
 
 # Prints the value of flag $2 in the settings $1.
 in_text() {
