@@ -343,10 +343,21 @@ impl<'a> ComparedMembers<'a> {
             headline,
             advice: reasons
                 .chain([advice])
+                .chain(self.data_nearby())
                 .chain(self.last_error())
                 .chain(self.uncompared())
                 .collect(),
         }
+    }
+
+    fn data_nearby(&self) -> Option<String> {
+        self.members.iter().find_map(|member| {
+            Some(format!(
+                " Check the path first: on {}, data_dir has no data, but {} has some.",
+                member.host,
+                member.data_nearby.as_ref()?
+            ))
+        })
     }
 
     /// Quotes only one error. Different errors are in the details of their members.

@@ -177,6 +177,8 @@ pub struct EtcdMemberFacts {
     /// Another reason why it does not start, with the repair. It says nothing about the need for a restore.
     pub hindrance: Option<String>,
     pub last_error: Option<String>,
+    /// Another directory that has data, if its own has none.
+    pub data_nearby: Option<String>,
     /// The owner of its directory, only if the user that it runs as is unknown.
     pub kept_owner: Option<String>,
     /// The commands that end the alarm NOSPACE on its host.

@@ -56,6 +56,23 @@ pub fn wrong_directory(host: &MemberHost<'_>, facts: &Printed) -> Option<String>
     }
 }
 
+/// Doubts a directory without data. Of a stopped member, only its log is evidence.
+pub async fn started_elsewhere(host: &MemberHost<'_>, facts: &Printed) -> Option<String> {
+    if facts.has("member-dir") || facts.has("flags-known") {
+        return None;
+    }
+    let outputs = facts.get("log-outputs").unwrap_or_default();
+    let log = host
+        .ask(include_str!("scripts/log.sh"), &[outputs, "start"])
+        .await
+        .ok()?;
+    Some(format!(
+        "the member's last start used {}, but data_dir is {}, which has no data: correct data_dir in the inventory",
+        log.get("started-in")?,
+        host.var("data_dir")
+    ))
+}
+
 /// The files of a write-ahead log in order, each with its first index.
 fn logs<'a>(facts: &'a Printed, name: &'a str) -> Vec<(u64, &'a str)> {
     let mut logs: Vec<_> = facts

@@ -1,7 +1,7 @@
 //! `etcd_member`: checks one member.
 
 use crate::{
-    limits,
+    disk, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe::{self, Depth},
 };
@@ -143,6 +143,13 @@ impl Probe for EtcdMember {
                     "found no expired certificate of etcd, no missing address, and no --force-new-cluster",
                 ),
             ));
+        }
+        if depth == Depth::Thorough
+            && let Some(mistake) = disk::started_elsewhere(&host, &facts)
+                .await
+                .or_else(|| disk::wrong_directory(&host, &facts))
+        {
+            return Ok(Report::fails(clean::line(mistake)).with_cause(Cause::WrongDirectory));
         }
         let member = match observe::observe(&host, &facts, depth).await {
             Ok(member) => member,

@@ -89,6 +89,7 @@ pub async fn observe(
         return Err(mistake);
     }
     let mut member = EtcdMemberFacts {
+        data_nearby: facts.get("nearby").map(clean::line),
         obstacles: obstacles(host, facts),
         limits: limits::from_facts(facts),
         kept_owner: facts

@@ -11,6 +11,7 @@ mod plans;
 mod replay;
 mod snapshots;
 mod unprepared;
+mod wrong_directory;
 
 use std::{
     path::{Path, PathBuf},
@@ -426,7 +427,7 @@ fn a_mistake_is_found_before_anything_is_stopped() {
     let good = std::fs::read_to_string(drill.cluster().join("practice.yaml")).unwrap();
     for (wrong, right, member, says) in [
         ("", "", "m1", "LOSES ITS QUORUM"),
-        ("/m1/data", "/m1/dta", "m2", "is data_dir right?"),
+        ("/m1/data", "/m1/dta", "m2", "correct data_dir"),
         (
             "ca_file: \"\"",
             "ca_file: /no/such.crt",

@@ -24,7 +24,9 @@ names() { for file in "$2"/*; do [ ! -s "$file" ] || echo "$1 ${file##*/}"; done
 data=$(setting data-dir) wal=$(setting wal-dir)
 echo "data-dir $data"
 echo "wal-dir $wal"
-[ ! -d "$DATA_DIR" ] || [ "$(outside "$data")" -ef "$DATA_DIR" ] || echo "other-data-dir yes"
+if [ -d "$DATA_DIR" ] || [ -d "$(outside "$data")/member" ]; then
+  [ "$(outside "$data")" -ef "$DATA_DIR" ] || echo "other-data-dir yes"
+fi
 [ ! -d "$WAL_DIR" ] || [ "$(outside "$wal")" -ef "$WAL_DIR" ] || echo "other-wal-dir yes"
 [ ! -d "$DATA_DIR/member" ] || echo "member-dir yes"
 echo "force-new-cluster $(setting force-new-cluster)"
@@ -56,6 +58,10 @@ logs_below() {
 }
 if [ "${1:-}" = search ]; then
   [ -z "$(api_server)" ] || echo "api-server yes"
+  # Data that the settings name, or that is near an empty directory. Firstlight's own copies do not count.
+  [ -d "$DATA_DIR/member" ] || for dir in "${data:-$DATA_DIR}" "${DATA_DIR%/*}" "${DATA_DIR%/*}"/* "$DATA_DIR"/*; do
+    case $dir in *.aside-* | "$DATA_DIR".new | "$DATA_DIR".replay*) ;; *) [ ! -s "$dir/member/snap/db" ] || echo "nearby $dir" ;; esac
+  done
   # Keys of the v2 API are only in these files. With -a, grep would read the 64 MB of zeros in a log as one line.
   if LC_ALL=C grep -qsE '(PUT|POST).{2,3}/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then
     echo "v2-keys yes"

@@ -1,13 +1,26 @@
 #!/bin/sh
-# log.sh OUTPUTS: prints the end of the member's log. OUTPUTS are those of its configuration file.
+# log.sh OUTPUTS [start]: prints the end of the member's log. OUTPUTS are those of its configuration file.
+# With `start`, it prints the data directory of the last start, if that has data.
 . ./settings.sh
 
 file=${LOG_FILE:-$(echo "${1:-$(in_text "$(named_file; usual_files)" log-outputs)}" | tr , '\n' | grep -m 1 ^/)}
 [ -n "$file" ] || [ -n "$UNIT" ] || case ${SETTINGS_FILE:-/manifests/} in */manifests/*)
   file=$(find /var/log/pods/kube-system_etcd-* -name '*.log' -size +0 -printf '%T@ %p\n' 2>/dev/null | sort -rn | sed -n '1s/^[^ ]* //p')
 esac
-if [ -n "$file" ]; then
-  tail -n 300 "$file"
-elif [ -n "$UNIT$(usual_files)" ]; then
-  timeout 5 journalctl --no-pager -q -o cat -n 300 -u "${UNIT:-etcd}"
-fi 2>/dev/null | cut -c1-4000 | sed 's/^/line /'
+last_lines() {
+  if [ -n "$file" ]; then
+    tail -n "$1" "$file"
+  elif [ -n "$UNIT$(usual_files)" ]; then
+    timeout "$2" journalctl --no-pager -q -o cat -n "$1" -u "${UNIT:-etcd}"
+  fi 2>/dev/null
+}
+if [ "${2:-}" = start ]; then
+  # Lines that were cut off by the time limit may lack the last start.
+  dir=$({ last_lines 200000 30 || echo 'data dir = unknown'; } | grep -a 'data.dir' | tr -d "\\\\" |
+    sed -nE 's/.*"data-dir":"([^"]*)".*/\1/p; t; s/^(.*: )?data dir = //p' | tail -n 1)
+  # In a container, the path may be that of another etcd on this host.
+  if [ -f "$dir/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$dir/member/snap/db" true; then exit 0; fi
+  case $dir in *.aside-*) ;; /*) [ ! -d "$dir/member" ] || echo "started-in $dir" ;; esac
+else
+  last_lines 300 5 | cut -c1-4000 | sed 's/^/line /'
+fi
