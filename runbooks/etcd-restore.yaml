@@ -43,6 +43,7 @@ conditions:
     say: the hosts have API servers of Kubernetes
     all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }]
   goes-back: { say: you chose the old data, text: "{{ inputs.not_ready }}", is: put the old data back }
+  keeps-restored-data: { say: the restore is final, text: "{{ outputs.now.serving }}", known: true }
   a-host-is-excluded: { say: a host is excluded, not: { text: "{{ session.left_out }}", is: none } }
   a-host-is-back: { not: { text: "{{ session.back }}", is: none } }
   newer-is-back: { say: it is back with newer data, not: { text: "{{ outputs.returned.newer }}", is: "" } }
@@ -685,6 +686,9 @@ phases:
         gates:
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
             say: the new data is in place
+          - etcd_restore: { cluster_id: {} }
+            register: founded
+            say: it has the id of the new cluster
 
       - id: release
         title: Allow starts again
@@ -751,7 +755,7 @@ phases:
         why: >-
           A member is ready only when more than half of them are running, so Firstlight starts all at once. Clients then write to the
           restored data.
-        expect: One leader, and revision {{ inputs.source.revision }} or later on every member.
+        expect: One leader, the new cluster id, and revision {{ inputs.source.revision }} or later on every member.
         by_hand: "{{ service.etcd.start }}"
         on: members
         decision:
@@ -783,7 +787,8 @@ phases:
         do:
           - service: { start: etcd }
         gates:
-          - etcd_member: { up: { revision: "{{ inputs.source.revision }}", with_alarm: true } }
+          - etcd_member:
+              up: { revision: "{{ inputs.source.revision }}", cluster_id: "{{ outputs.founded.cluster_id }}", with_alarm: true }
             register: after
             say: it is up, with the restored data
             stable_for: 2s
@@ -944,6 +949,10 @@ phases:
         gates:
           - etcd_member: { up: { among: members } }
             say: it is up
+            within: 30s
+          - etcd_member: { up: { cluster_id: "{{ outputs.founded.cluster_id }}", with_alarm: true } }
+            say: it has the restored data
+            when: keeps-restored-data
             within: 30s
 
       - id: serves-now

@@ -72,6 +72,7 @@ async fn serves<'h>(executor: &dyn Executor, host: &'h HostName) -> (&'h str, Fi
             revision: None,
             with_alarm: false,
             among: None,
+            cluster_id: None,
         }
         .into(),
         earlier_outputs: EarlierOutputs::new(),

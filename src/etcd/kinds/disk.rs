@@ -218,6 +218,13 @@ fn log_directory(host: &MemberHost<'_>) -> String {
         .unwrap_or_else(|| host.var("data_dir") + "/member/wal")
 }
 
+/// The id of the cluster that the member's log belongs to.
+pub async fn cluster_id(host: &MemberHost<'_>, facts: &Printed) -> Result<u64, String> {
+    let files = read_whole_log(host, facts).await?;
+    let id = files.log.iter().find_map(|(_, file)| file.cluster_id);
+    id.ok_or_else(|| format!("{} has no write-ahead log", log_directory(host)))
+}
+
 /// Reads every file of the log to its end, for a replay.
 pub async fn read_whole_log(host: &MemberHost<'_>, facts: &Printed) -> Result<RaftFiles, String> {
     let (mut files, directory) = (snapshot_files(facts), log_directory(host));

@@ -34,6 +34,8 @@ fields! {
             with_alarm: bool = default,
             /// A group. Its members that answer must be in the same cluster, and have the same hash.
             among: Option<String> = default,
+            /// The id that its cluster must have, in hexadecimal. Each restore makes a new one, so old data cannot have it.
+            cluster_id: Option<Text> = default,
         },
         /// Check that no certificate of etcd has expired, that the host has its address, and that `--force-new-cluster` is not set. For a
         /// static pod, kubelet must run, and the start command must find the manifest.
@@ -88,9 +90,13 @@ impl Spec for EtcdMember {
                     .to_owned()
             }
             Self::Up {
-                revision, among, ..
+                revision,
+                among,
+                cluster_id,
+                ..
             } => format!(
-                "etcdctl get, with the quorum{}{}",
+                "etcdctl get, with the quorum{}{}{}",
+                phrase(", in cluster ", cluster_id, ""),
                 phrase(", at revision ", revision, " or later"),
                 phrase("; compare cluster ids and hashes of all ", among, "")
             ),
@@ -162,7 +168,16 @@ impl Probe for EtcdMember {
                 revision,
                 with_alarm,
                 among,
+                cluster_id,
             } => {
+                if let Some((wanted, id)) = cluster_id.as_ref().zip(member.cluster_id)
+                    && wanted.0 != format!("{id:x}")
+                {
+                    return Ok(Report::fails(format!(
+                        "it has OTHER DATA: its cluster is {id:x}, and the restored one is {wanted}. Abort, and check that etcd starts with {}",
+                        host.var("data_dir")
+                    )));
+                }
                 let lowest = revision
                     .as_ref()
                     .map(|text| parse_number(text.as_str(), "revision"))

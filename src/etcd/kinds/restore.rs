@@ -100,6 +100,8 @@ fields! {
             /// The owner of the new data, as for `own`.
             user: Option<Text> = default,
         },
+        /// Read the id of the new cluster from the restored files. Output: `cluster_id`.
+        ClusterId {},
         /// Clear the alarms that came with the restored data, and prove with a lease that etcd accepts writes.
         Write {},
         /// Wait until one Kubernetes API server is ready, for most of the step's `timeout`. Outputs: `ready` (`yes`, `no`
@@ -140,6 +142,10 @@ outputs! {
     struct Loaded {
         marked: bool,
     }
+
+    struct Founded {
+        cluster_id: String,
+    }
 }
 
 outputs! {
@@ -161,6 +167,7 @@ impl Spec for EtcdRestore {
         };
         match self {
             Self::Possible {}
+            | Self::ClusterId {}
             | Self::Room { .. }
             | Self::CommonCa { .. }
             | Self::Fits { .. }
@@ -193,6 +200,7 @@ impl Spec for EtcdRestore {
             Self::SaveData { .. } => OutputType::of::<SavedData>(),
             Self::Replay { .. } => OutputType::of::<crate::replay::Replayed>(),
             Self::Members { .. } => OutputType::of::<NewMembers>(),
+            Self::ClusterId {} => OutputType::of::<Founded>(),
             Self::Load { .. } => OutputType::of::<Loaded>(),
             Self::WaitForKubernetes { .. } => OutputType::of::<kubernetes_ready::Readiness>(),
             Self::Lost { .. } => OutputType::of::<LostText>(),
@@ -233,6 +241,7 @@ impl Spec for EtcdRestore {
                     "restore {file} for the members {cluster}, with the token {token}; raise the revision by {bump} if the host's program can"
                 )
             }
+            Self::ClusterId {} => "read the cluster id in the write-ahead log".to_owned(),
             Self::Write {} => "etcdctl alarm disarm; etcdctl lease grant 10".to_owned(),
             Self::WaitForKubernetes { among } => {
                 format!("GET /readyz of the API servers on the {among}, until one is ready")
@@ -283,6 +292,13 @@ impl ActionImpl for EtcdRestore {
                         "no program here can restore a snapshot: install etcdutl (Debian: package etcd-server). etcdctl 3.6 cannot do it",
                     ),
                 })
+            }
+            Self::ClusterId {} => {
+                let host = MemberHost::own(context)?;
+                let facts = observe::host_facts(&host, observe::Depth::Quick).await?;
+                let cluster_id = format!("{:x}", crate::disk::cluster_id(&host, &facts).await?);
+                Ok(Report::passes(format!("cluster {cluster_id}"))
+                    .with_outputs(Founded { cluster_id }.into()))
             }
             Self::Room { size } => room(context, parse_number(size.as_str(), "size")?).await,
             Self::CommonCa { among, members } => Ok(

@@ -90,3 +90,22 @@ fn the_last_start_of_a_stopped_member_is_evidence_and_data_nearby_is_a_hint() {
         "{said}"
     );
 }
+
+#[test]
+#[ignore = "long"]
+fn old_data_at_the_right_path_does_not_pass_for_the_restored_data() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.edit(
+        "member",
+        "    setsid etcd",
+        r#"    rm -r "$dir/data"; cp -a "$dir"/data.aside-*/ "$dir/data"; setsid etcd"#,
+    );
+    let (code, said) = drill.run_runbook("etcd-restore", &format!("{RESTORE}wait: 15s\n"));
+    assert!(
+        code != Some(0) && said.contains("it has OTHER DATA") && !said.contains("restored from"),
+        "{said}"
+    );
+}

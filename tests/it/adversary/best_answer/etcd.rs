@@ -479,6 +479,9 @@ impl Member {
             (.., Some(Files::Same { sha256, .. })) => is(self
                 .copy
                 .is_some_and(|data| sha256.0 == format!("{data:?}"))),
+            _ if matches!(kind.get(), Some(EtcdRestore::ClusterId {})) => {
+                is(true).with_outputs(json!({ "cluster_id": "1" }))
+            }
             _ => is(true),
         }
     }
