@@ -22,11 +22,34 @@ pub struct YamlWriter {
     pub values: Vec<WrittenValue>,
 }
 
+/// How a value is known, the surest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Origin {
+    /// In the running program, or on its machine.
+    Seen,
+    /// From a file.
+    Read,
+    Assumed,
+    Typed,
+}
+
+impl Origin {
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Seen => "seen",
+            Self::Read => "read",
+            Self::Assumed => "assumed",
+            Self::Typed => "typed",
+        }
+    }
+}
+
 /// A single value, which a person may replace later.
 pub struct WrittenValue {
     pub key: String,
     pub text: String,
     pub source: String,
+    pub origin: Option<Origin>,
     indent: usize,
     /// Its lines, with the comment.
     bytes: std::ops::Range<usize>,
@@ -38,10 +61,11 @@ pub fn with_values(yaml: &str, mut changes: Vec<(&WrittenValue, String)>) -> Str
     changes.sort_by_key(|(old, _)| std::cmp::Reverse(old.bytes.start));
     for (old, new) in changes {
         let mut lines = YamlWriter::default();
-        lines.value(
+        lines.found(
             old.indent,
             &old.key,
             new.parse::<u64>().map_or(new.into(), Value::from),
+            Origin::Typed,
             "entered by you",
         );
         yaml.replace_range(old.bytes.clone(), &lines.text);
@@ -68,9 +92,26 @@ impl YamlWriter {
             key: key.to_owned(),
             text: runbook::inventory::scalar_text(&json!(value)),
             source: one_line(from),
+            origin: None,
             indent,
             bytes: start..self.text.len(),
         });
+    }
+
+    /// Adds a value that was discovered.
+    pub fn found(
+        &mut self,
+        indent: usize,
+        key: &str,
+        value: impl Serialize,
+        origin: Origin,
+        from: &str,
+    ) {
+        self.value(indent, key, value, &format!("({}) {from}", origin.word()));
+        if let Some(written) = self.values.last_mut() {
+            written.origin = Some(origin);
+            written.source = one_line(from);
+        }
     }
 
     /// Adds an entry of a list.

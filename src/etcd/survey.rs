@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::discover::{
     draft::{InventoryDraft, MissingValue, VERBS, Variable},
-    yaml::YamlWriter,
+    yaml::{Origin, YamlWriter},
 };
 use runbook::inventory::{Reach, SshConfig, UNSEEN};
 
@@ -130,6 +130,14 @@ impl EtcdMember {
         }
         members.iter_mut().for_each(Self::apply_config_file);
         members
+    }
+
+    fn origin(&self) -> Origin {
+        if self.root.is_empty() || self.config_text.is_some() {
+            Origin::Read
+        } else {
+            Origin::Seen
+        }
     }
 
     fn apply_config_file(&mut self) {
@@ -286,9 +294,15 @@ pub fn draft_etcd_inventory(
     for (key, flag) in shared {
         match members
             .iter()
-            .find_map(|member| Some((member.name(), member.host_path(flag)?)))
+            .find_map(|member| Some((member, member.host_path(flag)?)))
         {
-            Some((name, path)) => lines.value(4, key, path, &format!("{name}: --{flag}")),
+            Some((member, path)) => lines.found(
+                4,
+                key,
+                path,
+                member.origin(),
+                &format!("{}: --{flag}", member.name()),
+            ),
             None => lines.value(4, key, "", "none: plain HTTP"),
         }
     }
@@ -310,16 +324,24 @@ pub fn draft_etcd_inventory(
             (DATA_DIR, data.as_deref()),
             (SNAPSHOTS, snapshots),
         ] {
-            lines.value(10, variable.0, value.unwrap_or(UNSEEN), "");
-            if value.is_none() {
+            if let Some(value) = value {
+                let origin = if variable == SNAPSHOTS {
+                    Origin::Typed
+                } else {
+                    member.origin()
+                };
+                lines.found(10, variable.0, value, origin, "");
+            } else {
+                lines.value(10, variable.0, UNSEEN, "");
                 missing.push(MissingValue::new(Some(name), variable));
             }
         }
         for (key, flag) in &own {
-            lines.value(
+            lines.found(
                 10,
                 key,
                 member.host_path(flag).unwrap_or_default(),
+                member.origin(),
                 &format!("--{flag}"),
             );
         }
@@ -327,7 +349,13 @@ pub fn draft_etcd_inventory(
         if let Some(log) = member.host_path("wal-dir")
             && log.trim_end_matches('/') != format!("{data}/member/wal")
         {
-            lines.value(10, "wal_dir", log, "its write-ahead log: --wal-dir");
+            lines.found(
+                10,
+                "wal_dir",
+                log,
+                member.origin(),
+                "its write-ahead log: --wal-dir",
+            );
         }
         if let Some(file) = &member.file {
             lines.value(10, "settings_file", file, "its settings");

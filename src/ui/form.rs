@@ -38,6 +38,8 @@ pub struct Form {
 pub struct FormField {
     pub name: String,
     pub value: String,
+    /// How the value is known, in one word of at most seven letters.
+    pub origin: &'static str,
     /// Its meaning, and where the value comes from.
     pub about: String,
     /// The form cannot be accepted while a field has a question.
@@ -197,13 +199,14 @@ impl FormPage<'_> {
             };
             let value = theme.cut(
                 &theme.clean_line(&field.value),
-                doc.remaining_width(names + 6),
+                doc.remaining_width(names + 15),
             );
             doc.line(
                 false,
                 [
                     (usual, format!("{}{sign} ", mark(row))),
                     (role(row, usual), format!("{:names$}", field.name)),
+                    (TextRole::Dim, format!("  {:7}", field.origin)),
                     (TextRole::Plain, format!("  {value}")),
                 ],
             );

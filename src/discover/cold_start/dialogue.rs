@@ -57,8 +57,14 @@ pub(super) fn ask(form: &Form) -> Result<FormAnswer> {
     if let Some(field) = form.fields.iter().find(|field| field.question.is_some()) {
         return ask_value(page, form, field);
     }
-    for FormField { name, value, .. } in &form.fields {
-        page.hanging(&format!("  {name}: "), value);
+    for FormField {
+        name,
+        value,
+        origin,
+        ..
+    } in &form.fields
+    {
+        page.hanging(&format!("  {origin:7} {name}: "), value);
     }
     loop {
         page.line("To correct a value, type its name. r searches again, and q leaves.");

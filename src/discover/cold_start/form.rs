@@ -3,7 +3,7 @@
 use super::{ColdStart, FLAGS_FILE, FoundSite, HOSTS, NAME, parse_hosts, typed::Values};
 use crate::discover::{
     is_safe_host_name,
-    yaml::{WrittenValue, with_values},
+    yaml::{Origin, WrittenValue, with_values},
 };
 use runbook::{
     Mode,
@@ -104,6 +104,7 @@ fn hosts_field(site: &FoundSite, typed: Option<&String>) -> FormField {
     FormField {
         name: HOSTS.to_owned(),
         value: value + " ",
+        origin: "",
         about,
         question,
     }
@@ -162,7 +163,13 @@ fn field<'a>(
         (None, "") => format!("{meaning}."),
         (None, source) => format!("{meaning}. Source: {source}."),
     };
+    let origin = match typed {
+        Some(_) => Some(Origin::Typed),
+        None if question.is_some() => None,
+        None => written.iter().filter_map(|value| value.origin).max(),
+    };
     Some(FormField {
+        origin: origin.map_or("", Origin::word),
         name: first.key.clone(),
         value: if value == UNSEEN {
             String::new()

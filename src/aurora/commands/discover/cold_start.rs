@@ -167,7 +167,7 @@ fn assume_the_rest(survey: &mut ClusterSurvey) {
     for scheduler in &mut survey.schedulers {
         let (address, from) = (
             format!("{}:{port}", scheduler.http_host),
-            "assumed; no flag was read",
+            "no flag was read",
         );
         let mut assumed = vec![
             ("api_url", format!("http://{address}/api")),

@@ -103,10 +103,11 @@ impl FlagsFileSearch<'_> {
         };
         flags.flags.extend(ip.filter(|_| !flags.has("ip")));
         let facts = &mut scheduler.facts;
-        facts.observe(
+        facts.add(
             "flags_file",
             path.as_str(),
             &format!("it sets -{MASTER_FLAG}, in the form {}", form.name()),
+            SourceRank::File,
         );
         if form == FlagsFileForm::Environment {
             let from = "a unit of systemd names the file, and no shell can read it";

@@ -292,9 +292,14 @@ async fn survey_scheduler(
     }
     if port.is_some() || answered.is_some() {
         let address = http_at.as_str();
+        let rank = if found.pid.is_some() {
+            SourceRank::Running
+        } else {
+            SourceRank::File
+        };
         match (&at.host, at.port) {
-            (Some(_), Some(_)) => facts.observe("http_at", address, "-hostname and -http_port"),
-            (None, Some(_)) => facts.observe("http_at", address, "its host and -http_port"),
+            (Some(_), Some(_)) => facts.add("http_at", address, "-hostname and -http_port", rank),
+            (None, Some(_)) => facts.add("http_at", address, "its host and -http_port", rank),
             _ if port.is_some() => facts.assume("http_at", address, &place.source),
             _ => facts.assume("http_at", address, "it answers there"),
         }

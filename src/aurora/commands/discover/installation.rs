@@ -170,10 +170,9 @@ pub(super) async fn find_service(
     }
     match found.as_slice() {
         [] => None,
-        [(manager, name)] => Some(DiscoveredService::new(
+        [(manager, name)] => Some(DiscoveredService::of_file(
             *manager,
             name,
-            Vec::new(),
             "its files start a scheduler",
         )),
         _ => {

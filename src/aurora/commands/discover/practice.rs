@@ -85,6 +85,7 @@ impl PracticeHome {
             .to_vec()
         });
         DiscoveredService {
+            origin: crate::discover::yaml::Origin::Seen,
             control: ServiceControl::Commands(commands),
             block_keys: self.plan.block_keys(&self.layout),
             matches: LOG_DIR_PATTERN.to_owned(),

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::discover::{
     draft::{InventoryDraft, MissingValue, VERBS, Variable},
-    yaml::YamlWriter,
+    yaml::{Origin, YamlWriter},
 };
 use aurora::flags::Flags;
 use runbook::inventory::{
@@ -268,7 +268,12 @@ pub fn draft_inventory(survey: &ClusterSurvey) -> InventoryDraft {
         lines.comment(0, &hint);
     }
     lines.line("format: 1\ncluster:");
-    lines.value(2, "name", name, &from);
+    let origin = match (survey.running_flags().is_empty(), survey.is_on_page) {
+        (false, _) => Origin::Seen,
+        (true, true) => Origin::Read,
+        (true, false) => Origin::Typed,
+    };
+    lines.found(2, "name", name, origin, &from);
     if survey.practice {
         lines.line("  practice: true");
     }
@@ -306,7 +311,7 @@ fn write_variable(
         for other in &chosen.contradictions {
             lines.comment(indent, &format!("LOOK: {other}"));
         }
-        lines.value(indent, name, chosen.value, &chosen.source);
+        lines.found(indent, name, chosen.value, chosen.origin, &chosen.source);
     } else if is_needed(name) {
         lines.value(indent, name, UNSEEN, what);
     }
@@ -327,7 +332,7 @@ fn write_other_variables(lines: &mut YamlWriter, indent: usize, facts: &Discover
                 .all(|(known, _)| known != name)
             && let Some(chosen) = facts.choose_value(name)
         {
-            lines.value(indent, name, chosen.value, &chosen.source);
+            lines.found(indent, name, chosen.value, chosen.origin, &chosen.source);
         }
     }
 }
@@ -383,10 +388,10 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
         ServiceControl::Managed {
             manager, program, ..
         } => {
-            lines.value(4, "manager", manager.name(), &from);
+            lines.found(4, MANAGER, manager.name(), service.origin, &from);
             match survey.common_unit() {
                 Some("") => write_unknown_unit(lines, survey),
-                Some(unit) => lines.value(4, UNIT, unit, ""),
+                Some(unit) => lines.found(4, UNIT, unit, service.origin, ""),
                 None => lines.value(4, UNIT, "{{ host.unit }}", "the name differs between hosts"),
             }
             if !program.is_empty() {
@@ -409,7 +414,7 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
 /// Writes the service's name that a person gave, or marks it as missing.
 fn write_unknown_unit(lines: &mut YamlWriter, survey: &ClusterSurvey) {
     match survey.facts.get(UNIT).first() {
-        Some(answered) => lines.value(4, UNIT, &answered.value, &answered.source),
+        Some(answered) => lines.found(4, UNIT, &answered.value, Origin::Typed, &answered.source),
         None => lines.value(4, UNIT, UNSEEN, UNIT_MEANING),
     }
 }
@@ -493,6 +498,7 @@ mod tests {
             control,
             block_keys: Vec::new(),
             matches: "x".to_owned(),
+            origin: Origin::Seen,
             source: "its control group".to_owned(),
         });
         let reach = Reach::Ssh(SshReach {

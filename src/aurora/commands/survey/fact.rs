@@ -4,7 +4,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use serde_json::Value;
 
-use crate::discover::yaml::is_unprintable;
+use crate::discover::yaml::{Origin, is_unprintable};
 use runbook::inventory::scalar_text;
 
 /// Longest value, in bytes; a path has 4096 at most.
@@ -25,6 +25,17 @@ pub enum SourceRank {
     Package,
     /// The user's answer.
     User,
+}
+
+impl SourceRank {
+    pub const fn origin(self) -> Origin {
+        match self {
+            Self::Running => Origin::Seen,
+            Self::File | Self::Earlier => Origin::Read,
+            Self::Package => Origin::Assumed,
+            Self::User => Origin::Typed,
+        }
+    }
 }
 
 /// A value and where it comes from.
@@ -144,6 +155,7 @@ fn normalize(value: &Value) -> String {
 #[derive(Debug, PartialEq)]
 pub(super) struct ChosenValue {
     pub value: Value,
+    pub origin: Origin,
     /// Its hosts and sources: `s1, s2: command line; s3: /vars`.
     pub source: String,
     /// Contradicting facts, in words.
@@ -185,6 +197,7 @@ pub(super) fn choose_among(candidates: &[(Option<&str>, &Fact)]) -> Option<Chose
     });
     Some(ChosenValue {
         value: chosen.value.clone(),
+        origin: chosen.rank.origin(),
         source: sources.collect::<Vec<_>>().join("; "),
         contradictions: against,
     })

@@ -106,6 +106,7 @@ fn describe_disagreement(subject: &str, chosen: Option<ChosenValue>, but: &str) 
         value,
         source: from,
         contradictions: against,
+        ..
     } = chosen?;
     let (value, others) = (scalar_text(&value), against.join("; "));
     (!against.is_empty()).then(|| format!("{subject} is {value} by {from}, {but} {others}"))

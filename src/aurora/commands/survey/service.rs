@@ -1,7 +1,7 @@
 //! Finds a scheduler's service manager: from its parent processes if it runs, otherwise from files of the managers.
 
 use super::main_class;
-use crate::discover::{is_made_of, machine_facts::MachineFacts};
+use crate::discover::{is_made_of, machine_facts::MachineFacts, yaml::Origin};
 use runbook::{
     inventory::{ServiceManager, ServiceTemplates},
     text::Text,
@@ -56,6 +56,7 @@ pub struct DiscoveredService {
     pub matches: String,
     /// How it was found, in words.
     pub source: String,
+    pub origin: Origin,
 }
 
 impl DiscoveredService {
@@ -70,6 +71,14 @@ impl DiscoveredService {
             block_keys: Vec::new(),
             matches: LOG_DIR_PATTERN.to_owned(),
             source: from.to_owned(),
+            origin: Origin::Seen,
+        }
+    }
+
+    pub fn of_file(manager: ServiceManager, unit: &str, from: &str) -> Self {
+        Self {
+            origin: Origin::Read,
+            ..Self::new(manager, unit, Vec::new(), from)
         }
     }
 
@@ -177,10 +186,9 @@ pub fn service_from_files(facts: &MachineFacts) -> Option<DiscoveredService> {
             if facts.owner_of(&file).is_some()
                 && (has_systemd || manager != ServiceManager::Systemd)
             {
-                return Some(DiscoveredService::new(
+                return Some(DiscoveredService::of_file(
                     manager,
                     name,
-                    Vec::new(),
                     &format!("{file} is there"),
                 ));
             }
