@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use runbook::{
-    inventory::{Reach, SshConfig},
+    inventory::{Reach, SshConfig, UNSEEN},
     raw,
 };
 
@@ -50,6 +50,8 @@ pub struct WrittenValue {
     pub text: String,
     pub source: String,
     pub origin: Option<Origin>,
+    /// The answer to offer if the value is missing.
+    pub offered: Option<String>,
     indent: usize,
     /// Its lines, with the comment.
     bytes: std::ops::Range<usize>,
@@ -93,6 +95,7 @@ impl YamlWriter {
             text: runbook::inventory::scalar_text(&json!(value)),
             source: one_line(from),
             origin: None,
+            offered: None,
             indent,
             bytes: start..self.text.len(),
         });
@@ -111,6 +114,19 @@ impl YamlWriter {
         if let Some(written) = self.values.last_mut() {
             written.origin = Some(origin);
             written.source = one_line(from);
+        }
+    }
+
+    /// Marks a value as missing, although it has a default.
+    pub fn question(&mut self, indent: usize, key: &str, default: &str, why: &str) {
+        self.value(
+            indent,
+            key,
+            UNSEEN,
+            &format!("{why}. Without that variable, it is {default}"),
+        );
+        if let Some(written) = self.values.last_mut() {
+            written.offered = Some(default.to_owned());
         }
     }
 

@@ -70,7 +70,12 @@ pub use backups::{
     site_release,
 };
 pub use cluster_watch::ClusterWatch;
-pub use flags::{RequestedFlags, handed::evaluate_flags_file};
+pub use flags::{
+    RequestedFlags,
+    environment::{ServiceEnvironment, ServiceOnHost},
+    handed::FlagsEvaluation,
+    supervisor::supervisor_programs,
+};
 pub use leader::advertised_scheduler;
 pub use leadership::LeaderWatch;
 pub use master::master_state;

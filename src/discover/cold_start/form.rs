@@ -118,16 +118,15 @@ fn field<'a>(
     changes: &mut Vec<(&'a WrittenValue, String)>,
 ) -> Option<FormField> {
     let (first, meaning) = (written.first()?, capitalized(meaning));
-    let is_shared = written.iter().all(|value| value.text == first.text);
-    let found = if is_shared {
-        first.text.clone()
-    } else {
-        written
-            .iter()
-            .map(|value| value.text.as_str())
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
+    let mut shown: Vec<&str> = written
+        .iter()
+        .map(|value| value.offered.as_deref().unwrap_or(&value.text))
+        .collect();
+    let is_shared = shown.iter().all(|text| Some(text) == shown.first());
+    if is_shared {
+        shown.truncate(1);
+    }
+    let found = shown.join(" ");
     let value = typed.cloned().unwrap_or(found);
     let words: Vec<&str> = value.split_whitespace().collect();
     let is_for_each = written.len() > 1 && words.len() == written.len();
@@ -135,6 +134,10 @@ fn field<'a>(
     let is_for_all = is_shared || words.len() == 1 && value.starts_with('/');
     let question = if words.contains(&UNSEEN) {
         Some(format!("Not found: {meaning}."))
+    } else if typed.is_none()
+        && let Some(guessed) = written.iter().find(|value| value.offered.is_some())
+    {
+        Some(format!("Is this right? {}.", capitalized(&guessed.source)))
     } else if typed.is_some() && !is_for_each && !is_for_all {
         Some(format!(
             "Write {} values, one for each host, with spaces between them.",

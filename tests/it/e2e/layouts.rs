@@ -433,3 +433,58 @@ echo '[{ "Name": "/planner", "Config": { "Image": "site/aurora-scheduler" } }]'
         "{said}"
     );
 }
+
+#[test]
+#[ignore = "long"]
+fn a_start_script_gets_the_variables_of_its_service() {
+    if !needs::mounts() {
+        return;
+    }
+    let script = (
+        SCRIPT.0,
+        "#!/bin/bash\n: ${TOP:=/default}\nexec /opt/aurora/bin/aurora-scheduler -mesos_master_address=127.0.0.9:1 -native_log_file_path=$TOP/db\n",
+    );
+    let systemctl = (
+        SYSTEMCTL.0,
+        "#!/bin/sh\ncase $* in *FragmentPath*) echo FragmentPath=/etc/systemd/system/planner.service ;; *ExecStart*) cat /opt/shown ;; esac\n",
+    );
+    let unit = |shown| {
+        vec![
+            UNIT,
+            systemctl,
+            ("/opt/shown", shown),
+            ("/etc/own", "TOP=\"/file\"\n"),
+        ]
+    };
+    let supervisor = vec![
+        ("/etc/supervisord.conf", "[include]\nfiles = own/*.cfg\n"),
+        (
+            "/etc/own/a.cfg",
+            "[program:planner]\ncommand: /opt/aurora/run\nenvironment = ZK=\"a,TOP=b\",\n  TOP=\"/program\" ; fast\n",
+        ),
+    ];
+    for (mut files, expected) in [
+        (
+            unit("Environment=A=b TOP=/unit"),
+            "log_dir: /unit/db # (read)",
+        ),
+        (
+            unit("Environment=TOP=/unit\nEnvironmentFiles=/etc/own (ignore_errors=no)"),
+            "log_dir: /file/db",
+        ),
+        (
+            unit("Environment=\nExecStart={ argv[]=/bin/bash /opt/aurora/run ; }"),
+            "log_dir: /default/db",
+        ),
+        (
+            unit("Environment=\nExecStart={ argv[]=/opt/wrapper /opt/aurora/run ; }"),
+            "it is /default/db log_dir: UNSEEN",
+        ),
+        (supervisor, "log_dir: /program/db"),
+    ] {
+        files.push(script);
+        let (text, said) = discover(&files, "");
+        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(words.contains(expected), "{expected}\n{text}\n{said}");
+    }
+}

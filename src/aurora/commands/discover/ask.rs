@@ -62,6 +62,13 @@ impl Answers {
         }
         for question in open {
             let name = question.variable.0;
+            if let Some(guess) = survey.guess(name) {
+                tell!(
+                    "{name}: {}. Without that variable, it is {}.",
+                    guess.why,
+                    guess.value
+                );
+            }
             match question.ask()?.as_deref() {
                 None => break,
                 Some("") => {}

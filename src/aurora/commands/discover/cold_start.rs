@@ -158,7 +158,9 @@ fn assume_the_rest(survey: &mut ClusterSurvey) {
     let model = survey
         .schedulers
         .iter()
-        .find(|scheduler| scheduler.facts.text("log_dir").is_some())
+        .find(|scheduler| {
+            scheduler.facts.text("log_dir").is_some() || scheduler.facts.guess("log_dir").is_some()
+        })
         .cloned();
     let port = model
         .as_ref()

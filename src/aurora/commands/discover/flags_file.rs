@@ -1,7 +1,9 @@
 //! Chooses the file that has a scheduler's flags, or says what is wrong with each one that might have them.
 
 use super::{
-    installation::Installation, machine::FoundScheduler, start_files::StartFile,
+    installation::Installation,
+    machine::FoundScheduler,
+    start_files::{StartFile, lines_that_reset},
     trust::check_writers,
 };
 use crate::{
@@ -11,9 +13,9 @@ use crate::{
 use actions::program_cache::ProgramCache;
 use aurora::{
     flags::Flags,
-    flags_file::{FlagsFile, FlagsFileForm},
+    flags_file::{FlagsFile, FlagsFileForm, evaluated_flags::EvaluatedFlags},
 };
-use aurora_kinds::evaluate_flags_file;
+use aurora_kinds::{FlagsEvaluation, ServiceEnvironment, ServiceOnHost};
 use hosts::Host;
 use runbook::inventory::ServiceManager;
 
@@ -27,6 +29,7 @@ pub(super) struct FlagsFileSearch<'a> {
     /// The file that the engineer has named. No other one counts then.
     pub named: Option<&'a str>,
     pub installation: &'a Installation,
+    pub service: Option<&'a ServiceOnHost>,
     /// The file of an earlier inventory, and those of the packages. They come after the service's own.
     pub usual: Vec<String>,
 }
@@ -62,7 +65,7 @@ impl FlagsFileSearch<'_> {
                 )
                 .await
             {
-                Ok((parsed, flags)) => {
+                Ok((parsed, EvaluatedFlags { flags, guessed, .. })) => {
                     let master = flags.get(MASTER_FLAG);
                     // A script gives the flags of the settings that it reads, but an edit belongs where they are written.
                     let is_elsewhere = parsed.flags().get(MASTER_FLAG) != master;
@@ -75,6 +78,7 @@ impl FlagsFileSearch<'_> {
                         ),
                         &file.path,
                         parsed.form(),
+                        guessed,
                         flags,
                     ));
                 }
@@ -89,7 +93,8 @@ impl FlagsFileSearch<'_> {
             .flat_map(|(.., flags)| &flags.flags)
             .find(|flag| flag.name == "ip")
             .cloned();
-        let Some((_, path, form, mut flags)) = accepted.into_iter().min_by_key(|(rank, ..)| *rank)
+        let Some((_, path, form, guessed, mut flags)) =
+            accepted.into_iter().min_by_key(|(rank, ..)| *rank)
         else {
             return Err(rejected
                 .iter()
@@ -113,15 +118,49 @@ impl FlagsFileSearch<'_> {
             let from = "a unit of systemd names the file, and no shell can read it";
             facts.observe("flags_form", form.name(), from);
         }
-        facts.extend(facts_from_flags(&flags, path, SourceRank::File));
+        let mut read = facts_from_flags(&flags, path, SourceRank::File);
+        for (flag, variable) in &guessed {
+            let mut without = flags.clone();
+            without.flags.retain(|given| given.name != *flag);
+            let why =
+                format!("{path} takes it from ${variable}, whose setting Firstlight cannot read");
+            read.doubt_differences(&facts_from_flags(&without, path, SourceRank::File), &why);
+        }
+        facts.extend(read);
+        if scheduler.pid.is_none() {
+            scheduler.guessed_address = guessed
+                .get("http_port")
+                .or(guessed.get("hostname"))
+                .cloned();
+        }
         Ok(flags)
+    }
+
+    /// Warns of each line that would delete or initialize the log at a start.
+    pub async fn dangers(&self, scheduler: &FoundScheduler) -> Vec<String> {
+        let mut files = self.installation.files.clone();
+        if let Some(path) = scheduler.facts.text("flags_file")
+            && files.iter().all(|file| file.path != path)
+        {
+            files.extend(StartFile::read(self.host, &path).await);
+        }
+        let environment = ServiceEnvironment::read(self.host, self.service, "").await;
+        let variables = environment
+            .variables
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)));
+        let log_dir = scheduler.facts.text("log_dir").or(scheduler
+            .facts
+            .guess("log_dir")
+            .map(|guess| guess.value.clone()));
+        lines_that_reset(&files, variables.collect(), log_dir.as_deref())
     }
 
     async fn judge(
         &self,
         file: &StartFile,
         is_of_unit: bool,
-    ) -> Result<(FlagsFile, Flags), String> {
+    ) -> Result<(FlagsFile, EvaluatedFlags), String> {
         if file.is_followed && !self.usual.contains(&file.path) {
             let users = [
                 self.user,
@@ -148,17 +187,22 @@ impl FlagsFileSearch<'_> {
         read
     }
 
-    async fn evaluate(&self, path: &str, file: FlagsFile) -> Result<(FlagsFile, Flags), String> {
-        let flags = evaluate_flags_file(
-            self.host,
-            &ProgramCache::default(),
+    async fn evaluate(
+        &self,
+        path: &str,
+        file: FlagsFile,
+    ) -> Result<(FlagsFile, EvaluatedFlags), String> {
+        let evaluation = FlagsEvaluation {
+            host: self.host,
+            cache: &ProgramCache::default(),
+            service: self.service,
             path,
-            &file,
-            COMMAND_TIMEOUT,
-        )
-        .await?
-        .flags;
+            timeout: COMMAND_TIMEOUT,
+            finds_guesses: true,
+        };
+        let flags = evaluation.of_file(&file).await?;
         flags
+            .flags
             .get(MASTER_FLAG)
             .ok_or_else(|| format!("it does not set -{MASTER_FLAG}"))?;
         Ok((file, flags))

@@ -290,7 +290,20 @@ async fn survey_scheduler(
             }
         }
     }
-    if port.is_some() || answered.is_some() {
+    if let Some(variable) = &found.guessed_address
+        && answered.is_none()
+    {
+        let why = format!(
+            "the start script takes it from ${variable}, whose setting Firstlight cannot read"
+        );
+        for (name, value) in [
+            ("http_at", &http_at),
+            ("outside_at", &http_at),
+            ("api_url", &own_url),
+        ] {
+            facts.add_guess(name, value, &why);
+        }
+    } else if port.is_some() || answered.is_some() {
         let address = http_at.as_str();
         let rank = if found.pid.is_some() {
             SourceRank::Running

@@ -8,10 +8,9 @@ use crate::{
     aurora_commands::survey::{DiscoveredService, SERVICE_FILE_PATTERNS, files_of_unit},
     discover::{connect::command_stdout, is_made_of, machine_facts::MachineFacts},
 };
+use aurora_kinds::{ServiceOnHost, supervisor_programs};
 use hosts::Host;
 use runbook::inventory::ServiceManager;
-
-const SUPERVISOR_FILES: &str = "/etc/supervisord.conf /etc/supervisor/supervisord.conf /etc/supervisord.d/*.ini /etc/supervisord.d/*.conf /etc/supervisor/conf.d/*.conf";
 
 /// How a service starts its program.
 #[derive(Default)]
@@ -23,8 +22,13 @@ pub(super) struct Installation {
 }
 
 impl Installation {
-    pub async fn read(host: &dyn Host, service: Option<(ServiceManager, &str)>) -> Self {
-        let Some((manager, unit)) = service else {
+    pub async fn read(host: &dyn Host, service: Option<&ServiceOnHost>) -> Self {
+        let Some(&ServiceOnHost {
+            manager,
+            ref unit,
+            ref program,
+        }) = service
+        else {
             return Self::default();
         };
         let paths = match manager {
@@ -36,7 +40,7 @@ impl Installation {
             ServiceManager::Runit if unit.starts_with('/') => vec![format!("{unit}/run")],
             ServiceManager::Runit => vec![format!("/etc/service/{unit}/run")],
             ServiceManager::Sysv => vec![format!("/etc/init.d/{unit}")],
-            ServiceManager::Supervisor => return Self::of_supervisor(host, unit).await,
+            ServiceManager::Supervisor => return Self::of_supervisor(host, program, unit).await,
         };
         let mut files = follow(host, &paths, "").await;
         let own = files
@@ -59,27 +63,22 @@ impl Installation {
         }
     }
 
-    async fn of_supervisor(host: &dyn Host, unit: &str) -> Self {
-        let programs = supervisor_programs(host).await;
-        let Some((_, entry)) = programs
-            .iter()
-            .find(|(name, _)| unit.rsplit(':').next() == Some(name))
-        else {
-            return Self::default();
-        };
-        let is_merged = setting(entry, "redirect_stderr")
+    async fn of_supervisor(host: &dyn Host, program: &[String], unit: &str) -> Self {
+        let mut programs = supervisor_programs(host, program).await;
+        let mut entry = programs
+            .remove(unit.rsplit(':').next().unwrap_or_default())
+            .unwrap_or_default();
+        let is_merged = entry
+            .get("redirect_stderr")
             .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        let log_file = setting(
-            entry,
-            if is_merged {
-                "stdout_logfile"
-            } else {
-                "stderr_logfile"
-            },
-        );
+        let log_file = entry.remove(if is_merged {
+            "stdout_logfile"
+        } else {
+            "stderr_logfile"
+        });
         Self {
-            files: follow(host, &[], &setting(entry, "command").unwrap_or_default()).await,
-            user: setting(entry, "user"),
+            files: follow(host, &[], &entry.remove("command").unwrap_or_default()).await,
+            user: entry.remove("user"),
             log_file: log_file
                 .map(|path| path.replace("%(program_name)s", unit))
                 .filter(|path| path.starts_with('/') && !path.contains('%')),
@@ -111,17 +110,6 @@ async fn shell_output(host: &dyn Host, command: &str) -> String {
         .unwrap_or_default()
 }
 
-/// Returns the name and the settings of each program of supervisord.
-async fn supervisor_programs(host: &dyn Host) -> Vec<(String, String)> {
-    let text = shell_output(host, &format!("echo; grep -hs '' {SUPERVISOR_FILES}")).await;
-    let sections = text
-        .split("\n[")
-        .filter_map(|section| section.strip_prefix("program:")?.split_once(']'));
-    sections
-        .map(|(name, entry)| (name.to_owned(), entry.to_owned()))
-        .collect()
-}
-
 /// Finds the one service that mentions Aurora, and whose files start a scheduler.
 pub(super) async fn find_service(
     host: &dyn Host,
@@ -148,10 +136,10 @@ pub(super) async fn find_service(
         }
     }
     names.extend(
-        supervisor_programs(host)
+        supervisor_programs(host, &[])
             .await
-            .into_iter()
-            .map(|(name, _)| (ServiceManager::Supervisor, name)),
+            .into_keys()
+            .map(|name| (ServiceManager::Supervisor, name)),
     );
     let mut found: Vec<(ServiceManager, String)> = Vec::new();
     for (manager, name) in names {
@@ -160,7 +148,12 @@ pub(super) async fn find_service(
             && !name.starts_with('-')
             && found.iter().all(|(_, other)| *other != name)
         {
-            let files = Installation::read(host, Some((manager, &name))).await.files;
+            let service = ServiceOnHost {
+                manager,
+                unit: name.clone(),
+                program: Vec::new(),
+            };
+            let files = Installation::read(host, Some(&service)).await.files;
             if files.iter().any(StartFile::starts_scheduler)
                 && files.iter().any(StartFile::names_master)
             {

@@ -42,6 +42,8 @@ pub(super) struct FoundScheduler {
     pub flags: Option<Flags>,
     /// Its address, from its flags.
     pub address: HttpAddress,
+    /// The unknown variable that its address depends on.
+    pub guessed_address: Option<String>,
     pub service: Option<DiscoveredService>,
     pub clock_ahead_secs: Option<i64>,
     pub practice: Option<practice::PracticeHome>,
@@ -293,7 +295,11 @@ impl MachineReader<'_> {
         if running.is_none() && scheduler.service.is_none() {
             scheduler.service = find_service(self.host, &machine_facts, notes).await;
         }
-        let installation = Installation::read(self.host, scheduler.managed()).await;
+        let service = scheduler
+            .service
+            .as_ref()
+            .and_then(DiscoveredService::on_host);
+        let installation = Installation::read(self.host, service.as_ref()).await;
         let mut usual = machine_facts.existing_paths(&root, &FLAGS_FILES);
         if let ([place], None) = (self.filter.places.as_slice(), running) {
             usual.splice(..0, place.facts.text("flags_file"));
@@ -303,6 +309,7 @@ impl MachineReader<'_> {
             user: self.user,
             named: self.filter.flags_file.as_deref(),
             installation: &installation,
+            service: service.as_ref(),
             usual,
         };
         // An inventory that names the file of a running scheduler needs no explanation.
@@ -318,6 +325,7 @@ impl MachineReader<'_> {
             .await
             .map_err(|rejected| notes.extend(rejected.into_iter().filter(|_| !is_known)))
             .ok();
+        notes.extend(search.dangers(&scheduler).await);
         if let Some(flags) = scheduler.flags.as_ref().or(in_file.as_ref()) {
             scheduler.address = http_address(flags);
             scheduler.cluster_name = cluster_name(flags);

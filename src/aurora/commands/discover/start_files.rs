@@ -1,6 +1,9 @@
 //! Follows a service to the files that take part in its start, by the paths in their text.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    path::Path,
+};
 
 use crate::{aurora_commands::survey::normalize_release, discover::connect::command_stdout};
 use hosts::Host;
@@ -107,6 +110,47 @@ pub(super) async fn follow(host: &dyn Host, first: &[String], command: &str) -> 
     files
 }
 
+/// Describes each line that deletes or initializes the log, also in a branch that would not run now.
+pub(super) fn lines_that_reset(
+    files: &[StartFile],
+    mut variables: BTreeMap<String, String>,
+    log_dir: Option<&str>,
+) -> Vec<String> {
+    // A script comes before the settings that it reads.
+    for file in files.iter().rev() {
+        paths_in(&file.code(), &mut variables);
+    }
+    let has_log = |word: &str| {
+        let path = expand(word, &variables).unwrap_or_default();
+        let path = path.trim_end_matches(['*', '/']);
+        !path.is_empty() && log_dir.is_some_and(|log| Path::new(log).starts_with(path))
+    };
+    let mut found = Vec::new();
+    for file in files {
+        let code = file.code().replace("\\\n", " ").replace(['"', '\''], "");
+        for command in code.split(['\n', ';', '&', '|']) {
+            let has = |name| {
+                command
+                    .split([' ', '\t', '/', '='])
+                    .any(|word| word == name)
+            };
+            let deed = if has("mesos-log") && has("initialize") {
+                "INITIALIZE"
+            } else if (has("rm") || has("-delete")) && command.split_whitespace().any(has_log) {
+                "DELETE"
+            } else {
+                continue;
+            };
+            found.push(format!(
+                "{} can {deed} THE LOG at a start. Remove this command first: {}",
+                file.path,
+                text::clean::line(command.trim())
+            ));
+        }
+    }
+    found
+}
+
 /// Returns the absolute paths in a script or a service's file, and remembers its plain variables.
 fn paths_in(code: &str, variables: &mut BTreeMap<String, String>) -> Vec<String> {
     let mut paths = Vec::new();
@@ -157,6 +201,33 @@ fn expand(word: &str, variables: &BTreeMap<String, String>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_lines_that_reset_the_log_get_a_warning() {
+        for (code, count) in [
+            (
+                "[ -d /srv/db ] || /usr/bin/mesos-log initialize --path=/srv/db",
+                1,
+            ),
+            ("top=/srv\nrm -rf \"$top\"/db/*", 1),
+            ("ExecStartPre=-/bin/rm -r /srv", 1),
+            (
+                "rm -f /srv/db/LOCK /srv/d $UNSET; mkdir -p /srv/db\n# rm -r /srv/db",
+                0,
+            ),
+        ] {
+            let file = StartFile {
+                path: "/run".to_owned(),
+                bytes: code.into(),
+                is_followed: false,
+            };
+            assert_eq!(
+                lines_that_reset(&[file], BTreeMap::new(), Some("/srv/db")).len(),
+                count,
+                "{code}"
+            );
+        }
+    }
 
     #[test]
     fn paths_are_found_through_plain_variables() {

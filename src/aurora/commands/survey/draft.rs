@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{
     GROUP, SERVICE,
-    fact::{ChosenValue, DiscoveredFacts, EARLIER_SOURCE, choose_among},
+    fact::{ChosenValue, DiscoveredFacts, EARLIER_SOURCE, Guess, choose_among},
     findings,
     service::{DiscoveredService, ServiceControl},
     variables::{CLUSTER_VARIABLES, HOST_VARIABLES, is_needed},
@@ -104,6 +104,12 @@ impl ClusterSurvey {
     /// Returns the most credible value of a cluster variable, as text.
     pub fn value(&self, name: &str) -> Option<String> {
         Some(scalar_text(&self.choose_value(name)?.value))
+    }
+
+    pub fn guess(&self, name: &str) -> Option<&Guess> {
+        self.schedulers
+            .iter()
+            .find_map(|scheduler| scheduler.facts.guess(name))
     }
 
     /// Lists the missing values that a runbook needs, variable by variable.
@@ -285,7 +291,13 @@ pub fn draft_inventory(survey: &ClusterSurvey) -> InventoryDraft {
     }
     lines.line("  vars:");
     for variable in CLUSTER_VARIABLES {
-        write_variable(&mut lines, 4, variable, survey.choose_value(variable.0));
+        write_variable(
+            &mut lines,
+            4,
+            variable,
+            survey.choose_value(variable.0),
+            survey.guess(variable.0),
+        );
     }
     write_other_variables(&mut lines, 4, &survey.facts);
     lines.ssh(&survey.ssh);
@@ -306,12 +318,15 @@ fn write_variable(
     indent: usize,
     (name, what): Variable,
     chosen: Option<ChosenValue>,
+    guess: Option<&Guess>,
 ) {
     if let Some(chosen) = chosen {
         for other in &chosen.contradictions {
             lines.comment(indent, &format!("LOOK: {other}"));
         }
         lines.found(indent, name, chosen.value, chosen.origin, &chosen.source);
+    } else if let Some(guess) = guess {
+        lines.question(indent, name, &guess.value, &guess.why);
     } else if is_needed(name) {
         lines.value(indent, name, UNSEEN, what);
     }
@@ -435,7 +450,13 @@ fn write_groups(lines: &mut YamlWriter, survey: &ClusterSurvey) {
         lines.line("    vars:");
     }
     for variable in common {
-        write_variable(lines, 6, variable, survey.choose_value(variable.0));
+        write_variable(
+            lines,
+            6,
+            variable,
+            survey.choose_value(variable.0),
+            survey.guess(variable.0),
+        );
     }
     lines.line("    hosts:");
     for scheduler in &survey.schedulers {
@@ -446,6 +467,10 @@ fn write_groups(lines: &mut YamlWriter, survey: &ClusterSurvey) {
                 10,
                 variable,
                 scheduler.facts.choose_value(variable.0),
+                scheduler
+                    .facts
+                    .guess(variable.0)
+                    .or(survey.guess(variable.0)),
             );
         }
         if let (None, Some(unit)) = (survey.common_unit(), scheduler.unit()) {

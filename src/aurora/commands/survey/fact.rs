@@ -60,6 +60,14 @@ pub struct DiscoveredFacts {
     pub(super) by_name: BTreeMap<String, Vec<Fact>>,
     /// The refused facts, in words.
     pub(super) refused: Vec<String>,
+    guesses: BTreeMap<String, Guess>,
+}
+
+/// A script's default for a value that may be set elsewhere. It is only offered as an answer.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Guess {
+    pub value: String,
+    pub why: String,
 }
 
 impl DiscoveredFacts {
@@ -104,7 +112,35 @@ impl DiscoveredFacts {
 
     /// Adds a value that is usual, but not confirmed.
     pub fn assume(&mut self, name: &str, value: impl Into<Value>, from: &str) {
-        self.add(name, value, from, SourceRank::Package);
+        if self.guess(name).is_none() {
+            self.add(name, value, from, SourceRank::Package);
+        }
+    }
+
+    pub fn guess(&self, name: &str) -> Option<&Guess> {
+        self.guesses.get(name)
+    }
+
+    pub fn add_guess(&mut self, name: &str, value: &str, why: &str) {
+        self.guesses.insert(
+            name.to_owned(),
+            Guess {
+                value: value.to_owned(),
+                why: why.to_owned(),
+            },
+        );
+    }
+
+    /// Turns each value that the other facts do not share into a guess.
+    pub fn doubt_differences(&mut self, other: &Self, why: &str) {
+        for name in self.by_name.clone().into_keys() {
+            if let Some(value) = self.text(&name)
+                && other.text(&name).as_ref() != Some(&value)
+            {
+                self.by_name.remove(&name);
+                self.add_guess(&name, &value, why);
+            }
+        }
     }
 
     /// Replaces all facts about a variable by this observation.
@@ -118,6 +154,7 @@ impl DiscoveredFacts {
             self.by_name.entry(name).or_default().extend(facts);
         }
         self.refused.extend(other.refused);
+        self.guesses.extend(other.guesses);
     }
 
     /// Returns the facts about a variable.

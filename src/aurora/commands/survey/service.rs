@@ -2,6 +2,7 @@
 
 use super::main_class;
 use crate::discover::{is_made_of, machine_facts::MachineFacts, yaml::Origin};
+use aurora_kinds::ServiceOnHost;
 use runbook::{
     inventory::{ServiceManager, ServiceTemplates},
     text::Text,
@@ -86,6 +87,21 @@ impl DiscoveredService {
     pub fn managed(&self) -> Option<(ServiceManager, &str)> {
         match &self.control {
             ServiceControl::Managed { manager, unit, .. } => Some((*manager, unit)),
+            ServiceControl::Commands(_) => None,
+        }
+    }
+
+    pub fn on_host(&self) -> Option<ServiceOnHost> {
+        match self.control.clone() {
+            ServiceControl::Managed {
+                manager,
+                unit,
+                program,
+            } => Some(ServiceOnHost {
+                manager,
+                unit,
+                program,
+            }),
             ServiceControl::Commands(_) => None,
         }
     }

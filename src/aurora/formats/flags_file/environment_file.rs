@@ -23,6 +23,18 @@ pub(super) fn regions(text: &str) -> Vec<Region> {
     variables
 }
 
+/// Returns its variables. A value with inner quotes or a backslash is unknown.
+pub fn environment_variables(text: &str) -> Vec<(String, Option<String>)> {
+    let variables = regions(text).into_iter().map(|region| {
+        let value = slice(text, region.inner).replace("\\\n", "");
+        (
+            region.name,
+            (region.quoting == Quoting::Whole).then_some(value),
+        )
+    });
+    variables.collect()
+}
+
 /// Returns the end of a line, including its continuation lines.
 fn line_end(text: &str, from: usize, can_continue: bool) -> usize {
     let rest = slice(text, from..);

@@ -4,7 +4,7 @@
 //! script follows the file like a real start, but starts nothing. The result is the command line of the file's own
 //! command, or the flags that the packages' start scripts build from its variables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     EXTRA_ARGS_VARIABLE, EditedFlagsFile, FLAG_VARIABLES, FLAGS_ARRAY, FlagsFile, FlagsFileError,
@@ -50,6 +50,21 @@ pub struct ShellProbe {
 }
 
 impl ShellProbe {
+    /// Sets variables of the service on the first line. They may be secret, so they are on no command line.
+    #[must_use]
+    pub fn with_variables(mut self, variables: &BTreeMap<String, String>) -> Self {
+        for (name, value) in variables {
+            let assignment = format!("{name}='{}'; ", value.replace('\'', r"'\''"));
+            self.input.splice(..0, assignment.into_bytes());
+        }
+        self
+    }
+
+    /// Returns the variables that the file has used without setting them, from the probe's output.
+    pub fn outside_variables(stdout: &[u8]) -> BTreeSet<String> {
+        ProbeOutput::parse(stdout).outside
+    }
+
     /// Adds variables to its environment.
     pub(super) fn with_env(mut self, variables: impl IntoIterator<Item = String>) -> Self {
         self.argv.splice(2..2, variables);
@@ -65,8 +80,10 @@ pub struct EvaluatedFlags {
     words: Vec<String>,
     /// That variable; `None` if the file has the command.
     list: Option<FlagList>,
-    /// A variable that is not set here, but that a manager may set. The value that contains it is not fully known.
-    unset_variable: Option<String>,
+    /// A variable that the file does not set. Its value may be unknown or secret, so no edit writes it out.
+    pub unset_variable: Option<String>,
+    /// The flags that depend on a variable whose setting is unknown, each with that variable.
+    pub guessed: BTreeMap<String, String>,
     /// Every variable with its value. Empty if the file's own command, or a script that reads the file, decides.
     variables: Vec<(String, String)>,
 }
@@ -117,6 +134,7 @@ impl EvaluatedFlags {
     pub fn with_script_flags(self, script: Self) -> Self {
         Self {
             flags: script.flags,
+            guessed: script.guessed,
             variables: Vec::new(),
             ..self
         }
@@ -352,6 +370,10 @@ impl FlagsFile {
                     "a shell would run `{command}` as a command: put quotes around the whole value, which systemd also accepts, or \
                      name the form `environment` if only systemd reads the file"
                 )
+            } else if command.contains("mesos-log initialize") {
+                format!(
+                    "it INITIALIZES THE LOG at a start, with `{command}`. A lost log would become an empty cluster: remove that line"
+                )
             } else {
                 format!("that depends on `{command}`, which Firstlight does not run for a check")
             };
@@ -527,6 +549,7 @@ impl FlagsFile {
                 has_flag_variables,
             }),
             unset_variable: None,
+            guessed: BTreeMap::new(),
             variables: settings
                 .iter()
                 .map(|setting| (setting.name.clone(), setting.value.clone()))
@@ -642,6 +665,7 @@ struct ProbeOutput {
     unknown_command: Option<String>,
     bashism: Option<String>,
     unset_variable: Option<String>,
+    outside: BTreeSet<String>,
     reached_end: bool,
 }
 
@@ -673,6 +697,9 @@ impl ProbeOutput {
                 "unknown" => output.unknown_command = words.next(),
                 "foreign" => output.bashism = words.next(),
                 "unset" => output.unset_variable = words.next(),
+                "outside" => output
+                    .outside
+                    .extend(words.next().filter(|name| super::tokens::is_name(name))),
                 "end" => output.reached_end = true,
                 _ => {}
             }

@@ -10,6 +10,7 @@
 #   unknown COMMAND                        a command that would have to be run to find out
 #   foreign WHAT                           something that /bin/sh on this host reads differently from bash
 #   unset NAME                             a variable that may be set elsewhere
+#   outside NAME                           the same, but also if it has a default, or is only tested
 #   end                                    the last line of the file was reached
 
 # Set if /bin/sh reads the file and is not bash. Such a shell has fewer variables, does not expand braces to lists, and its
@@ -64,14 +65,16 @@ _fl_tell() { printf '%s\0' "$@" >&3; }
 # Judges a command after its words were expanded: it starts the scheduler, or it is unknown.
 _fl_judge() {
   _fl_over=1
-  local _fl_by=$1 _fl_word= _fl_last=
+  local _fl_by=$1 _fl_word= _fl_last= _fl_named=
   shift
   for _fl_word; do
     # `su -c` has a whole command as one word.
     if [[ $_fl_last = -*c && $_fl_word == *aurora-scheduler*\ * ]]; then _fl_over=; eval "$_fl_word"; exit; fi
-    _fl_last=$_fl_word
+    _fl_last=$_fl_word _fl_word=${_fl_word%% *}
+    if [[ $_fl_word != -* && ${_fl_word##*/} == aurora-scheduler* && ! -d $_fl_word ]]; then _fl_named=1; fi
   done
-  if [[ $_fl_by = exec || " $*" == *[/\ ]aurora-scheduler* || " $* " == *SchedulerMain\ * || " $*" == *' -mesos_master_address'* ]]; then
+  if [[ " $* " == *[/\ ]'mesos-log '* ]]; then _fl_named=; fi
+  if [[ $_fl_by = exec || -n $_fl_named || " $* " == *SchedulerMain\ * || " $*" == *' -mesos_master_address'* ]]; then
     _fl_tell started $# "$@"
   else
     _fl_tell unknown "$*"
@@ -167,6 +170,18 @@ _fl_find_unset() {
   return 0
 }
 
+# Reports every variable in a line that would have to come from the service.
+_fl_find_outside() {
+  local _fl_rest=$1 _fl_found=
+  while [[ $_fl_rest == *\$* ]]; do
+    _fl_rest=${_fl_rest#*\$}
+    _fl_rest=${_fl_rest#"{"}
+    _fl_found=${_fl_rest%%[!A-Za-z0-9_]*}
+    if [[ $_fl_found == [A-Za-z]* ]] && ! declare -p "$_fl_found" > /dev/null 2>&1; then _fl_tell outside "$_fl_found"; fi
+  done
+  return 0
+}
+
 # Returns whether a command writes to a file.
 _fl_writes() {
   local _fl_to=${_fl_streams%%$'\n'*}
@@ -193,6 +208,7 @@ _fl_step() {
     _fl_tell foreign "$_fl_line"
     exit
   fi
+  _fl_find_outside "$_fl_line"
   case $_fl_line in
     'for '*) _fl_find_unset "$_fl_line" && return 0 ;;
     '[[ '* | '(('* | 'case '* | 'select '* | '_fl_judge '*) return 0 ;;

@@ -36,7 +36,9 @@ use self::tokens::{
 };
 use crate::flags::{Flag, Flags};
 
-pub use self::{form::FlagsFileForm, start_script::StartScript};
+pub use self::{
+    environment_file::environment_variables, form::FlagsFileForm, start_script::StartScript,
+};
 
 /// Variables of the Debian package that contain one flag each.
 const FLAG_VARIABLES: [(&str, &str); 9] = [

@@ -2,11 +2,12 @@
 //!
 //! The shell there evaluates the script. Nothing is started or written.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
+use super::environment::{ServiceEnvironment, ServiceOnHost};
 use actions::program_cache::{ProgramCache, ProgramOutput};
 use aurora::flags_file::{
-    FlagsFile, StartScript,
+    FlagsFile, FlagsFileError, StartScript,
     evaluated_flags::{EvaluatedFlags, ShellProbe},
 };
 use hosts::{DiscardOutput, Host, ProgramEnd, Run, StopSignal};
@@ -15,62 +16,124 @@ use hosts::{DiscardOutput, Host, ProgramEnd, Run, StopSignal};
 const SHELL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of the answer; a scheduler's flags need some kilobytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// A variable of the service can lead to lines that use more of them.
+const ROUNDS_MAX: usize = 4;
+/// Stands for the unknown value of a variable. Its path has no files, so that a script reads none from it.
+const OTHER_VALUE: &str = "/dev/null/unknown";
 
-/// Returns the flags that a scheduler gets from a flags file of its host.
-///
-/// # Errors
-/// The reason why this is unknown.
-pub async fn evaluate_flags_file(
-    host: &dyn Host,
-    cache: &ProgramCache,
-    path: &str,
-    file: &FlagsFile,
-    timeout: Duration,
-) -> Result<EvaluatedFlags, String> {
-    let handed = match file.probe(path) {
-        None => file.evaluate_text(),
-        Some(question) => {
-            let (stdout, stderr) = ask_shell_cached(host, cache, path, question, timeout).await?;
-            file.evaluate_probe(&stdout, &stderr)
+/// Evaluates a flags file on its host, with the variables of its service.
+pub struct FlagsEvaluation<'a> {
+    pub host: &'a dyn Host,
+    pub cache: &'a ProgramCache,
+    pub service: Option<&'a ServiceOnHost>,
+    pub path: &'a str,
+    pub timeout: Duration,
+    /// True to fill in `guessed`, which costs one more run for each unknown variable.
+    pub finds_guesses: bool,
+}
+
+impl FlagsEvaluation<'_> {
+    /// Returns the flags that a scheduler gets from the file, or why they are unknown.
+    pub async fn of_file(&self, file: &FlagsFile) -> Result<EvaluatedFlags, String> {
+        let handed = match file.probe(self.path) {
+            None => file.evaluate_text(),
+            Some(probe) => {
+                self.run(self.path, &probe, |(stdout, stderr)| {
+                    file.evaluate_probe(stdout, stderr)
+                })
+                .await?
+            }
+        };
+        handed.map_err(|error| format!("{}: {error}", self.path))
+    }
+
+    /// Returns the flags that a start script passes if the flags file has this text.
+    pub(super) async fn of_script(
+        &self,
+        script: &StartScript,
+        file: &FlagsFile,
+    ) -> Result<Option<EvaluatedFlags>, String> {
+        let Some(probe) = script.probe(file, self.path) else {
+            return Ok(None);
+        };
+        let flags = self
+            .run(script.path(), &probe, |(stdout, stderr)| {
+                script.evaluate_probe(stdout, stderr)
+            })
+            .await?;
+        flags
+            .map(Some)
+            .map_err(|error| format!("{}, which reads {}: {error}", script.path(), self.path))
+    }
+
+    /// The outer error means that the shell gave no answer.
+    async fn run(
+        &self,
+        script: &str,
+        probe: &ShellProbe,
+        parse: impl Fn(&ProgramOutput) -> Result<EvaluatedFlags, FlagsFileError>,
+    ) -> Result<Result<EvaluatedFlags, FlagsFileError>, String> {
+        let mut output = self.ask(script, probe.clone()).await?;
+        let alone = parse(&output);
+        let mut unset = ShellProbe::outside_variables(&output.0);
+        if unset.is_empty() {
+            return Ok(alone);
         }
-    };
-    handed.map_err(|error| format!("{path}: {error}"))
-}
-
-/// Returns the flags that a start script passes if the flags file has this text.
-pub(super) async fn evaluate_start_script(
-    host: &dyn Host,
-    cache: &ProgramCache,
-    script: &StartScript,
-    (path, file): (&str, &FlagsFile),
-    timeout: Duration,
-) -> Result<Option<EvaluatedFlags>, String> {
-    let Some(question) = script.probe(file, path) else {
-        return Ok(None);
-    };
-    let (stdout, stderr) = ask_shell_cached(host, cache, script.path(), question, timeout).await?;
-    let flags = script.evaluate_probe(&stdout, &stderr);
-    flags
-        .map(Some)
-        .map_err(|error| format!("{}, which reads {path}: {error}", script.path()))
-}
-
-async fn ask_shell_cached(
-    host: &dyn Host,
-    cache: &ProgramCache,
-    path: &str,
-    question: ShellProbe,
-    timeout: Duration,
-) -> Result<ProgramOutput, String> {
-    let call = (question.argv.clone(), question.input.clone());
-    if let Some(answer) = cache.get(&call) {
-        return Ok(answer);
+        let environment = ServiceEnvironment::read(self.host, self.service, self.path).await;
+        let mut given = BTreeMap::new();
+        for _ in 0..ROUNDS_MAX {
+            let count = given.len();
+            given.extend(
+                unset
+                    .iter()
+                    .filter_map(|name| Some((name.clone(), environment.value(name)?.clone()))),
+            );
+            if given.len() == count {
+                break;
+            }
+            output = self
+                .ask(script, probe.clone().with_variables(&given))
+                .await?;
+            unset = ShellProbe::outside_variables(&output.0);
+        }
+        let mut found = match parse(&output) {
+            Ok(found) => found,
+            Err(error) => return Ok(Err(error)),
+        };
+        if found.unset_variable.is_none() {
+            found.unset_variable =
+                alone.map_or(given.keys().next().cloned(), |alone| alone.unset_variable);
+        }
+        unset.retain(|name| self.finds_guesses && !environment.lacks(name, script));
+        for variable in unset {
+            let mut given = given.clone();
+            given.insert(variable.clone(), OTHER_VALUE.to_owned());
+            let other = parse(
+                &self
+                    .ask(script, probe.clone().with_variables(&given))
+                    .await?,
+            )
+            .unwrap_or_default();
+            for flag in &found.flags.flags {
+                if other.flags.get(&flag.name) != found.flags.get(&flag.name) {
+                    found.guessed.insert(flag.name.clone(), variable.clone());
+                }
+            }
+        }
+        Ok(Ok(found))
     }
-    let answer = ask_shell(host, path, question.clone(), timeout).await?;
-    if question.is_deterministic {
-        cache.insert(call, answer.clone());
+
+    async fn ask(&self, script: &str, question: ShellProbe) -> Result<ProgramOutput, String> {
+        let call = (question.argv.clone(), question.input.clone());
+        if let Some(answer) = self.cache.get(&call) {
+            return Ok(answer);
+        }
+        let answer = ask_shell(self.host, script, question.clone(), self.timeout).await?;
+        if question.is_deterministic {
+            self.cache.insert(call, answer.clone());
+        }
+        Ok(answer)
     }
-    Ok(answer)
 }
 
 async fn ask_shell(

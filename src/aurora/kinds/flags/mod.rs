@@ -7,11 +7,13 @@
 //! reloads a changed unit.
 
 mod edit;
+pub(crate) mod environment;
 pub(crate) mod handed;
 mod log;
 mod redact;
 pub(crate) mod running;
 mod store;
+pub(crate) mod supervisor;
 
 use std::collections::BTreeMap;
 

@@ -5,10 +5,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use tokio::sync::OnceCell;
 
-use super::{
-    Flags,
-    handed::{evaluate_flags_file, evaluate_start_script},
-};
+use super::{Flags, environment::ServiceOnHost, handed::FlagsEvaluation};
 use crate::{RequestedFlags, roster::string_var};
 use actions::{
     kinds::{
@@ -179,8 +176,17 @@ impl<'a> FlagsStore<'a> {
         if let Some((_, handed)) = lock(&self.evaluated).iter().find(|(text, _)| text == bytes) {
             return Ok(handed.clone());
         }
+        let flags = self.evaluate_afresh(bytes, false).await?;
+        lock(&self.evaluated).push((bytes.to_vec(), flags.clone()));
+        Ok(flags)
+    }
+
+    pub async fn evaluate_afresh(
+        &self,
+        bytes: &[u8],
+        finds_guesses: bool,
+    ) -> Result<EvaluatedFlags, String> {
         let file = self.parse(bytes)?;
-        let (host, timeout) = (&*self.context.host, self.context.time_left());
         let script = self
             .script
             .get_or_try_init(|| self.start_script(file.form()))
@@ -188,27 +194,28 @@ impl<'a> FlagsStore<'a> {
         let file = script
             .iter()
             .fold(file, |file, script| script.with_same_shell(file));
-        let mut flags = evaluate_flags_file(
-            host,
-            &self.context.env.caches.of(),
-            self.path,
-            &file,
-            timeout,
-        )
-        .await?;
+        let service = match self.managed {
+            Some(managed) => Some(ServiceOnHost {
+                manager: managed.manager,
+                unit: self.context.render(&managed.unit)?,
+                program: self.context.render_all(&managed.program)?,
+            }),
+            None => None,
+        };
+        let evaluation = FlagsEvaluation {
+            host: &*self.context.host,
+            cache: &self.context.env.caches.of(),
+            service: service.as_ref(),
+            path: self.path,
+            timeout: self.context.time_left(),
+            finds_guesses,
+        };
+        let mut flags = evaluation.of_file(&file).await?;
         if let Some(script) = script
-            && let Some(by_script) = evaluate_start_script(
-                host,
-                &self.context.env.caches.of(),
-                script,
-                (self.path, &file),
-                timeout,
-            )
-            .await?
+            && let Some(by_script) = evaluation.of_script(script, &file).await?
         {
             flags = flags.with_script_flags(by_script);
         }
-        lock(&self.evaluated).push((bytes.to_vec(), flags.clone()));
         Ok(flags)
     }
 

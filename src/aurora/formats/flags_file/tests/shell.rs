@@ -427,3 +427,17 @@ fn bashisms_in_sh_scripts_are_refused() {
     .unwrap_err();
     assert!(more.to_string().contains("/etc/aurora/more"), "{more}");
 }
+
+#[test]
+fn a_path_with_the_name_of_the_scheduler_does_not_start_it() {
+    for command in [
+        "mesos-log initialize --path /opt/aurora-scheduler",
+        "prepare /opt/aurora-scheduler/db",
+    ] {
+        let text = format!("#!/bin/bash\n{command}\nexec /opt/bin/aurora-scheduler -a=1\n");
+        let why = handed(&FlagsFile::parse(text.as_bytes()).unwrap())
+            .unwrap_err()
+            .to_string();
+        assert!(why.contains(command), "{why}");
+    }
+}
