@@ -141,3 +141,22 @@ async fn without_a_log_file_a_failed_start_keeps_the_new_log() {
         ["no", "no"]
     );
 }
+
+#[tokio::test]
+async fn a_default_that_the_service_may_replace_contradicts_no_inventory() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("run");
+    for (value, finding) in [
+        ("${TOP:-/a}/db", Finding::Holds),
+        ("/a/db -ip=$IP", Finding::Fails),
+    ] {
+        fs::write(
+            &file,
+            format!("#!/bin/bash\nexec aurora-scheduler -native_log_file_path={value}\n"),
+        )
+        .unwrap();
+        let kind = json!({ "flags": { "file": { "file": file, "where_given": { "native_log_file_path": "/b/db" } } } });
+        let report = run_check(&single_host_world(), kind, &EarlierOutputs::new()).await;
+        assert_eq!(report.finding, finding, "{}", report.seen);
+    }
+}

@@ -522,6 +522,15 @@ async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
         .set
         .extend(named.map(|(flag, value)| (flag.clone(), value.0.clone())));
     let mut report = compare_flags(path, &given, &resolved);
+    if report.finding == Finding::Fails && !requested.where_given.is_empty() {
+        // A script's default contradicts nothing if the service may replace it.
+        let guessed = store.evaluate_afresh(&current.bytes, true).await?.guessed;
+        resolved.set.retain(|flag, _| {
+            requested.set.contains_key(flag)
+                || !(requested.where_given.contains_key(flag) && guessed.contains_key(flag))
+        });
+        report = compare_flags(path, &given, &resolved);
+    }
     if let Some(sha256) = store.digest(&current.bytes) {
         report = report.with_outputs(
             Outputs {
