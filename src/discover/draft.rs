@@ -36,3 +36,23 @@ pub type Variable = (&'static str, &'static str);
 
 /// The commands of a service without a manager.
 pub const VERBS: [&str; 3] = ["start", "stop", "status"];
+/// The same, with their meanings.
+pub const COMMANDS: [Variable; 3] = [
+    (
+        "start",
+        "the shell command that starts it in the background, as in: monit start NAME",
+    ),
+    (
+        "stop",
+        "the shell command that stops it, so that nothing restarts it, as in: monit stop NAME",
+    ),
+    (
+        "status",
+        "a shell command that exits with 0 if it runs, and with 3 if not, as in: pgrep -F PID_FILE || exit 3",
+    ),
+];
+/// The inventory's key for the manager of a service.
+pub const MANAGER: &str = "manager";
+pub const MANAGER_MEANING: &str = "the service manager: systemd, upstart, sysv, runit or supervisor. For any other, such as Monit, write: commands";
+/// The answer for a service without a manager that Firstlight knows.
+pub const OWN_COMMANDS: &str = "commands";

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use runbook::inventory::UNSEEN;
+use runbook::inventory::{ServiceManager, UNSEEN};
 use text::units::zone;
 
 /// The packages' files with a scheduler's flags.
@@ -109,6 +109,9 @@ pub fn machine_facts_script(root: &str, processes: &[(i32, i32)]) -> String {
         text,
         "say clock \"$(date +%s)\"\n\
          say first \"$(cat /proc/1/comm)\"\n\
+         say upstart \"$(initctl version | grep upstart)\"\n\
+         say runit \"$(grep -lx 'runsv.*' /proc/[0-9]*/comm | head -n 1)\"\n\
+         say monit \"$(grep -qx monit /proc/[0-9]*/comm && grep -Rils aurora /etc/monit*)\"\n\
          say network \"$(readlink /proc/self/ns/net)\"\n\
          say localtime \"$(readlink /etc/localtime)\"\n\
          say timezone \"$(cat /etc/timezone)\"\n\
@@ -159,8 +162,14 @@ impl MachineFacts {
             .filter(|value| !value.is_empty())
     }
 
-    pub fn may_run_systemd(&self) -> bool {
-        self.get("first").is_none_or(|first| first == "systemd")
+    /// A package also installs files for managers that the host does not use.
+    pub fn may_run(&self, manager: ServiceManager) -> bool {
+        match manager {
+            ServiceManager::Systemd => self.get("first").is_none_or(|first| first == "systemd"),
+            ServiceManager::Upstart => self.get("upstart").is_some(),
+            ServiceManager::Runit => self.get("runit").is_some(),
+            ServiceManager::Sysv | ServiceManager::Supervisor => true,
+        }
     }
 
     /// Returns a fact about a process.
@@ -211,6 +220,23 @@ impl MachineFacts {
         };
         Some(ahead / 1000)
     }
+}
+
+/// True for a unit of systemd that is not the service of a program in it.
+pub fn starts_other_programs(unit: &str) -> bool {
+    [
+        "user@",
+        "ssh",
+        "docker",
+        "containerd",
+        "cron",
+        "supervisor",
+        "runit",
+        "monit",
+        "rc-local",
+    ]
+    .iter()
+    .any(|other| unit.starts_with(other))
 }
 
 /// Maximum offset of a clock, in seconds. The names of backups and the comparison of logs depend on clocks.

@@ -3,6 +3,7 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::draft::{COMMANDS, MANAGER, OWN_COMMANDS, VERBS};
 use runbook::{
     inventory::{Reach, SshConfig, UNSEEN},
     raw,
@@ -57,19 +58,29 @@ pub struct WrittenValue {
     bytes: std::ops::Range<usize>,
 }
 
-/// Returns the text with values that a person has entered.
-pub fn with_values(yaml: &str, mut changes: Vec<(&WrittenValue, String)>) -> String {
+/// Returns the text with values that a person has entered. An empty one removes its key.
+pub fn with_values(
+    yaml: &str,
+    mut changes: Vec<(&WrittenValue, String)>,
+    command: impl Fn(&str) -> Option<String>,
+) -> String {
     let mut yaml = yaml.to_owned();
     changes.sort_by_key(|(old, _)| std::cmp::Reverse(old.bytes.start));
     for (old, new) in changes {
         let mut lines = YamlWriter::default();
-        lines.found(
-            old.indent,
-            &old.key,
-            new.parse::<u64>().map_or(new.into(), Value::from),
-            Origin::Typed,
-            "entered by you",
-        );
+        if old.key == MANAGER && new == OWN_COMMANDS {
+            lines.commands(&command);
+        } else if VERBS.contains(&old.key.as_str()) {
+            lines.found(old.indent, &old.key, ["sh", "-c", &new], Origin::Typed, "");
+        } else if !new.is_empty() {
+            lines.found(
+                old.indent,
+                &old.key,
+                new.parse::<u64>().map_or(new.into(), Value::from),
+                Origin::Typed,
+                "entered by you",
+            );
+        }
         yaml.replace_range(old.bytes.clone(), &lines.text);
     }
     yaml
@@ -127,6 +138,16 @@ impl YamlWriter {
         );
         if let Some(written) = self.values.last_mut() {
             written.offered = Some(default.to_owned());
+        }
+    }
+
+    /// Adds the three commands of a service without a manager, or marks them as missing.
+    pub fn commands(&mut self, typed: impl Fn(&str) -> Option<String>) {
+        for (verb, meaning) in COMMANDS {
+            match typed(verb) {
+                Some(line) => self.found(4, verb, ["sh", "-c", &line], Origin::Typed, ""),
+                None => self.value(4, verb, ["sh", "-c", UNSEEN], meaning),
+            }
         }
     }
 
@@ -195,7 +216,7 @@ fn scalar(value: Value) -> String {
     let text = raw::to_yaml(&value);
     let text = text.trim_end_matches('\n');
     // JSON keeps a text of several lines on one line.
-    if text.contains('\n') {
+    if text.contains('\n') || value.is_array() {
         value.to_string()
     } else {
         text.to_owned()

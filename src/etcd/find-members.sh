@@ -66,7 +66,7 @@ from_unit() {
   echo "MEMBER ${files:-$1}" | head -n 1
   settings "$lines" ''
   echo "$unit" | sed -n 's/.*{ path=\([^ ]*\) .*/PROGRAM \1/p'
-  echo "UNIT $1"
+  [ -z "$unit" ] || echo "UNIT $1"
   for file in $files; do echo "FILE $file"; done
 }
 

@@ -8,7 +8,8 @@ use std::{
 use serde_json::json;
 
 use crate::discover::{
-    draft::{InventoryDraft, MissingValue, VERBS, Variable},
+    draft::{COMMANDS, InventoryDraft, MANAGER, MANAGER_MEANING, MissingValue, VERBS, Variable},
+    machine_facts::starts_other_programs,
     yaml::{Origin, YamlWriter},
 };
 use runbook::inventory::{Reach, SshConfig, UNSEEN};
@@ -32,22 +33,19 @@ const SNAPSHOTS: Variable = (
     "snapshots",
     "the directory of its snapshots, one such file, or `none`",
 );
-const UNIT: Variable = (
-    "unit",
-    "what starts and stops it; for scripts write `start`, `stop` and `status` in place of `manager` and `unit`",
-);
 const MATCHES: Variable = (
     "matches",
     "a text that only its command line has, or `pid_file`; {{ host.NAME }} is a variable of its host",
 );
 
-pub const SHOWN_VARIABLES: [Variable; 9] = [
+pub const SHOWN_VARIABLES: [Variable; 10] = [
     MEMBER,
     CLIENT_URL,
     DATA_DIR,
     ("wal_dir", "its --wal-dir"),
     SNAPSHOTS,
-    ("unit", "its unit of systemd"),
+    (MANAGER, MANAGER_MEANING),
+    ("unit", "its name in its service manager"),
     ("ca_file", "the authority of its certificate"),
     ("cert_file", "a client's certificate"),
     ("key_file", "the key of that certificate"),
@@ -150,7 +148,7 @@ impl EtcdMember {
         let file = self.file.as_deref().unwrap_or_default();
         match etcd_formats::config_file::parse(text) {
             _ if text.trim().is_empty() => {
-                self.config_problem = Some(format!("{file} is empty, or cannot be read"))
+                self.config_problem = Some(format!("{file} is empty, or cannot be read"));
             }
             Ok(settings) => self.settings.extend(settings),
             Err(why) => self.config_problem = Some(format!("{file} is not valid YAML: {why}")),
@@ -190,7 +188,9 @@ impl EtcdMember {
             "PROGRAM" if self.program.is_none() => {
                 self.program = rest.starts_with('/').then_some(rest);
             }
-            "UNIT" => self.start_method = Some(StartMethod::Unit(rest)),
+            "UNIT" if !starts_other_programs(&rest) => {
+                self.start_method = Some(StartMethod::Unit(rest));
+            }
             // The member reads the first one.
             "FILE" if self.file.is_none() => self.file = Some(rest),
             "MOUNT" => self.mounts.push(rest),
@@ -388,13 +388,12 @@ fn write_service(lines: &mut YamlWriter, members: &[EtcdMember], missing: &mut V
     lines.line("services:\n  etcd:");
     match members
         .iter()
-        .find_map(|member| Some((&member.source, member.start_method.as_ref()?)))
+        .find_map(|member| Some((member, member.start_method.as_ref()?)))
     {
-        Some((from, StartMethod::Unit(unit))) => {
-            lines.line("    manager: systemd");
-            lines.value(4, "unit", unit, from);
-            lines.line("    # Without --no-block, systemd waits until a member is ready, which needs most of the others.");
-            lines.line("    program: [systemctl, --no-block]");
+        Some((member, StartMethod::Unit(unit))) => {
+            lines.found(4, MANAGER, "systemd", member.origin(), "");
+            lines.found(4, "unit", unit, member.origin(), &member.source);
+            lines.value(4, "program", ["systemctl", "--no-block"], "Without --no-block, systemd waits until a member is ready, which needs most of the others.");
         }
         Some((_, StartMethod::Pod)) => {
             lines.line("    # A static pod runs while its manifest is there. The API server must not run during a restore, so all manifests are moved.");
@@ -403,9 +402,9 @@ fn write_service(lines: &mut YamlWriter, members: &[EtcdMember], missing: &mut V
             }
         }
         None => {
-            lines.line("    manager: systemd");
-            lines.value(4, "unit", UNSEEN, "");
-            missing.push(MissingValue::new(None, UNIT));
+            lines.comment(4, "No unit of systemd was found. If a manager starts etcd, write `manager` and `unit` instead.");
+            lines.commands(|_| None);
+            missing.extend(COMMANDS.map(|command| MissingValue::new(None, command)));
         }
     }
     let matches = process_pattern(members).unwrap_or_else(|| {
@@ -573,7 +572,9 @@ mod tests {
         assert_eq!(
             missing,
             [
-                "unit",
+                "start",
+                "stop",
+                "status",
                 "matches",
                 "member",
                 "client",

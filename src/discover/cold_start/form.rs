@@ -2,12 +2,13 @@
 
 use super::{ColdStart, FLAGS_FILE, FoundSite, HOSTS, NAME, parse_hosts, typed::Values};
 use crate::discover::{
+    draft::{COMMANDS, MANAGER, OWN_COMMANDS, VERBS, Variable},
     is_safe_host_name,
     yaml::{Origin, WrittenValue, with_values},
 };
 use runbook::{
     Mode,
-    inventory::{Reach, UNSEEN, load_inventory},
+    inventory::{Reach, ServiceManager, UNSEEN, load_inventory},
     model::Runbook,
     problem::Problem,
 };
@@ -36,13 +37,32 @@ pub(super) fn build(
     // It answers most other questions.
     variables.sort_by_key(|(name, _)| *name != FLAGS_FILE);
     let (mut fields, mut changes) = (vec![hosts_field(site, typed.get(HOSTS))], Vec::new());
+    let has_commands = typed
+        .get(MANAGER)
+        .is_some_and(|manager| manager == OWN_COMMANDS);
+    let mut service_changes = Vec::new();
     for (name, meaning) in variables {
         let written: Vec<_> = draft
             .values
             .iter()
             .filter(|value| value.key == name)
             .collect();
-        fields.extend(field(&written, meaning, typed.get(name), &mut changes));
+        if name == "unit" && has_commands && !written.is_empty() {
+            fields.extend(COMMANDS.map(|command| command_field(command, typed)));
+            service_changes.extend(written.iter().map(|unit| (*unit, String::new())));
+        } else if VERBS.contains(&name) {
+            fields.push(command_field((name, meaning), typed));
+            service_changes.extend(written.iter().copied().zip(typed.get(name).cloned()));
+        } else {
+            fields.extend(field(&written, meaning, typed.get(name), &mut changes));
+        }
+    }
+    if changes
+        .iter()
+        .any(|(old, new)| old.key == MANAGER && old.text != *new)
+    {
+        let programs = draft.values.iter().filter(|value| value.key == "program");
+        service_changes.extend(programs.map(|program| (program, String::new())));
     }
     let mut warnings = Vec::new();
     for (old, new) in changes
@@ -61,7 +81,8 @@ pub(super) fn build(
             .iter()
             .map(|finding| text::clean::text(finding)),
     );
-    let yaml = with_values(&draft.yaml, changes);
+    changes.extend(service_changes);
+    let yaml = with_values(&draft.yaml, changes, |verb| typed.get(verb).cloned());
     let mut form = Form {
         headline: format!(
             "{}: {}. Nothing has been changed.",
@@ -110,6 +131,17 @@ fn hosts_field(site: &FoundSite, typed: Option<&String>) -> FormField {
     }
 }
 
+fn command_field((name, meaning): Variable, typed: &Values) -> FormField {
+    let value = typed.get(name);
+    FormField {
+        name: name.to_owned(),
+        value: value.cloned().unwrap_or_default(),
+        origin: value.map_or("", |_| Origin::Typed.word()),
+        about: capitalized(meaning),
+        question: value.is_none().then(|| format!("Write {meaning}")),
+    }
+}
+
 /// One line for all places of a key. If the hosts' values differ, it has one word for each.
 fn field<'a>(
     written: &[&'a WrittenValue],
@@ -143,6 +175,11 @@ fn field<'a>(
             "Write {} values, one for each host, with spaces between them.",
             written.len()
         ))
+    } else if first.key == MANAGER
+        && value != OWN_COMMANDS
+        && serde_json::from_value::<ServiceManager>(value.as_str().into()).is_err()
+    {
+        Some(format!("Firstlight does not know {value}. {meaning}."))
     } else if first.key == NAME && !is_safe_host_name(&value) {
         Some("A name has only letters, digits and . - _".to_owned())
     } else {
@@ -196,6 +233,7 @@ fn add_problems(form: &mut Form, runbook: &Runbook, yaml: &str) {
             .to_string()
             .rsplit('.')
             .next()
+            .and_then(|key| key.split('[').next())
             .unwrap_or_default()
             .to_owned()
     };
@@ -237,7 +275,7 @@ mod tests {
                 &mut changes,
             )
             .unwrap();
-            let yaml = with_values(&writer.text, changes);
+            let yaml = with_values(&writer.text, changes, |_| None);
             let values = yaml
                 .lines()
                 .filter_map(|line| line.split(' ').nth(1))

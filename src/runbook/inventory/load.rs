@@ -63,7 +63,11 @@ pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> 
     }
     inventory.services.retain(|_, service| {
         let managed = service.managed.as_ref();
+        let commands = [&service.start, &service.stop, &service.status];
         managed.is_none_or(|managed| managed.unit.as_str() != UNSEEN)
+            && !commands
+                .iter()
+                .all(|command| command.contains(&UNSEEN.into()))
     });
     Ok(inventory)
 }
@@ -376,6 +380,12 @@ impl Checker<'_> {
         ] {
             if let Some(command) = command {
                 self.require_program(command, &path.key(key));
+                if command.contains(&UNSEEN.into()) {
+                    self.error(
+                        &path.key(key),
+                        format!("this command could not be seen: {UNSEEN_ADVICE}"),
+                    );
+                }
             }
         }
         let mut service = if let Some(manager) = raw.manager {

@@ -136,6 +136,7 @@ fn on_machine(rig: &Rig, files: &[File], servers: [&str; 2], arguments: &str) ->
     for (path, text) in [
         LAUNCHER,
         SYSTEMCTL,
+        ("/opt/bin/initctl", "#!/bin/sh\ncase $1 in version) echo 'init (upstart 1.12.1)' ;; *) echo $2 stop/waiting ;; esac\n"),
         ("/opt/bin/journalctl", "#!/bin/sh\n"),
         ("/opt/bin/docker", "#!/bin/sh\n"),
     ]
@@ -382,9 +383,12 @@ fn the_page_keeps_typed_answers_and_another_inventory() {
     fs::write(&other, "mine").unwrap();
     let mut terminal = answer(&[
         ("Not found: The user", "games\r"),
-        ("Not found: The service manager", "runit\r"),
-        ("Not found: The scheduler's name", "planner\r"),
-        ("Not found: The scheduler's log", "/opt/log\r"),
+        ("Not found: The service manager", "monit\r"),
+        ("does not know monit", "\u{15}commands\r"),
+        ("command that starts", "echo start\r"),
+        ("command that stops", "echo stop\r"),
+        ("exits with 0", "exit 3\r"),
+        ("Not found: The scheduler's log", "none\r"),
         ("> newest", "\u{15}0.16.0\r"),
     ]);
     terminal.wait("Save these values");
@@ -394,10 +398,10 @@ fn the_page_keeps_typed_answers_and_another_inventory() {
         terminal.wait(next);
     }
     assert_eq!(fs::read_to_string(&other).unwrap(), "mine");
+    let saved = fs::read_to_string(other.with_file_name("nowhere-2.yaml")).unwrap();
     assert!(
-        fs::read_to_string(other.with_file_name("nowhere-2.yaml"))
-            .unwrap()
-            .contains("version: 0.16.0")
+        saved.contains("version: 0.16.0") && saved.contains(r#"stop: ["sh","-c","echo stop"]"#),
+        "{saved}"
     );
 }
 

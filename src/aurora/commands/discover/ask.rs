@@ -5,8 +5,11 @@ use std::{collections::BTreeMap, io::Write as _};
 use serde_json::Value;
 
 use crate::{
-    aurora_commands::survey::{ClusterSurvey, MANAGER, SourceRank, normalize_release},
-    discover::{draft::Variable, yaml::is_unprintable},
+    aurora_commands::survey::{ClusterSurvey, SourceRank, UNIT, UNIT_MEANING, normalize_release},
+    discover::{
+        draft::{COMMANDS, MANAGER, MANAGER_MEANING, OWN_COMMANDS, VERBS, Variable},
+        yaml::is_unprintable,
+    },
 };
 use driver::page::TextPage;
 use runbook::inventory::ServiceManager;
@@ -62,6 +65,19 @@ impl Answers {
         }
         for question in open {
             let name = question.variable.0;
+            survey.typed_service.extend(
+                self.0
+                    .get(MANAGER)
+                    .map(|manager| (MANAGER, manager.clone())),
+            );
+            let is_needless = if survey.needs_commands() {
+                name == UNIT
+            } else {
+                VERBS.contains(&name)
+            };
+            if is_needless {
+                continue;
+            }
             if let Some(guess) = survey.guess(name) {
                 tell!(
                     "{name}: {}. Without that variable, it is {}.",
@@ -112,11 +128,8 @@ impl Answers {
 fn questions(survey: &ClusterSurvey) -> Vec<Question> {
     let mut questions: Vec<Question> = Vec::new();
     for missing in survey.missing_values() {
-        if missing.name == "unit" && survey.service().is_none() {
-            questions.push(Question {
-                variable: (MANAGER, "systemd, upstart, sysv, runit or supervisor"),
-                hosts: Vec::new(),
-            });
+        if survey.lacks_service() && (missing.name == UNIT || VERBS.contains(&missing.name)) {
+            continue;
         }
         let variable = match missing.name {
             "http_at" | "outside_at" | "api_url" => {
@@ -136,6 +149,15 @@ fn questions(survey: &ClusterSurvey) -> Vec<Question> {
                 hosts: missing.host.into_iter().collect(),
             }),
         }
+    }
+    if survey.lacks_service() {
+        let variables = [(MANAGER, MANAGER_MEANING), (UNIT, UNIT_MEANING)]
+            .into_iter()
+            .chain(COMMANDS);
+        questions.extend(variables.map(|variable| Question {
+            variable,
+            hosts: Vec::new(),
+        }));
     }
     questions.sort_by_key(|question| question.variable.0 != FLAGS_FILE);
     questions
@@ -173,7 +195,8 @@ impl Question {
             ),
             "version" => (normalize_release(answer).is_some(), "a release of Aurora"),
             MANAGER => (
-                serde_json::from_value::<ServiceManager>(answer.into()).is_ok(),
+                answer == OWN_COMMANDS
+                    || serde_json::from_value::<ServiceManager>(answer.into()).is_ok(),
                 "one of these names",
             ),
             FLAGS_FILE | "log_dir" | "backup_dir" | "serverset_path" | "log_group_path" => {
@@ -186,6 +209,10 @@ impl Question {
 
     fn fill_in(&self, answer: &str, survey: &mut ClusterSurvey) {
         let name = self.variable.0;
+        if name == MANAGER || VERBS.contains(&name) {
+            survey.typed_service.insert(name, answer.to_owned());
+            return;
+        }
         let value = answer.parse::<u64>().map_or(answer.into(), Value::from);
         if self.hosts.is_empty() {
             return survey.facts.add(name, value, SOURCE, SourceRank::User);

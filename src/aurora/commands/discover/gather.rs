@@ -102,6 +102,9 @@ async fn complete_survey(
             .flat_map(|candidate| candidate.scheduler.other_clusters.clone())
             .collect();
     }
+    survey.likely_manager = candidates
+        .iter()
+        .find_map(|candidate| candidate.scheduler.likely_manager);
     let (names, is_alone) = (unique_names(&candidates), candidates.len() == 1);
     let machines: Vec<String> = candidates
         .iter()

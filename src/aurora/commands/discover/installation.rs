@@ -65,21 +65,14 @@ impl Installation {
 
     async fn of_supervisor(host: &dyn Host, program: &[String], unit: &str) -> Self {
         let mut programs = supervisor_programs(host, program).await;
-        let mut entry = programs
+        let entry = programs
             .remove(unit.rsplit(':').next().unwrap_or_default())
             .unwrap_or_default();
-        let is_merged = entry
-            .get("redirect_stderr")
-            .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        let log_file = entry.remove(if is_merged {
-            "stdout_logfile"
-        } else {
-            "stderr_logfile"
-        });
         Self {
-            files: follow(host, &[], &entry.remove("command").unwrap_or_default()).await,
-            user: entry.remove("user"),
-            log_file: log_file
+            files: follow(host, &[], &entry.command).await,
+            user: entry.user,
+            log_file: entry
+                .log_file
                 .map(|path| path.replace("%(program_name)s", unit))
                 .filter(|path| path.starts_with('/') && !path.contains('%')),
         }
@@ -124,7 +117,7 @@ pub(super) async fn find_service(
             } else {
                 ""
             };
-        if manager != ServiceManager::Systemd || facts.may_run_systemd() {
+        if facts.may_run(manager) {
             let (before, after) = pattern.split_once('*')?;
             let paths = shell_output(host, &format!("grep -ils aurora {pattern}")).await;
             names.extend(paths.lines().filter_map(|path| {

@@ -54,6 +54,8 @@ pub(super) struct FoundScheduler {
     /// True if a flags file was found, and belongs to this cluster.
     pub has_own_file: bool,
     pub has_container: bool,
+    /// The manager that runs on its machine, if it is the only one.
+    pub likely_manager: Option<ServiceManager>,
     /// Its `-cluster_name`.
     pub cluster_name: Option<String>,
 }
@@ -283,6 +285,11 @@ impl MachineReader<'_> {
             }
             None => service_from_files(&machine_facts),
         };
+        if machine_facts.get("monit").is_some() && scheduler.practice.is_none() {
+            notes.push("Monit runs, and may restart a stopped scheduler. If it watches the scheduler, replace `manager` with its commands".to_owned());
+        } else if machine_facts.may_run(ServiceManager::Systemd) {
+            scheduler.likely_manager = Some(ServiceManager::Systemd);
+        }
         // The control group of a practice scheduler is that of the program that started it.
         if let Some(home) = &scheduler.practice
             && !matches!(

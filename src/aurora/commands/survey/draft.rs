@@ -1,6 +1,6 @@
 //! Writes the inventory of a cluster from everything that was found out about it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -12,7 +12,10 @@ use super::{
     variables::{CLUSTER_VARIABLES, HOST_VARIABLES, is_needed},
 };
 use crate::discover::{
-    draft::{InventoryDraft, MissingValue, VERBS, Variable},
+    draft::{
+        COMMANDS, InventoryDraft, MANAGER, MANAGER_MEANING, MissingValue, OWN_COMMANDS, VERBS,
+        Variable,
+    },
     yaml::{Origin, YamlWriter},
 };
 use aurora::flags::Flags;
@@ -21,11 +24,9 @@ use runbook::inventory::{
 };
 
 /// The inventory's key for the name of a service.
-const UNIT: &str = "unit";
+pub const UNIT: &str = "unit";
 /// The comment after a missing name of the service.
-const UNIT_MEANING: &str = "the scheduler's name in its service manager";
-/// The inventory's key for the manager of a service.
-pub const MANAGER: &str = "manager";
+pub const UNIT_MEANING: &str = "the scheduler's name in its service manager";
 /// The fact about a host's firewall manager. It is no variable: the inventory has a separate part for it.
 pub const FIREWALL: &str = "firewall";
 
@@ -78,6 +79,10 @@ pub struct ClusterSurvey {
     pub stopped_notes: Vec<String>,
     /// True if a person corrects it on a page, and not with options.
     pub is_on_page: bool,
+    /// The answers about a service that was not found, by key.
+    pub typed_service: BTreeMap<&'static str, String>,
+    /// The manager that runs on the hosts, for such a service.
+    pub likely_manager: Option<ServiceManager>,
     /// An earlier inventory, or an empty one. Its parts that only a person can know are kept.
     pub earlier: Inventory,
     /// The schedulers' service in the earlier inventory, if it is kept.
@@ -130,11 +135,32 @@ impl ClusterSurvey {
         let is_named = self
             .service()
             .is_some_and(|(_, service)| !matches!(service.managed(), Some((_, ""))));
-        if !is_named && self.kept_service.is_none() && self.facts.get(UNIT).is_empty() {
+        if self.needs_commands() {
+            let open = COMMANDS
+                .into_iter()
+                .filter(|(verb, _)| !self.typed_service.contains_key(verb));
+            values.extend(open.map(|command| MissingValue::new(None, command)));
+        } else if !is_named && self.kept_service.is_none() && self.facts.get(UNIT).is_empty() {
             values.push(MissingValue::new(None, (UNIT, UNIT_MEANING)));
         }
         values.retain(|missing| is_needed(missing.name));
         values
+    }
+
+    pub fn lacks_service(&self) -> bool {
+        self.service().is_none() && self.kept_service.is_none()
+    }
+
+    /// True if no manager that Firstlight knows can be meant. The page asks for the manager itself.
+    pub fn needs_commands(&self) -> bool {
+        self.lacks_service()
+            && !self.is_on_page
+            && self
+                .typed_service
+                .get(MANAGER)
+                .map_or(self.likely_manager.is_none(), |manager| {
+                    manager == OWN_COMMANDS
+                })
     }
 
     /// Returns the names and flags of the running schedulers.
@@ -243,13 +269,7 @@ impl ClusterSurvey {
 
 /// The values for a person to check, the most important first.
 pub fn shown_variables() -> Vec<Variable> {
-    let service = [
-        (
-            MANAGER,
-            "the service manager: systemd, upstart, sysv, runit or supervisor",
-        ),
-        (UNIT, UNIT_MEANING),
-    ];
+    let service = [(MANAGER, MANAGER_MEANING), (UNIT, UNIT_MEANING)];
     let all = [&CLUSTER_VARIABLES[..], &HOST_VARIABLES, &service].concat();
     let order = "flags_file version quorum log_dir backup_dir scheduler_user manager unit log_file zookeeper master_url \
               mesos_master_address serverset_path log_group_path http_at api_url";
@@ -336,11 +356,6 @@ fn write_variable(
 fn write_other_variables(lines: &mut YamlWriter, indent: usize, facts: &DiscoveredFacts) {
     for name in facts.by_name.keys() {
         if name != FIREWALL
-            && (name != MANAGER
-                || facts
-                    .get(name)
-                    .iter()
-                    .any(|fact| fact.source == EARLIER_SOURCE))
             && CLUSTER_VARIABLES
                 .iter()
                 .chain(&HOST_VARIABLES)
@@ -381,20 +396,23 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
         return;
     }
     let Some((host, service)) = survey.service() else {
-        match survey.facts.get(MANAGER).first() {
-            Some(answered) => lines.value(4, MANAGER, &answered.value, &answered.source),
-            None => lines.value(
-                4,
-                MANAGER,
-                if survey.is_on_page {
-                    UNSEEN
-                } else {
-                    ServiceManager::Systemd.name()
-                },
-                "or upstart, sysv, runit, supervisor",
-            ),
+        if survey.needs_commands() {
+            lines.comment(4, "No service manager was found. If there is one, write `manager` and `unit` instead.");
+            lines.commands(|verb| survey.typed_service.get(verb).cloned());
+        } else {
+            match (survey.typed_service.get(MANAGER), survey.likely_manager) {
+                (Some(typed), _) => lines.found(4, MANAGER, typed, Origin::Typed, ""),
+                (None, Some(likely)) if !survey.is_on_page => lines.found(
+                    4,
+                    MANAGER,
+                    likely.name(),
+                    Origin::Assumed,
+                    "it runs; for another way, write start, stop and status",
+                ),
+                _ => lines.value(4, MANAGER, UNSEEN, ""),
+            }
+            write_unknown_unit(lines, survey);
         }
-        write_unknown_unit(lines, survey);
         let class = "org.apache.aurora.scheduler.app.SchedulerMain";
         return lines.value(4, "matches", class, "in every scheduler's command line");
     };
@@ -410,7 +428,7 @@ fn write_services(lines: &mut YamlWriter, survey: &ClusterSurvey) {
                 None => lines.value(4, UNIT, "{{ host.unit }}", "the name differs between hosts"),
             }
             if !program.is_empty() {
-                lines.line(&format!("    program: {}", json!(program)));
+                lines.value(4, "program", program, "");
             }
         }
         ServiceControl::Commands(commands) => {
@@ -715,6 +733,16 @@ mod tests {
     fn missing_values_are_marked_and_refused() {
         let mut survey = west(vec![scheduler("s1", "-native_log_quorum_size=1", "")]);
         survey.schedulers[0].service = None;
+        let without_manager = draft_inventory(&survey).yaml;
+        let problems = load_inventory("west.yaml", without_manager.as_bytes())
+            .unwrap_err()
+            .to_string();
+        assert!(
+            problems.contains("this command could not be seen")
+                && !without_manager.contains("systemd"),
+            "{without_manager}"
+        );
+        survey.likely_manager = Some(ServiceManager::Systemd);
         let draft = draft_inventory(&survey);
         assert_eq!(
             draft

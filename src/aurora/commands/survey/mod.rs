@@ -14,7 +14,8 @@ mod service;
 mod variables;
 
 pub use draft::{
-    ClusterSurvey, FIREWALL, MANAGER, SurveyedScheduler, draft_inventory, shown_variables,
+    ClusterSurvey, FIREWALL, SurveyedScheduler, UNIT, UNIT_MEANING, draft_inventory,
+    shown_variables,
 };
 pub use fact::{DiscoveredFacts, EARLIER_SOURCE, SourceRank};
 pub use flags::{HttpAddress, facts_from_flags, http_address};

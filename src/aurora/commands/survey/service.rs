@@ -1,7 +1,11 @@
 //! Finds a scheduler's service manager: from its parent processes if it runs, otherwise from files of the managers.
 
 use super::main_class;
-use crate::discover::{is_made_of, machine_facts::MachineFacts, yaml::Origin};
+use crate::discover::{
+    is_made_of,
+    machine_facts::{MachineFacts, starts_other_programs},
+    yaml::Origin,
+};
 use aurora_kinds::ServiceOnHost;
 use runbook::{
     inventory::{ServiceManager, ServiceTemplates},
@@ -18,16 +22,6 @@ pub const SERVICE_FILE_PATTERNS: [(ServiceManager, &str); 6] = [
     (ServiceManager::Runit, "/etc/service/*"),
     (ServiceManager::Upstart, "/etc/init/*.conf"),
     (ServiceManager::Sysv, "/etc/init.d/*"),
-];
-/// Units of systemd that start other programs. They are not the scheduler's own.
-const FOREIGN_UNITS: [&str; 7] = [
-    "user@",
-    "ssh",
-    "docker",
-    "containerd",
-    "cron",
-    "supervisor",
-    "runit",
 ];
 /// A text that only this scheduler's command line contains, even if several run on a machine.
 pub const LOG_DIR_PATTERN: &str = "-native_log_file_path={{ host.log_dir }}";
@@ -195,13 +189,10 @@ pub fn service_from_process(
 
 /// Finds the service manager of a stopped scheduler from the files on the machine.
 pub fn service_from_files(facts: &MachineFacts) -> Option<DiscoveredService> {
-    let has_systemd = facts.may_run_systemd();
     for name in SERVICE_NAMES {
         for (manager, file) in SERVICE_FILE_PATTERNS {
             let file = file.replace('*', name);
-            if facts.owner_of(&file).is_some()
-                && (has_systemd || manager != ServiceManager::Systemd)
-            {
+            if facts.owner_of(&file).is_some() && facts.may_run(manager) {
                 return Some(DiscoveredService::of_file(
                     manager,
                     name,
@@ -268,9 +259,7 @@ pub fn unit_of_process(facts: &MachineFacts, pid: i32) -> Option<&str> {
             path.split('/')
                 .find_map(|part| part.strip_suffix(".service"))
         })
-        .find(|unit| {
-            is_safe_argument(unit) && !FOREIGN_UNITS.iter().any(|other| unit.starts_with(other))
-        })
+        .find(|unit| is_safe_argument(unit) && !starts_other_programs(unit))
 }
 
 #[cfg(test)]
@@ -353,7 +342,7 @@ mod tests {
                 &["/sbin/init"],
                 None,
                 nothing,
-                "first\tinit\nthere /etc/init/aurora-scheduler.conf\troot"
+                "upstart\t1.12\nthere /etc/init/aurora-scheduler.conf\troot"
             ),
             unit(ServiceManager::Upstart, "aurora-scheduler")
         );
@@ -366,6 +355,10 @@ mod tests {
             ),
             None,
             "started by hand"
+        );
+        assert_eq!(
+            managed(&["x"], None, "0::/system.slice/rc-local.service", ""),
+            None
         );
         assert_eq!(
             managed(&["x"], None, "0::/system.slice/docker-ab.scope", ""),
@@ -386,12 +379,12 @@ mod tests {
                 "aurora-scheduler",
             ),
             (
-                "first\tinit\nthere /lib/systemd/system/aurora.service\troot\nthere /etc/init.d/aurora\troot",
+                "first\tinit\nthere /lib/systemd/system/aurora.service\troot\nthere /etc/init/aurora.conf\troot\nthere /etc/init.d/aurora\troot",
                 ServiceManager::Sysv,
                 "aurora",
             ),
             (
-                "there /etc/service/aurora-scheduler\troot",
+                "runit\t7\nthere /etc/service/aurora-scheduler\troot",
                 ServiceManager::Runit,
                 "aurora-scheduler",
             ),
