@@ -118,21 +118,10 @@ impl CheckedHost {
             Ok(identity) => return Ok((host, identity.user)),
             Err(error) => error.to_string(),
         };
-        let is_missing = why.contains("No such file") || why.contains("not found");
         Err(match sudo {
-            Some(sudo) if why.contains("sudo") && is_missing => CheckKind::User
-                .bad(format!("sudo is not installed: {why}"))
-                .with_advice(format!(
-                    "install it, or log in as {sudo} and remove `sudo` from the inventory"
-                )),
-            Some(sudo) if why.contains("sudo") || why.contains("password") => {
-                let advice = format!(
-                    "allow the login user to run commands as {sudo} without a password: NOPASSWD in /etc/sudoers.d"
-                );
-                CheckKind::User
-                    .bad(format!("sudo refuses: {why}"))
-                    .with_advice(advice)
-            }
+            Some(sudo) if why.contains("sudo") => CheckKind::User.bad(why).with_advice(format!(
+                "repair sudo, or log in as {sudo} and remove `sudo` from the inventory"
+            )),
             _ => CheckKind::Reach
                 .bad(format!("NOT reached: {why}"))
                 .with_advice(

@@ -24,10 +24,24 @@ const SUDO_WRAPPER: &str = r#"if [ "$(id -u)" != 0 ] && [ "$2" != none ] && sudo
 /// The client ports that the user named on each host. No port means all members there.
 type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
 
+#[derive(Default)]
+struct FoundMembers {
+    members: Vec<EtcdMember>,
+    notes: Vec<String>,
+    sudo_problems: Vec<String>,
+}
+
 /// Finds the members and writes the inventory.
 pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
     let mut connections = Vec::new();
-    let (members, notes) = read_hosts(args, &args.systems.etcd, &mut connections)?;
+    let FoundMembers {
+        members,
+        notes,
+        sudo_problems,
+    } = read_hosts(args, &args.systems.etcd, &mut connections)?;
+    for problem in sudo_problems {
+        tell!("firstlight: {problem}");
+    }
     connections.iter().try_for_each(connect::close)?;
     let file = driver::locate::ConfigEnv::read().inventory_path(&args.cluster);
     let mut draft = draft(args, &members, notes)?;
@@ -55,22 +69,28 @@ impl ColdStart for super::Etcd {
     }
 
     fn is_installed(&self, search: &mut SiteSearch) -> anyhow::Result<bool> {
-        let (members, _) = read_hosts(&search.args, &search.hosts, &mut search.connections)?;
+        let FoundMembers { members, .. } =
+            read_hosts(&search.args, &search.hosts, &mut search.connections)?;
         Ok(members.iter().any(EtcdMember::is_configured))
     }
 
     fn search(&self, search: &mut SiteSearch) -> anyhow::Result<FoundSite> {
         let (mut args, mut places) = (search.args.clone(), search.hosts.clone());
-        let (mut members, mut notes) = read_hosts(&args, &places, &mut search.connections)?;
+        let mut found = read_hosts(&args, &places, &mut search.connections)?;
         // ssh may know them under other names, which the person then adds.
-        let peers = absent_members(&members)
+        let peers = absent_members(&found.members)
             .into_values()
             .filter_map(host::of_url)
             .map(|peer| peer.host);
         places.extend(peers.filter(|peer| is_safe_host_name(peer) && !host::is_loopback(peer)));
         if places != search.hosts {
-            (members, notes) = read_hosts(&args, &places, &mut search.connections)?;
+            found = read_hosts(&args, &places, &mut search.connections)?;
         }
+        let FoundMembers {
+            members,
+            mut notes,
+            sudo_problems,
+        } = found;
         if args.cluster.is_empty() {
             args.cluster = format!(
                 "etcd-{}",
@@ -95,6 +115,7 @@ impl ColdStart for super::Etcd {
             hosts: members.iter().map(|member| member.reach.clone()).collect(),
             summary: text::words::count(members.len() as u64, "member"),
             lacks_hosts,
+            sudo_problems,
         })
     }
 }
@@ -103,7 +124,7 @@ fn read_hosts(
     args: &DiscoverArgs,
     places: &[String],
     connections: &mut Vec<Hosts>,
-) -> anyhow::Result<(Vec<EtcdMember>, Vec<String>)> {
+) -> anyhow::Result<FoundMembers> {
     let mut ports_by_host = PortsByHost::new();
     for place in places {
         let (host, port) = split_host_port(place);
@@ -153,8 +174,12 @@ async fn search(
     args: &DiscoverArgs,
     hosts: &Hosts,
     ports_by_host: PortsByHost<'_>,
-) -> (Vec<EtcdMember>, Vec<String>) {
-    let (mut members, mut notes) = (Vec::new(), Vec::new());
+) -> FoundMembers {
+    let FoundMembers {
+        mut members,
+        mut notes,
+        mut sudo_problems,
+    } = FoundMembers::default();
     let mut machines: Vec<(HostIdentity, &str)> = Vec::new();
     let sudo = args.sudo.as_deref().unwrap_or_default();
     for (name, ports) in ports_by_host {
@@ -184,6 +209,16 @@ async fn search(
         if let Reach::Ssh(ssh) = &mut reach {
             ssh.same_machine = false;
             ssh.sudo = stdout.starts_with("SUDO").then(|| "root".to_owned());
+            if ssh.sudo.is_none()
+                && sudo != "none"
+                && host.identity().await.is_ok_and(|own| own.user != "root")
+            {
+                sudo_problems.extend(
+                    hosts::ssh::sudo_problem(&*host, "root")
+                        .await
+                        .map(|why| format!("on {name}, {why}")),
+                );
+            }
         } else if stdout.starts_with("SUDO") {
             notes.push(format!("{name} is this machine, where a session uses no sudo: run `sudo firstlight` if only root can read etcd's data"));
         }
@@ -228,7 +263,11 @@ async fn search(
         }
         members.extend(on_host);
     }
-    (members, notes)
+    FoundMembers {
+        members,
+        notes,
+        sudo_problems,
+    }
 }
 
 fn is_among(member: &EtcdMember, known: &[EtcdMember]) -> bool {

@@ -110,11 +110,9 @@ async fn sudo_advice(context: &Context<'_>, actions: &[LaterAction]) -> Option<S
             format!("{user} may not change the data: start Firstlight with sudo")
         }
         Reach::Ssh(ssh) if ssh.sudo.is_none() && user != "root" => {
-            match is_met(needs::Need::RunAs("root")).await {
-                Some(false) => format!(
-                    "sudo wants a password from {user}, or refuses. Add `{user} ALL=(ALL) NOPASSWD: ALL` with visudo, and {then}"
-                ),
-                _ => format!("{user} needs sudo: {then}"),
+            match hosts::ssh::sudo_problem(&*context.host, "root").await {
+                Some(why) => format!("{user} needs sudo: {then}. Also, {why}"),
+                None => format!("{user} needs sudo: {then}"),
             }
         }
         _ => return None,

@@ -1,6 +1,6 @@
 //! Puts the typed answers into a found inventory, and makes the page that shows the result.
 
-use super::{ColdStart, FLAGS_FILE, FoundSite, HOSTS, NAME, parse_hosts, typed::Values};
+use super::{ColdStart, FLAGS_FILE, FoundSite, HOSTS, NAME, SUDO, parse_hosts, typed::Values};
 use crate::discover::{
     draft::{COMMANDS, MANAGER, OWN_COMMANDS, VERBS, Variable},
     is_safe_host_name,
@@ -37,6 +37,10 @@ pub(super) fn build(
     // It answers most other questions.
     variables.sort_by_key(|(name, _)| *name != FLAGS_FILE);
     let (mut fields, mut changes) = (vec![hosts_field(site, typed.get(HOSTS))], Vec::new());
+    if !site.sudo_problems.is_empty() || typed.contains_key(SUDO) {
+        // Without sudo, an installation may only seem to be missing.
+        fields.insert(0, sudo_field(site, typed.get(SUDO)));
+    }
     let has_commands = typed
         .get(MANAGER)
         .is_some_and(|manager| manager == OWN_COMMANDS);
@@ -64,7 +68,7 @@ pub(super) fn build(
         let programs = draft.values.iter().filter(|value| value.key == "program");
         service_changes.extend(programs.map(|program| (program, String::new())));
     }
-    let mut warnings = Vec::new();
+    let mut warnings = site.sudo_problems.clone();
     for (old, new) in changes
         .iter()
         .filter(|(old, new)| old.text != UNSEEN && old.text != *new)
@@ -128,6 +132,17 @@ fn hosts_field(site: &FoundSite, typed: Option<&String>) -> FormField {
         origin: "",
         about,
         question,
+    }
+}
+
+fn sudo_field(site: &FoundSite, typed: Option<&String>) -> FormField {
+    let question = "Repair sudo, and press Enter to try again. Or write none: the diagnosis may work without sudo, but a restore usually needs it.";
+    FormField {
+        name: SUDO.to_owned(),
+        value: typed.map_or("root", String::as_str).to_owned(),
+        origin: typed.map_or("", |_| Origin::Typed.word()),
+        about: "The user that commands run as, or none.".to_owned(),
+        question: (!site.sudo_problems.is_empty()).then(|| question.to_owned()),
     }
 }
 

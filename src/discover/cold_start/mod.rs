@@ -24,6 +24,7 @@ use ui::FormAnswer;
 
 // The answers that lead to a new search.
 const HOSTS: &str = "hosts";
+const SUDO: &str = "sudo";
 const NAME: &str = "name";
 const FLAGS_FILE: &str = "flags_file";
 
@@ -55,6 +56,8 @@ pub struct FoundSite {
     pub summary: String,
     /// Why there must be more hosts, in a sentence.
     pub lacks_hosts: Option<String>,
+    /// One for each host on which sudo does not work.
+    pub sudo_problems: Vec<String>,
 }
 
 pub struct SavedSite {
@@ -111,7 +114,7 @@ pub fn find(
                 }
                 FormAnswer::Set { name, value } => {
                     typed.set(&name, value);
-                    if [HOSTS, NAME, FLAGS_FILE].contains(&name.as_str()) {
+                    if [HOSTS, SUDO, NAME, FLAGS_FILE].contains(&name.as_str()) {
                         break;
                     }
                 }
@@ -173,6 +176,7 @@ impl SiteSearch {
         more.retain(|host| !first_hosts.contains(host));
         self.hosts = [first_hosts, &more].concat();
         self.args.user = self.args.user.take().or(user);
+        self.args.sudo = value(SUDO).filter(|user| is_safe_host_name(user));
         self.args.cluster = value(NAME).unwrap_or_default();
         // Each host may have its own.
         self.args.flags_file = value(FLAGS_FILE).filter(|path| !path.contains(" /"));

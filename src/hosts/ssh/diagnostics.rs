@@ -169,9 +169,40 @@ pub fn last_messages(stderr: &[u8]) -> String {
     }
 }
 
+/// Tries sudo on a host, and explains why it fails. `None` if it works, or if the host does not answer.
+pub async fn sudo_problem(host: &dyn crate::Host, user: &str) -> Option<String> {
+    let login = host.identity().await.ok()?.user;
+    let argv = ["sh", "-c", r#"LC_ALL=C sudo -n -u "$0" -- sh -c :"#, user];
+    let run = crate::Run::from_args(&argv, std::time::Duration::from_secs(20));
+    let ran = host
+        .exec(&run, &crate::DiscardOutput, &crate::StopSignal::never())
+        .await
+        .ok()?;
+    if ran.end == crate::ProgramEnd::Exited(0) {
+        return None;
+    }
+    let otherwise =
+        format!("sudo refused to become {user}. To see why, run there: sudo -n -u {user} true");
+    Some(sudo_refusal(&ran.stderr, user, &login).unwrap_or(otherwise))
+}
+
 /// Explains why sudo refused, if it did.
 pub fn sudo_refusal(stderr: &[u8], user: &str, login: &str) -> Option<String> {
     let stderr = clean::lines(stderr, usize::MAX);
+    let is_missing = |line: &String| {
+        [
+            "sudo: not found",
+            "sudo: command not found",
+            "command not found: sudo",
+        ]
+        .iter()
+        .any(|words| line.to_lowercase().contains(words))
+    };
+    if stderr.iter().any(is_missing) {
+        return Some(format!(
+            "sudo is not installed. Install it, or log in as {user}"
+        ));
+    }
     let line = stderr
         .iter()
         .rfind(|line| line.starts_with("sudo:") || line.contains("not allowed to execute"))?;
@@ -234,6 +265,8 @@ mod tests {
 
     #[test]
     fn a_sudo_refusal_suggests_the_missing_sudoers_line() {
+        let advice = sudo_refusal(b"sh: 1: exec: sudo: not found\n", "root", "me").unwrap();
+        assert!(advice.starts_with("sudo is not installed"), "{advice}");
         let advice = sudo_refusal(b"sudo: a password is required\n", "service", "me").unwrap();
         assert!(
             advice.contains("me ALL=(service) NOPASSWD: ALL"),

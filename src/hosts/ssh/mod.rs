@@ -14,7 +14,7 @@ mod session;
 mod transport;
 
 pub use control::ControlDir;
-pub use diagnostics::SshErrorKind;
+pub use diagnostics::{SshErrorKind, sudo_problem};
 pub use master::{
     LoginMode, SshConnectError, SshContext, SshLink, SshMaster, close_stale_connections,
 };

@@ -484,7 +484,7 @@ fn discover_works_over_ssh() {
         ran.err
     );
     for said in [
-        "cannot run commands as nobody on b without a password (sudo: a password is required)",
+        "on b, sudo requires a password to become nobody",
         "s ahead of this machine's",
         "log_file: standard output of the running process is no plain text",
     ] {
@@ -702,7 +702,7 @@ fn discover_detects_runit_and_supervisor() {
         let text = fs::read_to_string(&out).unwrap();
         assert!(
             text.contains(&format!("    manager: {manager} "))
-                && text.contains(&format!("    unit: {unit}\n")),
+                && text.contains(&format!("    unit: {unit} ")),
             "{text}"
         );
         let checked = rig.run(&["doctor", &out, "--json"]);

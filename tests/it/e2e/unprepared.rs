@@ -244,7 +244,7 @@ fn a_sudo_that_wants_a_password_is_named() {
         &super::rig::answers(Scenario::WipedLog),
     ]);
     assert!(
-        ran.out.contains("sudo wants a password from daemon"),
+        ran.out.contains("daemon ALL=(root) NOPASSWD"),
         "{}",
         ran.tail()
     );
@@ -321,5 +321,47 @@ fn a_flags_file_that_is_a_mount_point_is_found_before_the_stop() {
     assert!(
         said.contains("is a mount point") && !said.contains("== Stop every scheduler"),
         "{said}"
+    );
+}
+
+#[test]
+#[ignore = "long"]
+fn the_first_page_tries_a_repaired_sudo_again() {
+    if !testing::needs::root() {
+        return;
+    }
+    let login = "ForceCommand setpriv --reuid daemon --regid daemon --clear-groups sh -c \"$SSH_ORIGINAL_COMMAND\"";
+    let Some(ssh) = crate::hosts::ssh::rig::Rig::start(1, login) else {
+        return;
+    };
+    fs::set_permissions(&ssh.dir, fs::Permissions::from_mode(0o755)).unwrap();
+    let sudo = ssh.hosts[0].bin.join("sudo");
+    script(
+        &sudo,
+        "#!/bin/sh\necho sudo: sorry, you must have a tty to run sudo >&2; exit 1\n",
+    );
+    let place = crate::ui::terminal::WorkDir::new();
+    let mut terminal = place.open(
+        &[
+            "start",
+            "aurora-restore-from-backup",
+            "--host",
+            "a:1",
+            "--ssh-config",
+            ssh.config.to_str().unwrap(),
+        ],
+        &[("XDG_CONFIG_HOME", place.path("config").to_str().unwrap())],
+    );
+    terminal.wait("!requiretty");
+    script(
+        &sudo,
+        "#!/bin/sh\nwhile [ \"$1\" != -- ]; do shift; done\nshift\nexec \"$@\"\n",
+    );
+    terminal.press("\r");
+    terminal.wait("typed    root");
+    assert!(
+        !terminal.text().contains("requiretty"),
+        "{}",
+        terminal.text()
     );
 }

@@ -80,7 +80,9 @@ impl ColdStart for Aurora {
             .and_then(|quorum| quorum.parse().ok())
             .unwrap_or(1);
         let expected = logs::replog::group_size(quorum);
+        let sudo_problems = std::mem::take(&mut survey.sudo_problems);
         Ok(FoundSite {
+            sudo_problems,
             draft: draft_inventory(&survey),
             hosts: survey
                 .schedulers

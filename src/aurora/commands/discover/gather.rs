@@ -89,6 +89,7 @@ async fn complete_survey(
 ) {
     search.survey.notes = search.notes();
     search.survey.stopped_notes = search.stopped_notes();
+    search.survey.sudo_problems = search.sudo_problems();
     search.survey.restarted = search.restarted();
     let (survey, candidates) = (&mut search.survey, std::mem::take(&mut search.candidates));
     // Nothing on these machines belongs to the cluster that was asked for.

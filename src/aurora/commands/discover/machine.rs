@@ -97,6 +97,7 @@ pub(super) struct MachineSearchResult {
     pub machine_id: Option<String>,
     /// The user that commands run as with sudo, if sudo is needed.
     pub sudo: Option<String>,
+    pub sudo_problem: Option<String>,
     pub schedulers: Vec<FoundScheduler>,
     pub notes: Vec<String>,
     /// The note to show if no scheduler of the cluster runs here.

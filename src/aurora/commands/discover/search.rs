@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     aurora_commands::survey::{ClusterSurvey, GROUP},
-    discover::{DiscoverArgs, connect::command_stdout},
+    discover::DiscoverArgs,
 };
 use driver::connect;
 use hosts::{Host, Hosts};
@@ -318,6 +318,13 @@ impl SchedulerSearch {
             .collect()
     }
 
+    pub fn sudo_problems(&self) -> Vec<String> {
+        self.last_results
+            .values()
+            .filter_map(|search| search.sudo_problem.clone())
+            .collect()
+    }
+
     pub fn stopped_notes(&self) -> Vec<String> {
         let stopped = self.last_results.values().filter(|search| {
             !self
@@ -363,7 +370,7 @@ impl TargetMachine {
         };
         let mut result = machine::search(privileged.as_deref().unwrap_or(&*host), &filter).await;
         result.sudo = privileged.map(|_| sudo.to_owned());
-        result.notes.extend(note);
+        result.sudo_problem = note;
         result
     }
 
@@ -373,29 +380,19 @@ impl TargetMachine {
         host: &dyn Host,
         sudo_user: &str,
     ) -> Result<Option<Arc<dyn Host>>, String> {
-        let user = match (
-            self.places.first().map(|place| &place.reach),
-            host.identity().await,
-        ) {
-            (Some(Reach::Ssh(ssh)), Ok(identity))
-                if ssh.sudo.is_none() && sudo_user != "none" && identity.user != sudo_user =>
-            {
-                identity.user
-            }
-            _ => return Ok(None),
-        };
-        match command_stdout(
-            host,
-            &["sudo", "-n", "-u", sudo_user, "--", "sh", "-c", ":"],
-        )
-        .await
+        let is_plain_ssh = matches!(self.places.first().map(|place| &place.reach), Some(Reach::Ssh(ssh)) if ssh.sudo.is_none());
+        if !is_plain_ssh
+            || sudo_user == "none"
+            || !host
+                .identity()
+                .await
+                .is_ok_and(|identity| identity.user != sudo_user)
         {
-            Ok(_) => Ok(self.hosts.through_sudo(&self.name, sudo_user)),
-            Err(why) => Err(format!(
-                "{user} cannot run commands as {sudo_user} on {} without a password ({why}). A restore needs that: add \
-                 `{user} ALL=(ALL) NOPASSWD: ALL` with visudo, and search again",
-                self.name
-            )),
+            return Ok(None);
+        }
+        match hosts::ssh::sudo_problem(host, sudo_user).await {
+            None => Ok(self.hosts.through_sudo(&self.name, sudo_user)),
+            Some(why) => Err(format!("on {}, {why}", self.name)),
         }
     }
 }

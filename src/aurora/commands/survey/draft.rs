@@ -75,6 +75,7 @@ pub struct ClusterSurvey {
     pub restarted: BTreeSet<String>,
     /// Problems during the discovery, in words.
     pub notes: Vec<String>,
+    pub sudo_problems: Vec<String>,
     /// One for each host on which no scheduler runs.
     pub stopped_notes: Vec<String>,
     /// True if a person corrects it on a page, and not with options.
@@ -231,6 +232,7 @@ impl ClusterSurvey {
     pub fn problems(&self) -> Vec<String> {
         self.restart_note()
             .into_iter()
+            .chain(self.sudo_problems.clone())
             .chain(self.notes.clone())
             .chain(self.stopped_notes.clone())
             .collect()
