@@ -22,6 +22,7 @@ impl MissingValue {
 }
 
 /// An inventory with its problems.
+#[derive(Default)]
 pub struct InventoryDraft {
     pub yaml: String,
     pub values: Vec<super::yaml::WrittenValue>,

@@ -109,6 +109,7 @@ pub fn machine_facts_script(root: &str, processes: &[(i32, i32)]) -> String {
         text,
         "say clock \"$(date +%s)\"\n\
          say first \"$(cat /proc/1/comm)\"\n\
+         say names \"$(uname -n; hostname -I)\"\n\
          say upstart \"$(initctl version | grep upstart)\"\n\
          say runit \"$(grep -lx 'runsv.*' /proc/[0-9]*/comm | head -n 1)\"\n\
          say monit \"$(grep -qx monit /proc/[0-9]*/comm && grep -Rils aurora /etc/monit*)\"\n\

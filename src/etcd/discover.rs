@@ -83,7 +83,7 @@ impl ColdStart for super::Etcd {
             .filter_map(host::of_url)
             .map(|peer| peer.host);
         places.extend(peers.filter(|peer| is_safe_host_name(peer) && !host::is_loopback(peer)));
-        if places != search.hosts {
+        if places != search.hosts && !search.has_all_hosts {
             found = read_hosts(&args, &places, &mut search.connections)?;
         }
         let FoundMembers {
@@ -91,6 +91,22 @@ impl ColdStart for super::Etcd {
             mut notes,
             sudo_problems,
         } = found;
+        if members.is_empty() {
+            return Ok(FoundSite {
+                draft: InventoryDraft {
+                    findings: notes,
+                    ..InventoryDraft::default()
+                },
+                hosts: places
+                    .iter()
+                    .map(|place| crate::discover::connect::reach(&args, split_host_port(place).0))
+                    .collect(),
+                is_empty: true,
+                summary: "no member".to_owned(),
+                lacks_hosts: Some("No member was found.".to_owned()),
+                sudo_problems,
+            });
+        }
         if args.cluster.is_empty() {
             args.cluster = format!(
                 "etcd-{}",
@@ -114,6 +130,7 @@ impl ColdStart for super::Etcd {
             draft: draft(&args, &members, notes)?,
             hosts: members.iter().map(|member| member.reach.clone()).collect(),
             summary: text::words::count(members.len() as u64, "member"),
+            is_empty: false,
             lacks_hosts,
             sudo_problems,
         })

@@ -115,11 +115,11 @@ fn hosts_field(site: &FoundSite, typed: Option<&String>) -> FormField {
     found.dedup();
     let (value, question) = match typed.map(|typed| (typed, parse_hosts(typed))) {
         Some((typed, Err(why))) => (typed.clone(), Some(why)),
-        Some(_) => (found.join(" "), None),
-        None => (
+        Some(_) if !site.is_empty => (found.join(" "), None),
+        _ => (
             found.join(" "),
             site.lacks_hosts.as_ref().map(|why| {
-                format!("{why} Add the other hosts, also dead ones, with spaces between them.")
+                format!("{why} Write ALL hosts, also dead ones, with spaces between them.")
             }),
         ),
     };

@@ -34,6 +34,8 @@ pub struct SiteSearch {
     pub args: DiscoverArgs,
     /// Each as `host` or `host:port`.
     pub hosts: Vec<String>,
+    /// True if a person has typed the whole list. No search adds to it then.
+    pub has_all_hosts: bool,
     /// All that were opened. They stay open, so that nobody has to log in twice.
     pub connections: Vec<Hosts>,
 }
@@ -52,9 +54,11 @@ pub trait ColdStart {
 pub struct FoundSite {
     pub draft: InventoryDraft,
     pub hosts: Vec<Reach>,
+    /// True if no host gave anything to go on with.
+    pub is_empty: bool,
     /// Such as `3 schedulers, none runs`.
     pub summary: String,
-    /// Why there must be more hosts, in a sentence.
+    /// Why the list of hosts may be wrong, in a sentence.
     pub lacks_hosts: Option<String>,
     /// One for each host on which sudo does not work.
     pub sudo_problems: Vec<String>,
@@ -91,14 +95,23 @@ pub fn find(
     let mut search = SiteSearch {
         args,
         hosts: first_hosts.clone(),
+        has_all_hosts: false,
         connections: Vec::new(),
     };
+    if let Some(port) = first_hosts
+        .iter()
+        .find_map(|place| connect::split_host_port(place).1)
+    {
+        tell!(
+            "Port {port} selects one of several programs on a host. A port for ssh belongs in ~/.ssh/config."
+        );
+    }
     search.log_in()?;
     let system = choose_system(&mut search, runbook, systems)?;
     let runbook = locate::parse_runbook(&locate::runbook(system.runbook())?)?;
     let mut typed = TypedAnswers::load(system.title(), &first);
     loop {
-        search.use_answers(&first_hosts, &typed);
+        search.use_answers(&first_hosts, &typed.values);
         tell!("Reading {} on {}…", system.title(), search.hosts.join(", "));
         let site = system.search(&mut search)?;
         loop {
@@ -170,12 +183,27 @@ impl SiteSearch {
         Ok(())
     }
 
-    fn use_answers(&mut self, first_hosts: &[String], typed: &TypedAnswers) {
-        let value = |name| typed.values.get(name).cloned();
-        let (user, mut more) = parse_hosts(&value(HOSTS).unwrap_or_default()).unwrap_or_default();
-        more.retain(|host| !first_hosts.contains(host));
-        self.hosts = [first_hosts, &more].concat();
-        self.args.user = self.args.user.take().or(user);
+    fn use_answers(&mut self, first_hosts: &[String], typed: &typed::Values) {
+        let value = |name| typed.get(name).cloned();
+        let (user, names) = parse_hosts(&value(HOSTS).unwrap_or_default()).unwrap_or_default();
+        let mut hosts = Vec::new();
+        for name in names {
+            // The page does not show the ports of the command line.
+            let mut places = first_hosts.to_vec();
+            places.retain(|place| connect::split_host_port(place).0 == name);
+            hosts.extend(if places.is_empty() {
+                vec![name]
+            } else {
+                places
+            });
+        }
+        self.has_all_hosts = !hosts.is_empty();
+        self.hosts = if self.has_all_hosts {
+            hosts
+        } else {
+            first_hosts.to_vec()
+        };
+        self.args.user = user.or(self.args.user.take());
         self.args.sudo = value(SUDO).filter(|user| is_safe_host_name(user));
         self.args.cluster = value(NAME).unwrap_or_default();
         // Each host may have its own.
@@ -308,4 +336,22 @@ fn save(yaml: &str) -> Result<String> {
     }
     tell!("The inventory is {}.", path.display());
     Ok(path.display().to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_typed_list_replaces_the_hosts_of_the_command_line() {
+        let mut search = SiteSearch {
+            args: DiscoverArgs::default(),
+            hosts: Vec::new(),
+            has_all_hosts: false,
+            connections: Vec::new(),
+        };
+        let typed = [(HOSTS.to_owned(), "s1 s2".to_owned())].into();
+        search.use_answers(&["agent", "s1:8081"].map(str::to_owned), &typed);
+        assert_eq!(search.hosts, ["s1:8081", "s2"]);
+    }
 }

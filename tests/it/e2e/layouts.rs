@@ -374,6 +374,7 @@ fn the_page_keeps_typed_answers_and_another_inventory() {
     };
     let path = format!("{flags}\r");
     answer(&[
+        ("No scheduler was recognised", "\r"),
         ("Not found: The file", &path),
         ("Not found: Aurora's release", "newest\r"),
         ("Not found: The user", "\u{3}"),

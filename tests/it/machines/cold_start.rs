@@ -83,7 +83,7 @@ fn recover_from_one_name(site: &Site, rig: &Rig) -> String {
         ])
         .arg(site.ssh());
     let (code, said) = answered_seeing(&mut command, |said| match said.lines().last()? {
-        line if line.starts_with("hosts [") => Some("s2 s3"),
+        line if line.starts_with("hosts [") => Some("s1 s2 s3"),
         "version?" => Some("0.23.0"),
         line if line.starts_with("Save these") && !said.contains("log_file [") => Some("log_file"),
         line if line.starts_with("log_file [") => Some(log_files),
@@ -151,7 +151,7 @@ fn a_dead_host_gets_the_values_of_the_others() {
         .env("XDG_STATE_HOME", rig.state())
         .env("XDG_CONFIG_HOME", rig.path("config"));
     let (_, said) = answered_seeing(&mut command, |said| match said.lines().last()? {
-        line if line.starts_with("hosts [") => Some("s2 s3"),
+        line if line.starts_with("hosts [") => Some("s1 s2 s3"),
         "version?" => Some("0.23.0"),
         _ => said.contains("Continue without s3").then_some(":quit"),
     });

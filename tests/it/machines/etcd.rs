@@ -511,7 +511,7 @@ fn one_host_name_leads_to_the_diagnosis() {
         .env("XDG_CONFIG_HOME", members.rig.path("config"));
     let (_, said) =
         crate::driver::plain::answered_seeing(&mut command, |said| match said.lines().last()? {
-            line if line.starts_with("hosts [") => Some("s2 s3"),
+            line if line.starts_with("hosts [") => Some("s1 s2 s3"),
             "snapshots?" => Some("none"),
             line => (line.ends_with('?')
                 || said.contains("(recommended)")

@@ -73,6 +73,24 @@ impl ColdStart for Aurora {
         survey.other_clusters.clear();
         survey.stopped_notes.clear();
         survey.is_on_page = true;
+        if search.has_all_hosts {
+            keep_only(&search.hosts, &mut survey);
+        }
+        let doubt = survey.schedulers.iter().find_map(|scheduler| {
+            let has_sign = scheduler.flags.is_some()
+                || scheduler.service.is_some()
+                || ["flags_file", "log_dir"]
+                    .iter()
+                    .any(|name| scheduler.facts.text(name).is_some());
+            match (scheduler.was_read, has_sign) {
+                (false, _) => Some(format!("{} could not be read.", scheduler.name)),
+                (true, false) => Some(format!(
+                    "No scheduler was recognised on {}.",
+                    scheduler.name
+                )),
+                (true, true) => None,
+            }
+        });
         assume_the_rest(&mut survey);
         let (found, running) = (survey.schedulers.len(), survey.running_flags().len());
         let quorum: usize = survey
@@ -93,10 +111,30 @@ impl ColdStart for Aurora {
                 "{}, {running} seen running",
                 count(found as u64, "scheduler")
             ),
-            lacks_hosts: (found < expected).then(|| {
+            is_empty: !survey.schedulers.iter().any(|scheduler| scheduler.was_read),
+            lacks_hosts: doubt.or((found < expected).then(|| {
                 format!("There must be {expected} schedulers, and ZooKeeper lists no stopped one.")
-            }),
+            })),
         })
+    }
+}
+
+/// Drops the hosts that only ZooKeeper has named.
+fn keep_only(hosts: &[String], survey: &mut ClusterSurvey) {
+    let is_listed = |reach: &Reach| match reach {
+        Reach::Local => true,
+        Reach::Ssh(ssh) => hosts
+            .iter()
+            .any(|place| ssh.to.rsplit('@').next() == Some(split_host_port(place).0)),
+    };
+    for other in survey
+        .schedulers
+        .extract_if(.., |scheduler| !is_listed(&scheduler.reach))
+    {
+        survey.notes.push(format!(
+            "ZooKeeper also names {}, which is not among your hosts",
+            other.name
+        ));
     }
 }
 

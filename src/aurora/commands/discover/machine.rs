@@ -54,6 +54,8 @@ pub(super) struct FoundScheduler {
     /// True if a flags file was found, and belongs to this cluster.
     pub has_own_file: bool,
     pub has_container: bool,
+    /// The name and the addresses that its machine has for itself.
+    pub machine_names: Vec<String>,
     /// The manager that runs on its machine, if it is the only one.
     pub likely_manager: Option<ServiceManager>,
     /// Its `-cluster_name`.
@@ -279,6 +281,12 @@ impl MachineReader<'_> {
         );
         scheduler.clock_ahead_secs =
             machine_facts.clock_ahead_secs(before, Timestamp::now().as_millisecond());
+        scheduler.machine_names = machine_facts
+            .get("names")
+            .unwrap_or_default()
+            .split_whitespace()
+            .map(str::to_owned)
+            .collect();
         scheduler.service = match running {
             Some((process, _)) => {
                 machine_facts.add_process(process.pid, &self.process_facts);

@@ -178,7 +178,11 @@ impl SchedulerSearch {
     fn is_known(&self, place: &PossibleHost) -> bool {
         self.candidates.iter().any(|candidate| {
             let advertised = candidate.scheduler.address.host.as_ref();
+            // The engineer's ssh may know the machine only under an alias.
+            let names = &candidate.scheduler.machine_names;
             candidate.place.has_name(&place.host)
+                || !candidate.place.only_this_port
+                    && names.iter().any(|name| host::is_same(name, &place.host))
                 || advertised.is_some_and(|name| host::is_same(name, &place.host))
         })
     }
@@ -434,6 +438,24 @@ fn election_from_flags(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_of_a_machine_that_was_read_is_no_new_host() {
+        let place = |host| PossibleHost::new(host, Reach::Local, "");
+        let scheduler = machine::FoundScheduler {
+            machine_names: vec!["10.0.0.1".to_owned()],
+            ..Default::default()
+        };
+        let search = SchedulerSearch {
+            candidates: vec![Candidate {
+                place: place("alias"),
+                scheduler,
+                machine_id: None,
+            }],
+            ..Default::default()
+        };
+        assert!(search.is_known(&place("10.0.0.1")) && !search.is_known(&place("10.0.0.2")));
+    }
 
     #[test]
     fn aliases_of_one_machine_are_reported() {
