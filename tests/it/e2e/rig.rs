@@ -240,6 +240,19 @@ impl Rig {
         Self::create(scenario, schedulers, needs::zookeeper()).started()
     }
 
+    /// A healthy cluster that writes no hourly backup. On a slow machine, one would change what a restore kills.
+    pub fn without_hourly_backups() -> Self {
+        let rig = Self::created(Scenario::Healthy, 3);
+        let mut plan = rig.cluster().plan().clone();
+        plan.slow_snapshots = true;
+        std::fs::write(
+            rig.cluster().layout().plan(),
+            serde_json::to_vec(&plan).unwrap(),
+        )
+        .unwrap();
+        rig.started()
+    }
+
     fn started(self) -> Self {
         self.cluster().start().unwrap();
         self
