@@ -79,7 +79,15 @@ async fn serves<'h>(executor: &dyn Executor, host: &'h HostName) -> (&'h str, Fi
         delay_ms: 0,
         timeout_ms: TIMEOUT_MS,
     };
-    (host.as_str(), executor.check(request).await.finding)
+    (host.as_str(), finding_of(&executor.check(request).await))
+}
+
+/// A mistake in the inventory says nothing about the member.
+fn finding_of(report: &session::Report) -> Finding {
+    match report.cause {
+        Some(session::Cause::WrongDirectory) => Finding::Unknown,
+        _ => report.finding,
+    }
 }
 
 /// A member serves only with a quorum.
@@ -116,6 +124,12 @@ fn describe(members: &[(&str, Finding)]) -> RunningMembers {
 #[cfg(test)]
 mod tests {
     use session::Finding::{Fails, Holds, Unknown};
+
+    #[test]
+    fn a_wrong_directory_is_no_outage() {
+        let report = session::Report::fails("").with_cause(session::Cause::WrongDirectory);
+        assert_eq!(super::is_up(&[("m1", super::finding_of(&report))]), None);
+    }
 
     #[test]
     fn a_silent_member_is_neither_up_nor_down() {

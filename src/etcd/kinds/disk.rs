@@ -10,7 +10,7 @@ use etcd_formats::{
 
 /// Without v2 keys, such a file has some kilobytes.
 const RAFT_SNAPSHOT_BYTES_MAX: usize = 64 << 20;
-const AS_THE_HOST: &str = "as this host sees it, not as its container does";
+const AS_THE_HOST: &str = "for a container, write the path on the host";
 
 /// If a member starts on restored data with its old write-ahead log, it replays that log, and so undoes the restore.
 pub fn wrong_directory(host: &MemberHost<'_>, facts: &Printed) -> Option<String> {

@@ -150,11 +150,11 @@ impl Probe for EtcdMember {
                 ),
             ));
         }
-        if depth == Depth::Thorough
-            && let Some(mistake) = disk::started_elsewhere(&host, &facts)
-                .await
-                .or_else(|| disk::wrong_directory(&host, &facts))
-        {
+        let mut mistake = disk::wrong_directory(&host, &facts);
+        if depth == Depth::Thorough {
+            mistake = disk::started_elsewhere(&host, &facts).await.or(mistake);
+        }
+        if let Some(mistake) = mistake {
             return Ok(Report::fails(clean::line(mistake)).with_cause(Cause::WrongDirectory));
         }
         let member = match observe::observe(&host, &facts, depth).await {

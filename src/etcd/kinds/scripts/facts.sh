@@ -24,7 +24,7 @@ names() { for file in "$2"/*; do [ ! -s "$file" ] || echo "$1 ${file##*/}"; done
 data=$(setting data-dir) wal=$(setting wal-dir)
 echo "data-dir $data"
 echo "wal-dir $wal"
-if [ -d "$DATA_DIR" ] || [ -d "$(outside "$data")/member" ]; then
+if [ -d "$DATA_DIR" ] || { [ "$1" = search ] && [ -d "$(outside "$data")/member" ]; }; then
   [ "$(outside "$data")" -ef "$DATA_DIR" ] || echo "other-data-dir yes"
 fi
 [ ! -d "$WAL_DIR" ] || [ "$(outside "$wal")" -ef "$WAL_DIR" ] || echo "other-wal-dir yes"
