@@ -108,6 +108,14 @@ impl State {
                 .is_some_and(|gate| gate.needs_repair.is_some()),
             other => matches!(other, ProblemKind::Stopped(_, Some(Cause::WrongDirectory))),
         };
+        let wrong = step
+            .hosts_where(|row| row.status.is_stopped() && row.cause == Some(Cause::WrongDirectory));
+        let detail = if may_need_inventory && wrong.len() > 1 {
+            let names: Vec<_> = wrong.iter().map(HostName::as_str).collect();
+            format!("{detail}\nCorrect it for each of {}.", names.join(", "))
+        } else {
+            detail
+        };
         let detail = match (&kind, self.revert_cause()) {
             // They are newer than the cause.
             _ if !warnings.is_empty() => format!("{warnings}\n{detail}"),

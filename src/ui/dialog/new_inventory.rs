@@ -59,7 +59,7 @@ impl DialogContent for NewInventory {
             Some(Err(why)) => doc.text(TextRole::Bad, why),
             Some(Ok(changes)) if changes.is_empty() => doc.text(
                 TextRole::Plain,
-                "Nothing: the session already uses this inventory.",
+                "Nothing: the session already uses this inventory. Edit its file in another terminal first.",
             ),
             Some(Ok(changes)) => changes
                 .iter()

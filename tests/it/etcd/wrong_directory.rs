@@ -9,6 +9,7 @@ use crate::e2e::{
     cluster_checks::{Before, leader},
     rig::{RECOVERY_TIMEOUT, Rig, answers},
 };
+use crate::screen::{Terminal, program};
 use practice::Scenario;
 
 #[test]
@@ -108,4 +109,28 @@ fn old_data_at_the_right_path_does_not_pass_for_the_restored_data() {
         code != Some(0) && said.contains("it has OTHER DATA") && !said.contains("restored from"),
         "{said}"
     );
+}
+
+#[test]
+#[ignore = "long"]
+fn the_wizard_goes_on_with_the_corrected_directories() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.shell("sed -i.right '/data_dir/s,/data,/wrong,' practice.yaml");
+    let start = program(
+        &["start", "etcd-restore", "--cluster", &drill.inventory()],
+        &drill.state(),
+    );
+    let mut terminal = Terminal::run(start, (24, 80));
+    terminal.wait("Enter accepts 3 consequences");
+    terminal.press("\r");
+    terminal.wait("each of m1, m2, m3");
+    terminal.wait("3 of 3 members serve");
+    drill.shell("mv practice.yaml.right practice.yaml");
+    terminal.press("I");
+    terminal.wait("use the new inventory");
+    terminal.press("\r");
+    terminal.wait("Every member is up");
 }
