@@ -490,6 +490,7 @@ fn a_start_script_gets_the_variables_of_its_service() {
         files.push(script);
         let (text, said) = discover(&files, "");
         let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(words.contains("http://127.0.0.9:1 # (read)"), "{text}");
         assert!(words.contains(expected), "{expected}\n{text}\n{said}");
     }
 }

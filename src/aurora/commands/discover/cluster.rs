@@ -9,7 +9,7 @@ use super::{loopback, places};
 use crate::{
     aurora_commands::{
         known_cluster::KnownCluster,
-        survey::{ClusterSurvey, DiscoveredFacts, SERVICE},
+        survey::{ClusterSurvey, DiscoveredFacts, SERVICE, SourceRank},
     },
     discover::{DiscoverArgs, is_safe_host_name},
 };
@@ -108,9 +108,14 @@ async fn find_masters(
     match address.as_deref().map(MasterAddress::parse) {
         Some(Ok(MasterAddress::Direct(direct))) => {
             let url = find_master_url(&direct.to_string(), None, &survey.earlier.api).await;
+            let rank = if survey.running_flags().is_empty() {
+                SourceRank::File
+            } else {
+                SourceRank::Running
+            };
             survey
                 .facts
-                .observe("master_url", url, "-mesos_master_address");
+                .add("master_url", url, "-mesos_master_address", rank);
         }
         Some(Ok(MasterAddress::ZooKeeper { hosts, path })) => {
             let servers: Vec<_> = hosts.iter().map(ToString::to_string).collect();

@@ -341,7 +341,7 @@ impl MachineReader<'_> {
             .await
             .map_err(|rejected| notes.extend(rejected.into_iter().filter(|_| !is_known)))
             .ok();
-        notes.extend(search.dangers(&scheduler).await);
+        notes.splice(..0, search.dangers(&scheduler).await);
         if let Some(flags) = scheduler.flags.as_ref().or(in_file.as_ref()) {
             scheduler.address = http_address(flags);
             scheduler.cluster_name = cluster_name(flags);

@@ -342,7 +342,7 @@ impl SchedulerSearch {
 
     /// Returns the notes of the election and of all machines, without duplicates.
     pub fn notes(&self) -> Vec<String> {
-        let mut notes = self.election_notes.clone();
+        let mut notes = Vec::new();
         for search in self.last_results.values() {
             notes.extend_from_slice(&search.notes);
         }
@@ -355,6 +355,7 @@ impl SchedulerSearch {
                 notes.extend(same_machine_note(&Vec::from_iter(names.clone())));
             }
         }
+        notes.extend_from_slice(&self.election_notes);
         let mut unique = BTreeSet::new();
         notes.retain(|note| unique.insert(note.clone()));
         notes

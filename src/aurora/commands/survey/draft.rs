@@ -290,7 +290,7 @@ pub fn draft_inventory(survey: &ClusterSurvey) -> InventoryDraft {
         "The inventory of {name}, written by `firstlight discover`. The comment at each value says where it was found."
     );
     lines.comment(0, &title);
-    if !missing.is_empty() {
+    if !missing.is_empty() && !survey.is_on_page {
         let hint =
             format!("{UNSEEN} stands for a value that was not found. Write the value there.");
         lines.comment(0, &hint);
