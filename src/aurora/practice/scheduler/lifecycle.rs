@@ -78,6 +78,10 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
         Some(end) = ends.recv() => end,
         _ = async {
             term.recv().await;
+            // The leader needs this replica to finish its round.
+            if core.plan.busy && !core.registered.get() {
+                sleep(Duration::from_secs(1)).await;
+            }
             tokio::time::timeout(Duration::from_secs(2), core.routine.lock()).await
         } => ExitReason::Signal,
         failed = start_and_lead(&core, &mut log_server) => {
