@@ -10,12 +10,9 @@ use crate::{
     log_lines::scan_tail, log_source::host_zone, registration::Registrations, roster::required_var,
 };
 use actions::{inventory_values::NO_LOG_FILE, prelude::*};
+use aurora::vars::SchedulerLifecycle;
 use logs::logscan::LeaderTerm;
 
-const LEADING: [&str; 2] = [
-    "scheduler_lifecycle_LEADER_AWAITING_REGISTRATION",
-    "scheduler_lifecycle_ACTIVE",
-];
 const TAIL_BYTES: u64 = 1 << 20;
 /// After this time without any leader, the start has failed.
 const PATIENCE: Duration = Duration::from_mins(3);
@@ -103,11 +100,9 @@ impl FirstStart {
         for host in hosts {
             let may_lead = match crate::vars::fetch(context, &Text(var(host, &self.url_var))).await
             {
-                Ok(vars) => LEADING.iter().any(|name| {
-                    vars.values
-                        .get(*name)
-                        .is_some_and(|value| value.to_string() == "1")
-                }),
+                Ok(vars) => vars
+                    .lifecycle()
+                    .map_or(true, SchedulerLifecycle::is_leading),
                 Err(error) => !error.is_refused(),
             };
             if may_lead {
