@@ -9,13 +9,23 @@
 [ ! -e "$DATA_DIR" ] || ls "$DATA_DIR" >/dev/null || exit 1
 usual=$(usual_files)
 files=$(named_file; echo "$usual")
-if [ -n "$own" ]; then config=$(config_of "$own"); elif is_config_named; then config=$(find_settings "$SETTINGS_FILE"); else
+if [ -n "$own" ]; then
+  config=$(config_of "$own")
+elif is_config_named; then
+  config=$(find_settings "$SETTINGS_FILE")
+else
   config=$(in_text "$files" config-file)
 fi
 if [ $# -lt 2 ] && [ -s "$config" ] && awk '{ print "yaml " $0 }' "$config"; then exit 0; fi
 configured=${2:-}
 setting() {
-  if [ -n "$config" ]; then printf '%s\n' "$configured" | sed -n "s/^$1=//p"; elif [ -n "$own" ]; then given "$own" "$1"; else in_text "$files" "$1"; fi
+  if [ -n "$config" ]; then
+    printf '%s\n' "$configured" | sed -n "s/^$1=//p"
+  elif [ -n "$own" ]; then
+    given "$own" "$1"
+  else
+    in_text "$files" "$1"
+  fi
 }
 # Prints a path of the member as this host sees it.
 outside() { case $own:$1 in :*) echo "$1" ;; *:/*) echo "/proc/$own/root$1" ;; *) echo "/proc/$own/cwd/$1" ;; esac; }

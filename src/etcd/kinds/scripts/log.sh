@@ -15,10 +15,10 @@ last_lines() {
   fi 2>/dev/null
 }
 if [ "${2:-}" = start ]; then
-  # Lines that were cut off by the time limit may lack the last start.
+  # If the log is not read to its end, its last start is unknown.
   dir=$({ last_lines 200000 30 || echo 'data dir = unknown'; } | grep -a 'data.dir' | tr -d "\\\\" |
     sed -nE 's/.*"data-dir":"([^"]*)".*/\1/p; t; s/^(.*: )?data dir = //p' | tail -n 1)
-  # In a container, the path may be that of another etcd on this host.
+  # A locked database belongs to another etcd, whose path on the host equals this member's path in its container.
   if [ -f "$dir/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$dir/member/snap/db" true; then exit 0; fi
   case $dir in *.aside-*) ;; /*) [ ! -d "$dir/member" ] || echo "started-in $dir" ;; esac
 else
