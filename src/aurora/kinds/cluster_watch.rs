@@ -4,12 +4,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::client::SchedulerClient;
+use crate::{
+    client::SchedulerClient,
+    client::mesos::{MasterOptions, TaskCounter},
+    leaders::roster::rendered_var,
+};
 use futures_util::future::join_all;
 use tokio::{sync::Notify, time::timeout};
 
-use super::roster::rendered_var;
-use crate::client::mesos::{MasterOptions, TaskCounter};
 use actions::{Environment, prelude::*};
 
 /// Host variable with the address of a scheduler's port.

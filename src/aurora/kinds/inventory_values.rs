@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use reqwest::Url;
 
-use crate::{Backups, Master, reach::client_options};
+use crate::{Backups, Master, schedulers::reach::client_options};
 use actions::{
     inventory_values::{InvalidValue, StepOnHost, top_level_error, url_error},
     kinds::{Files, Port},

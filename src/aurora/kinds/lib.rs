@@ -1,71 +1,21 @@
 //! Actions and checks for Aurora and Mesos, and their shared code.
 
-mod aftermath;
-mod api;
-mod backup;
-mod backup_cache;
-mod backups;
+mod backup_files;
 pub mod client;
 mod cluster_watch;
-mod committed;
 pub mod direct;
-mod earlier_outputs;
-mod elections;
-mod fetched_logs;
 mod flags;
-pub mod frameworks;
-mod impact;
-mod impact_table;
-mod initialize_log;
 mod inventory_values;
-mod isolation;
-mod kill_count;
-mod leader;
-mod leadership;
-pub mod live_scheduler;
-mod local_backups;
-mod log_begin;
-mod log_fits;
-mod log_group;
-mod log_lines;
-mod log_path;
-mod log_source;
-mod login;
+mod leaders;
+mod log;
 mod losses;
-mod master;
-mod memory;
-mod newest_backup;
-mod other_restore;
-mod outcome;
 pub mod outputs;
-mod owner_messages;
 pub mod plans;
-mod progress;
-mod quorum;
-mod reach;
-mod rebuilt_log;
-mod registration;
 mod remote_check;
-mod replayed_backup;
-mod replica;
-mod restored_log;
-mod roster;
-mod same_host;
-mod same_state;
-mod scheduler_dirs;
-mod serverset;
-mod serving_leader;
-mod staged_ids;
-mod staged_table;
-mod sweep;
-mod task_fates;
-mod task_list;
-mod unknown_tasks;
-mod unlisted_schedulers;
-mod vars;
-mod verdict;
+mod schedulers;
+mod tasks;
 
-pub use backups::{
+pub use backup_files::backups::{
     decode_file, list_paths as backup_paths_in, read_report as backup_report_of, read_with_digest,
     site_release,
 };
@@ -76,62 +26,64 @@ pub use flags::{
     handed::FlagsEvaluation,
     supervisor::supervisor_programs,
 };
-pub use leader::advertised_scheduler;
-pub use leadership::LeaderWatch;
-pub use master::master_state;
-pub use reach::{admin_tool, client_options};
+pub use leaders::leader::advertised_scheduler;
+pub use leaders::leadership::LeaderWatch;
+pub use leaders::serverset::Presence;
+pub use log::replica::{ReplicaStatus, replica_evidence};
 pub use remote_check::{read_replica_with_digests, serve_helper_request};
-pub use replica::{ReplicaStatus, replica_evidence};
-pub use serverset::Presence;
+pub use schedulers::live_scheduler;
+pub use schedulers::reach::{admin_tool, client_options};
+pub use tasks::frameworks;
+pub use tasks::master::master_state;
 
 actions::kinds! {
     system: Some("Aurora and Mesos"),
     invalid_values: inventory_values::find,
     "flags" = Flags in flags: "Edit, restore or check a scheduler's flags.",
-    "isolation" = Isolation in isolation: "Prove on the running scheduler that it cannot reach the Mesos master.",
-    "log_lines" = LogLines in log_lines: "Count lines of a log by kind.",
-    "aurora" = Aurora in api: "Call the scheduler's API.",
-    "aurora_login" = AuroraLogin in login: "Check the login that a restore needs.",
-    "vars" = Vars in vars: "Check a scheduler's `/vars`.",
-    "serverset" = Serverset in serverset: "Check which schedulers are advertised in ZooKeeper.",
-    "leader" = Leader in leader: "Find the leader in three ways.",
-    "replica" = Replica in replica: "Read one replica of the log.",
-    "backups" = Backups in backups: "Read all backups in a directory.",
-    "local_backups" = LocalBackups in local_backups: "Read the backups that `--backup` has named.",
-    "scheduler_dirs" = SchedulerDirs in scheduler_dirs: "Create or check the directories of a scheduler.",
-    "log_path" = LogPath in log_path: "Check which directory the scheduler uses for its log.",
-    "backup" = Backup in backup: "Read one backup file.",
-    "replayed_backup" = ReplayedBackup in replayed_backup: "Add the later changes of a damaged log to the newest backup.",
+    "isolation" = Isolation in schedulers::isolation: "Prove on the running scheduler that it cannot reach the Mesos master.",
+    "log_lines" = LogLines in schedulers::log_lines: "Count lines of a log by kind.",
+    "aurora" = Aurora in schedulers::api: "Call the scheduler's API.",
+    "aurora_login" = AuroraLogin in schedulers::login: "Check the login that a restore needs.",
+    "vars" = Vars in schedulers::vars: "Check a scheduler's `/vars`.",
+    "serverset" = Serverset in leaders::serverset: "Check which schedulers are advertised in ZooKeeper.",
+    "leader" = Leader in leaders::leader: "Find the leader in three ways.",
+    "replica" = Replica in log::replica: "Read one replica of the log.",
+    "backups" = Backups in backup_files::backups: "Read all backups in a directory.",
+    "local_backups" = LocalBackups in backup_files::local_backups: "Read the backups that `--backup` has named.",
+    "scheduler_dirs" = SchedulerDirs in schedulers::scheduler_dirs: "Create or check the directories of a scheduler.",
+    "log_path" = LogPath in log::log_path: "Check which directory the scheduler uses for its log.",
+    "backup" = Backup in backup_files::backup: "Read one backup file.",
+    "replayed_backup" = ReplayedBackup in backup_files::replayed_backup: "Add the later changes of a damaged log to the newest backup.",
     "recovery_plans" = RecoveryPlans in plans: "Compare the ways to recover, with what each one loses.",
     "chosen_plan" = ChosenPlan in plans: "Record the plan that the engineer has chosen.",
     "no_new_facts" = NoNewFacts in plans: "Notice that an excluded host or the Mesos master is back.",
-    "serving_leader" = ServingLeader in serving_leader: "Wait for a leader that can write a backup.",
-    "same_state" = SameState in same_state: "Compare the state after a training with that before.",
-    "master" = Master in master: "Ask the Mesos master for Aurora's running tasks.",
-    "frameworks" = Frameworks in frameworks: "Compare the framework ids, and find orphaned tasks.",
-    "verdict" = Verdict in verdict: "Judge the replicated log from the results of earlier steps.",
-    "elections" = Elections in elections: "Show who led when, from the logs of all hosts.",
-    "leadership" = Leadership in leadership: "Watch the leader in ZooKeeper for some time.",
-    "quorum" = Quorum in quorum: "Count the voting replicas.",
-    "unlisted_schedulers" = UnlistedSchedulers in unlisted_schedulers: "Look for schedulers that the inventory lacks.",
-    "log_group" = LogGroup in log_group: "Count the replicas of the log registered in ZooKeeper.",
-    "log_begin" = LogBegin in log_begin: "Find the first position of a new log, so that no old replica can replace it.",
-    "rebuilt_log" = RebuiltLog in rebuilt_log: "Build one log from everything that the stopped replicas still have.",
+    "serving_leader" = ServingLeader in leaders::serving_leader: "Wait for a leader that can write a backup.",
+    "same_state" = SameState in backup_files::same_state: "Compare the state after a training with that before.",
+    "master" = Master in tasks::master: "Ask the Mesos master for Aurora's running tasks.",
+    "frameworks" = Frameworks in tasks::frameworks: "Compare the framework ids, and find orphaned tasks.",
+    "verdict" = Verdict in log::verdict: "Judge the replicated log from the results of earlier steps.",
+    "elections" = Elections in leaders::elections: "Show who led when, from the logs of all hosts.",
+    "leadership" = Leadership in leaders::leadership: "Watch the leader in ZooKeeper for some time.",
+    "quorum" = Quorum in log::quorum: "Count the voting replicas.",
+    "unlisted_schedulers" = UnlistedSchedulers in schedulers::unlisted_schedulers: "Look for schedulers that the inventory lacks.",
+    "log_group" = LogGroup in log::log_group: "Count the replicas of the log registered in ZooKeeper.",
+    "log_begin" = LogBegin in log::log_begin: "Find the first position of a new log, so that no old replica can replace it.",
+    "rebuilt_log" = RebuiltLog in log::rebuilt_log: "Build one log from everything that the stopped replicas still have.",
     "restore_routes" = RestoreRoutes in direct: "Compare the official route of a restore with the direct one.",
     "write_risks" = WriteRisks in direct: "Name the risks of writing a whole log at this site.",
     "backup_log" = BackupLog in direct: "Build a whole log from a backup.",
     "logs_unchanged" = LogsUnchanged in direct: "Notice that a stopped log has changed.",
     "new_log" = NewLog in direct: "Put a log that was built next to the old one, and then in its place.",
     "first_start" = FirstStart in direct: "Find out whether a scheduler registers with a new log.",
-    "recovery_memory" = RecoveryMemory in memory: "Compare the memory that a recovery needs with what this machine has.",
-    "log_fits" = LogFits in log_fits: "Check whether a scheduler can be started with this replica.",
-    "other_restore" = OtherRestore in other_restore: "Find a restore that someone else has committed.",
-    "initialize_log" = InitializeLog in initialize_log: "Create a new log for one replica.",
-    "impact" = Impact in impact: "Predict what a restore does to the running tasks.",
-    "outcome" = Outcome in outcome: "Compare the prediction with the tasks that run now.",
-    "sweep" = Sweep in sweep: "Calculate when Aurora kills unknown tasks.",
-    "unknown_tasks" = UnknownTasks in unknown_tasks: "Find running tasks that the log does not have.",
-    "newest_backup" = NewestBackup in newest_backup: "Compare the age of the newest usable backup with a limit.",
+    "recovery_memory" = RecoveryMemory in backup_files::memory: "Compare the memory that a recovery needs with what this machine has.",
+    "log_fits" = LogFits in log::log_fits: "Check whether a scheduler can be started with this replica.",
+    "other_restore" = OtherRestore in log::other_restore: "Find a restore that someone else has committed.",
+    "initialize_log" = InitializeLog in log::initialize_log: "Create a new log for one replica.",
+    "impact" = Impact in tasks::impact: "Predict what a restore does to the running tasks.",
+    "outcome" = Outcome in tasks::outcome: "Compare the prediction with the tasks that run now.",
+    "sweep" = Sweep in tasks::sweep: "Calculate when Aurora kills unknown tasks.",
+    "unknown_tasks" = UnknownTasks in tasks::unknown_tasks: "Find running tasks that the log does not have.",
+    "newest_backup" = NewestBackup in backup_files::newest_backup: "Compare the age of the newest usable backup with a limit.",
 }
 
 runbook::ship! {

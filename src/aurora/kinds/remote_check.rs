@@ -15,7 +15,11 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout_at;
 
 use crate::{
-    LogLines, Replica, backups, fetched_logs, log_lines, log_source, replica, unknown_tasks,
+    LogLines, Replica,
+    backup_files::backups,
+    log::{fetched_logs, replica},
+    schedulers::{log_lines, log_source},
+    tasks::unknown_tasks,
 };
 use actions::{Environment, Secrets, Sink, prelude::*};
 use aurora::backups::BackupReport;

@@ -4,9 +4,11 @@ use futures_util::future::try_join_all;
 
 use super::LogPlace;
 use crate::{
-    initialize_log::list_entries,
+    log::{
+        initialize_log::list_entries,
+        restored_log::{corresponding_path, describe_foreign_state, read_log_summary},
+    },
     outputs::BuiltLog,
-    restored_log::{corresponding_path, describe_foreign_state, read_log_summary},
 };
 use actions::prelude::*;
 use logs::replog::{ReplicaSummary, files_with_wal};

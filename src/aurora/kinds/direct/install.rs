@@ -1,7 +1,7 @@
 //! Copies a new log to a host, puts it in place, and takes it out again. Each of these continues after an interruption.
 
 use super::in_place::{InPlace, Site};
-use crate::{
+use crate::log::{
     initialize_log::{FILE_MODE, require_owner, stat_parent},
     rebuilt_log::recovered_log,
 };

@@ -1,7 +1,8 @@
 //! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
 
 use crate::{
-    log_path::LogPathOutputs, plans::listed_backups, scheduler_dirs::DirsOutputs, site_release,
+    log::log_path::LogPathOutputs, plans::listed_backups, schedulers::scheduler_dirs::DirsOutputs,
+    site_release,
 };
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
 use logs::replog::from_backup::BACKUP_BYTES_MAX;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::{
-    log_lines::scan_tail, log_source::host_zone, registration::Registrations, roster::required_var,
+    leaders::{registration::Registrations, roster::required_var},
+    schedulers::{log_lines::scan_tail, log_source::host_zone},
 };
 use actions::{inventory_values::NO_LOG_FILE, prelude::*};
 use aurora::vars::SchedulerLifecycle;
@@ -98,7 +99,11 @@ impl FirstStart {
             return false;
         }
         for host in hosts {
-            let may_lead = match crate::vars::fetch(context, &Text(var(host, &self.url_var))).await
+            let may_lead = match crate::schedulers::vars::fetch(
+                context,
+                &Text(var(host, &self.url_var)),
+            )
+            .await
             {
                 Ok(vars) => vars
                     .lifecycle()

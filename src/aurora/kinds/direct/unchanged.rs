@@ -1,6 +1,9 @@
 //! `logs_unchanged`: notices that a stopped log has changed, while the session can still go back.
 
-use crate::{initialize_log::list_entries, outputs::ReplicaOutputs, replica::files_fingerprint};
+use crate::{
+    log::{initialize_log::list_entries, replica::files_fingerprint},
+    outputs::ReplicaOutputs,
+};
 use actions::{EvidenceStore, kinds::files::ENTRIES_MAX, prelude::*};
 
 fields! {

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::log_source;
+use crate::schedulers::log_source;
 use aurora::flags::{Flag, Flags};
 use hosts::Host;
 use logs::logscan::{LogClock, unwrap_line};

@@ -8,7 +8,7 @@ use super::{
     MASTER_FLAG, compare_flags, flag_values, is_same_path, log, redact::redact_credentials,
     store::ResolvedFlags,
 };
-use crate::{Flags, client::ClientError, vars};
+use crate::{Flags, client::ClientError, schedulers::vars};
 use actions::{
     kinds::{
         process::find_processes,

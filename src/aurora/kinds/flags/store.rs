@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 use tokio::sync::OnceCell;
 
 use super::{Flags, environment::ServiceOnHost, handed::FlagsEvaluation};
-use crate::{RequestedFlags, roster::string_var};
+use crate::{RequestedFlags, leaders::roster::string_var};
 use actions::{
     kinds::{
         files::{self, CONFIG_BYTES_MAX, with_mode},

@@ -6,7 +6,9 @@ mod log;
 mod plans;
 
 pub use crate::{
-    kill_count::KillCount, log_group::LogGroupOutputs, login::LoginOutputs, master::MasterOutputs,
+    log::log_group::LogGroupOutputs,
+    schedulers::login::LoginOutputs,
+    tasks::{kill_count::KillCount, master::MasterOutputs},
 };
 pub use backups::*;
 pub use impact::*;

@@ -5,9 +5,9 @@ use super::{
     sources::{Sources, best_of, listed_backups, of_logs_framework, saved_logs},
 };
 use crate::{
-    fetched_logs::{WhichLog, fetch_logs},
-    impact::fetch_live_side,
+    log::fetched_logs::{WhichLog, fetch_logs},
     outputs::{BaseFile, ChosenOutputs, EffectTexts, PlansOutputs},
+    tasks::impact::fetch_live_side,
 };
 use actions::prelude::*;
 

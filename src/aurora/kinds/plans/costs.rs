@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use super::{Offer, Way};
 use crate::{
-    aftermath::resumed,
-    frameworks::describe_orphans,
-    impact::{
-        describe_listed_kills, framework_refusal, jobs_with_kills, kills_of_impact, lost_jobs,
-        refusal,
-    },
     outputs::{KillCount, PhraseCounts, RebuiltOutputs},
+    tasks::{
+        aftermath::resumed,
+        frameworks::describe_orphans,
+        impact::{
+            describe_listed_kills, framework_refusal, jobs_with_kills, kills_of_impact, lost_jobs,
+            refusal,
+        },
+    },
 };
 use actions::prelude::*;
 use aurora::{

@@ -1,7 +1,7 @@
 //! A backup that Firstlight has made for a plan. It is saved with the session's evidence, so no host changes.
 
 use super::costs::Costs;
-use crate::backups::{output_entry, read_report};
+use crate::backup_files::backups::{output_entry, read_report};
 use crate::outputs::{BackupEntry, ComparedCounts, SavedLog};
 use actions::prelude::*;
 use aurora::replay::{self, ReplayReport};

@@ -1,7 +1,7 @@
 //! `no_new_facts`: notices that a comparison or a prediction would be better now.
 
-use crate::impact::fetch_live_side;
 use crate::outputs::SeenSources;
+use crate::tasks::impact::fetch_live_side;
 use actions::prelude::*;
 use aurora::impact::{LiveSide, MasterAnswer};
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    frameworks::describe_orphans,
     outputs::{Completeness, KillCount, PlanFacts, PlanRow, ShownPlan, Way},
+    tasks::frameworks::describe_orphans,
 };
 use actions::prelude::*;
 use aurora::replay::{Setback, UndoEffects};

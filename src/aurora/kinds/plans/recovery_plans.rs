@@ -9,11 +9,11 @@ use super::{
     sources::{Obstacle, Sources, best_of, listed_backups, read_backup, saved_logs},
 };
 use crate::{
-    fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
-    impact::fetch_live_side,
-    newest_backup::NewestOutputs,
+    backup_files::newest_backup::NewestOutputs,
+    leaders::roster::required_var,
+    log::fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
     outputs::{BackupEntry, BaseFile, ChosenOutputs, PlansOutputs, RebuiltOutputs, SeenSources},
-    roster::required_var,
+    tasks::impact::fetch_live_side,
 };
 use actions::{declare::register_names, prelude::*};
 use aurora::replay::{Moments, ReplayError, ReplayReport};

@@ -8,9 +8,11 @@ use std::{
 
 use super::{Way, backup_soundness, best_backup, costs::Costs, file::PlanFile, parked::Parked};
 use crate::{
-    backup_cache::{self, Proof},
-    backups::decode_file,
-    fetched_logs::{FetchedLog, read_together},
+    backup_files::{
+        backup_cache::{self, Proof},
+        backups::decode_file,
+    },
+    log::fetched_logs::{FetchedLog, read_together},
     outputs::{BackupEntry, BackupList, SavedLog},
 };
 use actions::prelude::*;
@@ -384,7 +386,7 @@ pub(super) fn of_logs_framework(
     replicas: &str,
     mut entries: Vec<BackupEntry>,
 ) -> Vec<BackupEntry> {
-    let ids = crate::frameworks::ids_in_logs(context, replicas);
+    let ids = crate::tasks::frameworks::ids_in_logs(context, replicas);
     let is_own = |entry: &BackupEntry| {
         entry
             .framework_id

@@ -1,0 +1,14 @@
+//! The running tasks, and what a restore does to them.
+
+pub(crate) mod aftermath;
+pub mod frameworks;
+pub(crate) mod impact;
+pub(crate) mod impact_table;
+pub(crate) mod kill_count;
+pub(crate) mod master;
+pub(crate) mod outcome;
+pub(crate) mod owner_messages;
+pub(crate) mod sweep;
+pub(crate) mod task_fates;
+pub(crate) mod task_list;
+pub(crate) mod unknown_tasks;
