@@ -4,6 +4,9 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use jiff::Timestamp;
 
+use super::facts_script::{
+    BACKUP_DIRS, FLAGS_FILES, LOG_DIRS, LOG_FILES, MESOS_LOG_PROGRAMS, machine_facts_script,
+};
 use super::{
     flags_file::FlagsFileSearch,
     installation::{Installation, find_service},
@@ -17,14 +20,7 @@ use crate::{
         belongs_to_cluster, facts_from_flags, http_address, main_class, normalize_release,
         service_from_files, service_from_process, supervisor_program_name,
     },
-    discover::{
-        connect::command_stdout,
-        is_safe_host_name,
-        machine_facts::{
-            BACKUP_DIRS, FLAGS_FILES, LOG_DIRS, LOG_FILES, MESOS_LOG_PROGRAMS, MachineFacts,
-            machine_facts_script,
-        },
-    },
+    discover::{connect::command_stdout, is_safe_host_name, machine_facts::MachineFacts},
 };
 use aurora::{flags::Flags, flags_file::FlagsFile};
 use hosts::{Host, ProcessInfo};

@@ -5,6 +5,7 @@ mod candidate;
 mod cluster;
 mod cold_start;
 mod containers;
+mod facts_script;
 mod flags_file;
 mod gather;
 mod installation;

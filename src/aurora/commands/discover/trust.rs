@@ -5,15 +5,13 @@
 
 use std::sync::Arc;
 
+use super::facts_script::machine_facts_script;
 use super::machine::unit_properties;
 use crate::{
     aurora_commands::survey::{
         ProcessOwner, owns_package_directory, process_owner, unit_of_process, unit_runs_as,
     },
-    discover::{
-        connect::command_stdout,
-        machine_facts::{MachineFacts, machine_facts_script},
-    },
+    discover::{connect::command_stdout, machine_facts::MachineFacts},
 };
 use aurora::flags::Flags;
 use hosts::{Host, HostIdentity, Hosts, PathKind, ProcessInfo};
