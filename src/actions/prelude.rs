@@ -1,6 +1,8 @@
 //! The names that nearly every kind needs. Its file begins with `use actions::prelude::*;`.
 pub use serde_json::Value;
 
+pub use text::compose::{JoinExt, phrase, text_if};
+
 pub use crate::{
     action::{ActionImpl, EarlyCheck, Probe, not_a_check, not_an_action},
     context::{
@@ -10,7 +12,7 @@ pub use crate::{
     declare::is_default,
     fields,
     program::{describe_exit, describe_exit_and_output, last_line_suffix, output_lines, quoted},
-    wording::{JoinExt, error_text, parse_number, phrase, text_if, time_text, yes_no},
+    wording::{error_text, parse_number, time_text, yes_no},
 };
 pub use hosts::clean;
 pub use runbook::{

@@ -2,8 +2,9 @@
 
 use std::borrow::Cow;
 
-use crate::wording::{JoinExt, phrase, text_if, time_text};
+use crate::wording::time_text;
 use hosts::{ProgramEnd, Run, RunResult, clean};
+use text::compose::{JoinExt, phrase, text_if};
 
 /// Maximum number of lines of each stream in a report's details.
 const DETAIL_LINES: usize = 20;

@@ -2,11 +2,12 @@
 
 use anyhow::Context as _;
 
-use super::{cluster_locks, connect, page::shell_quote};
+use super::{cluster_locks, connect};
 use crate::exit::Exit;
 use actions::LockLocations;
 use engine::journal::{JournalError, LineDamage, SessionStore};
 use session::Event;
+use text::shell::shell_quote;
 
 /// Adds the command that continues the session from a copy, if a host has one.
 pub fn suggest_copy(sessions: &SessionStore, id: &str, error: JournalError) -> anyhow::Error {

@@ -123,11 +123,6 @@ fn align_columns(aligns: &[ColumnAlign], rows: &[Vec<String>]) -> Vec<String> {
     lines
 }
 
-/// Quotes one word for a shell, if that is possible.
-pub fn shell_quote(word: &str) -> String {
-    shlex::try_quote(word).unwrap_or(word.into()).into_owned()
-}
-
 /// Quotes a command for a shell.
 pub fn shell_command(words: &[&str]) -> String {
     let quoted: Vec<_> = words

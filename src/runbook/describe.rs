@@ -10,6 +10,7 @@ use super::{
     text::Text,
 };
 use crate::inventory::Inventory;
+use text::shell::shell_quote;
 
 /// Describes a kind in one line. A service is shown by its name; [`describe_on`] shows its commands.
 pub fn describe(kind: &Kind) -> String {
@@ -64,7 +65,7 @@ pub fn command_line<'a>(words: impl Iterator<Item = &'a str>) -> String {
         if is_unknown {
             word.to_owned()
         } else {
-            template::quote_for_display(word)
+            shell_quote(word)
         }
     });
     quoted.collect::<Vec<_>>().join(" ")

@@ -21,6 +21,7 @@ use super::{
     model::Condition,
     text::{ShellText, Text, TextSlot},
 };
+use text::shell::{quote, shell_quote};
 use text::units::meaning;
 
 /// The longest text after rendering, in bytes. It is longer than any command line can be.
@@ -365,7 +366,7 @@ fn quote_in_context(value: &str, open: Option<char>) -> String {
     if !value.is_empty() && is_plain {
         return value.to_owned();
     }
-    let quoted = quote_for_display(value);
+    let quoted = shell_quote(value);
     match open {
         Some('\'') => quoted.replace('\'', r"'\''"),
         // The backslash comes first, because the others add more of them.
@@ -381,7 +382,7 @@ fn quote_in_context(value: &str, open: Option<char>) -> String {
 /// As [`render_known`], with the values quoted as in the real command.
 fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
     let filled = fill(text.as_str(), |name| match scalar_value(name, lookup) {
-        Ok(value) => Ok(quote_for_display(&value)),
+        Ok(value) => Ok(shell_quote(&value)),
         Err(_) => Ok(value_or_placeholder(name, lookup)),
     });
     filled.unwrap_or_else(|_| text.0.clone())
@@ -447,16 +448,6 @@ fn evaluate_list(
     }
     errors.sort_by_key(|error| !error.is_unforeseen());
     errors.into_iter().next().map_or(Ok(!deciding_value), Err)
-}
-
-/// Quotes a value as one word for a POSIX shell. Returns `None` if it contains a NUL byte.
-pub fn quote(value: &str) -> Option<String> {
-    shlex::try_quote(value).ok().map(Into::into)
-}
-
-/// As [`quote`], but leaves a value with a NUL byte as it is. Never run the result.
-pub(crate) fn quote_for_display(value: &str) -> String {
-    quote(value).unwrap_or_else(|| value.to_owned())
 }
 
 fn fill(

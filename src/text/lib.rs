@@ -2,6 +2,7 @@
 
 mod archive_format;
 pub mod clean;
+pub mod compose;
 pub mod decode;
 pub mod diff;
 pub mod digest;
@@ -9,6 +10,7 @@ pub mod directory;
 pub mod mask;
 pub mod phrase;
 pub mod secret;
+pub mod shell;
 pub mod table;
 pub mod units;
 pub mod words;

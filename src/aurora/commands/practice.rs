@@ -11,11 +11,12 @@ use anyhow::{Context as _, Result};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::practice_clusters::life_cycle::close_replaced;
-use driver::{exit::Exit, locate, page::shell_quote};
+use driver::{exit::Exit, locate};
 use practice::{
     Cluster, ControlReply, ControlVerb, Options, PracticeService, Scenario, default_dir,
     exec_bound, run_master, run_mesos_log, run_scheduler, run_supervisor,
 };
+use text::shell::shell_quote;
 
 /// The exit code for a stopped service, as in `systemctl status`.
 const EXIT_STOPPED: i32 = 3;

@@ -6,11 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{EtcdOutput, open};
-use actions::{
-    Environment, Secrets,
-    context::Context,
-    wording::{JoinExt as _, text_if},
-};
+use actions::{Environment, Secrets, context::Context};
 use aurora::snapshot::BACKUP_NAME_PREFIX;
 use driver::{
     exit::{Exit, bad_input},
@@ -28,6 +24,7 @@ use runbook::{
     inventory::Inventory,
     model::{HostName, LOCAL},
 };
+use text::compose::{JoinExt, text_if};
 
 /// The group in the shipped runbooks.
 const GROUP: &str = "members";

@@ -6,8 +6,9 @@ use serde_json::Value;
 use super::{Inventory, ManagedService, Reach, ServiceManager, SshReach};
 use crate::{
     model::HostName,
-    template::{self, Lookup, LookupError, quote_for_display},
+    template::{self, Lookup, LookupError},
 };
+use text::shell::shell_quote;
 
 /// The actions on a service for which there is a command to type.
 pub const SERVICE_VERBS: [&str; 5] = ["start", "stop", "hold", "release", "start_held"];
@@ -117,7 +118,7 @@ impl Inventory {
                 _ => {}
             }
             match (word, &self.ssh.config) {
-                ("scp", Some(config)) => format!("scp -F {}", quote_for_display(config)),
+                ("scp", Some(config)) => format!("scp -F {}", shell_quote(config)),
                 _ => destination.unwrap_or_else(|| word.to_owned()),
             }
         });
@@ -134,9 +135,8 @@ impl Inventory {
     fn ssh_destination(&self, name: &str) -> Option<String> {
         let reach = self.ssh_reach(name)?;
         let config = self.ssh.config.as_ref();
-        let config = config.map_or_else(String::new, |config| {
-            format!("-F {} ", quote_for_display(config))
-        });
+        let config =
+            config.map_or_else(String::new, |config| format!("-F {} ", shell_quote(config)));
         let port = reach
             .port
             .map_or_else(String::new, |port| format!("-p {port} "));
@@ -159,11 +159,11 @@ fn start_block_lines(managed: &ManagedService, hold: bool, file: &str, sudo: &st
     let reload = managed
         .reload_command()
         .iter()
-        .map(|word| quote_for_display(word.as_str()))
+        .map(|word| shell_quote(word.as_str()))
         .collect::<Vec<_>>()
         .join(" ");
-    let dir = quote_for_display(file.rsplit_once('/').map_or("/", |(dir, _)| dir));
-    let file = quote_for_display(file);
+    let dir = shell_quote(file.rsplit_once('/').map_or("/", |(dir, _)| dir));
+    let file = shell_quote(file);
     match (managed.manager, hold) {
         // Every systemd version knows this condition, but assertions only since version 218. A runtime mask would not
         // work, because a unit in /etc is stronger.

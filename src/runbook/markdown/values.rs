@@ -59,7 +59,7 @@ fn unmask_block(block: &mut Block) {
 mod tests {
     use crate::{
         markdown::{Block, code_blocks, parse, plain_text, render_masked},
-        template::{Lookup, LookupError, quote},
+        template::{Lookup, LookupError},
     };
 
     struct Always(&'static str);
@@ -98,7 +98,7 @@ mod tests {
             for source in ["`rm {{ a.b }}`", "- Run:\n  ```\n  rm {{ a.b }}\n  ```"] {
                 assert_eq!(
                     code_blocks(&blocks(source)).collect::<Vec<_>>(),
-                    [format!("rm {}", quote(value).unwrap())]
+                    [format!("rm {}", text::shell::quote(value).unwrap())]
                 );
             }
         }

@@ -16,9 +16,10 @@ use crate::{
     },
     model::{HostName, Runbook},
     scripts::RUNNER_ARGS,
-    template::{quote_for_display, render_known},
+    template::render_known,
     text::Text,
 };
+use text::shell::shell_quote;
 
 const WORDING: &str = include_str!("../assets/released/wording.tsv");
 
@@ -520,14 +521,14 @@ impl Wording<'_> {
         }
         let words = words
             .iter()
-            .map(|word| quote_for_display(&render_known(word, &vars)));
+            .map(|word| shell_quote(&render_known(word, &vars)));
         Some(sudo + &words.collect::<Vec<_>>().join(" "))
     }
 
     fn start_block(&self, managed: &ManagedService, hold: bool, file: &str, sudo: &str) -> String {
         let quote = |word: &str| match self.release {
             Release::First => word.to_owned(),
-            _ => quote_for_display(word),
+            _ => shell_quote(word),
         };
         let reload = manager_command(managed, &["daemon-reload"]);
         let reload = reload
@@ -572,11 +573,7 @@ fn manager_command(managed: &ManagedService, words: &[&str]) -> Vec<Text> {
 fn command_line(words: impl Iterator<Item = String>) -> String {
     let quoted = words.map(|word| {
         let is_unknown = word.starts_with('<') && word.ends_with('>') && word.contains('.');
-        if is_unknown {
-            word
-        } else {
-            quote_for_display(&word)
-        }
+        if is_unknown { word } else { shell_quote(&word) }
     });
     quoted.collect::<Vec<_>>().join(" ")
 }

@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
-use crate::{content::model, drawing::compose::JoinDisplay};
+use crate::content::model;
 use runbook::model::{Condition, Danger, Phase, Step, StepId};
 use session::{
     Availability, CloseReason, RenderContext, Stamp, State, StepDisplayStatus, StepState,
     StepStatus, display_status,
 };
+use text::compose::JoinExt;
 
 pub struct Section<'a> {
     pub title: &'a str,
@@ -107,7 +108,7 @@ impl Section<'_> {
         format!(
             "{}{}",
             self.title,
-            crate::drawing::compose::only_if(self.items.is_empty(), ": left out")
+            text::compose::only_if(self.items.is_empty(), ": left out")
         )
     }
 }
@@ -199,7 +200,7 @@ pub fn checklist_text(state: &State, now: Stamp) -> String {
     let theme = crate::Theme::PLAIN_TEXT;
     let sections = sections(state, now).into_iter().map(|section| {
         let items = section.items.iter().map(|item| {
-            let no_undo = crate::drawing::compose::only_if(item.has_no_undo, ", no undo");
+            let no_undo = text::compose::only_if(item.has_no_undo, ", no undo");
             format!(
                 "\n  {}: {}{no_undo}",
                 item.title,

@@ -1,9 +1,9 @@
 //! The texts that several parts of the wizard share. Texts of the session, such as the reasons for a block, are shown
 //! unchanged.
 
-use crate::drawing::compose::JoinDisplay;
 use runbook::Mode;
 use session::State;
+use text::compose::JoinExt;
 
 // Keys that confirm nothing.
 pub const NOT_DRAWN: &str =
@@ -55,7 +55,7 @@ pub fn resumed(state: &State) -> String {
     format!(
         "resumed{}{since}{}",
         place.unwrap_or_default(),
-        crate::drawing::compose::prefixed(". ", state.describe_downtime())
+        text::compose::prefixed(". ", state.describe_downtime())
     )
 }
 

@@ -3,7 +3,7 @@
 
 use std::{borrow::Borrow, collections::BTreeMap};
 
-use crate::drawing::compose::{JoinDisplay, grouped, only_if};
+use crate::drawing::compose::grouped;
 use runbook::{
     kind::Kind,
     model::{Confirm, Danger, HostName, Input, InputId, ItemId, LOCAL, Step, StepId, Target},
@@ -14,6 +14,7 @@ use session::{
     CloseReason, RenderContext, RowStatus, SessionLifecycle, State, StepRow, StepState, StepStatus,
     row_gates,
 };
+use text::compose::{JoinExt, only_if};
 use text::{units::Stamp, words::duration};
 
 /// True if the phrase of this step was typed at an earlier one.

@@ -7,11 +7,11 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::drawing::{
     canvas::width_with_gaps,
-    compose::{JoinDisplay, only_if},
     theme::{TextRole, Theme},
 };
 use runbook::model::Input;
 use session::{RenderContext, State, is_advised, is_usable};
+use text::compose::{JoinExt, only_if};
 use text::table::{ColumnKind, format_cell};
 use text::truncate_start;
 

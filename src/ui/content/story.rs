@@ -7,17 +7,14 @@ use crate::{
         checklist::{self, Item},
         pending_decision,
     },
-    drawing::{
-        compose::{JoinDisplay, only_if},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{doc::Doc, theme::TextRole},
     view,
 };
 use runbook::model::{Input, InputKind, Step};
 use runbook::output::Output as _;
 use session::shared_outputs::EntryName;
 use session::{Event, RecordedAnswer, RenderContext, Stamp, State, StepDisplayStatus};
+use text::compose::{JoinExt, only_if};
 
 const WIDTH: u16 = 80;
 /// The lines of a decision begin below the titles of the checklist.

@@ -1,9 +1,9 @@
 //! A second question on the page of a decision: one line that shows its answer, and changes it.
 
 use super::pending_decision::{Offer, offers, proposed_answer};
-use crate::drawing::compose::only_if;
 use runbook::model::{Input, Step};
 use session::{Command, GivenAnswer, State};
+use text::compose::only_if;
 
 pub struct Switch<'a> {
     pub input: &'a Input,

@@ -6,11 +6,7 @@ use std::collections::BTreeSet;
 use super::{DialogContent, DialogFooter, DialogOptions};
 use crate::{
     content::model,
-    drawing::{
-        compose::{JoinDisplay, only_if, unique},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::unique, doc::Doc, theme::TextRole},
     keys::{editor::Editor, handlers::Situation},
     report::{self, status::Losses},
     ui_state::UiState,
@@ -20,6 +16,7 @@ use runbook::kind::loss::Topic;
 use text::phrase;
 
 use session::{Command, RenderContext, State, remaining_aside_paths};
+use text::compose::{JoinExt, only_if};
 
 /// The words to type for an abort. The second one is from released versions.
 const ABORT_WORDS: [&str; 2] = ["abort", "abandon"];

@@ -6,7 +6,7 @@ use crate::{
         checklist::{Item, sections},
         model::PageItem,
     },
-    drawing::{compose::only_if, doc::Doc, theme::TextRole},
+    drawing::{doc::Doc, theme::TextRole},
     keys::{
         handlers::{self, Situation},
         keymap::KeyContext,
@@ -14,6 +14,7 @@ use crate::{
     ui_state::UiState,
     view::{Scene, item_mark},
 };
+use text::compose::only_if;
 
 #[derive(Clone)]
 pub struct Checklist {

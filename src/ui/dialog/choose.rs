@@ -8,11 +8,7 @@ use crate::{
         model::{self, PageItem},
         pending_decision, pick_list,
     },
-    drawing::{
-        compose::{JoinDisplay, non_empty, only_if, prefixed},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::non_empty, doc::Doc, theme::TextRole},
     flows::{correction, table_viewer},
     keys::{handlers::Situation, keymap::KeyContext, secret, step_keys},
     pane::Tab,
@@ -24,6 +20,7 @@ use runbook::{
     plan,
 };
 use session::{AttemptId, Command, RemedyAction, State, UndoEntry, UndoStatus};
+use text::compose::{JoinExt, only_if, prefixed};
 
 /// Shorter dialogs do not show details of the selected entry.
 const DETAILS_HEIGHT_MIN: u16 = 12;

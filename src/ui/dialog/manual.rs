@@ -3,7 +3,7 @@
 use super::{DialogContent, DialogOptions, ReasonFor, ask_reason};
 use crate::{
     content::model,
-    drawing::{compose::JoinDisplay, doc::Doc, theme::TextRole},
+    drawing::{doc::Doc, theme::TextRole},
     keys::handlers::Situation,
     pane::Tab,
     ui_state::UiState,
@@ -11,6 +11,7 @@ use crate::{
 };
 use runbook::model::{HostName, Step, StepId};
 use session::State;
+use text::compose::JoinExt;
 
 #[derive(Clone)]
 pub struct Manual {

@@ -4,7 +4,7 @@ use super::{DialogContent, DialogOptions};
 use crate::{
     content::model::PageItem,
     drawing::{
-        compose::{JoinDisplay, non_empty},
+        compose::non_empty,
         doc::Doc,
         theme::{TextRole, Theme},
     },
@@ -17,6 +17,7 @@ use session::{
     State,
     shared_outputs::{Message, Messages},
 };
+use text::compose::JoinExt;
 
 const NONE: &str = "no step has written messages to owners";
 

@@ -3,17 +3,14 @@
 use super::{DialogContent, DialogOptions, check_command};
 use crate::{
     content::model::PageItem,
-    drawing::{
-        compose::{JoinDisplay, unique},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::unique, doc::Doc, theme::TextRole},
     keys::{handlers::Situation, keymap::KeyContext, step_keys},
     ui_state::UiState,
     view::Scene,
 };
 use runbook::model::{SUBSECTION_MARK, StepId};
 use session::Command;
+use text::compose::JoinExt;
 use text::words::count;
 
 #[derive(Clone)]

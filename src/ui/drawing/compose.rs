@@ -1,26 +1,4 @@
-//! Composes texts from lists and optional parts.
-
-use std::fmt::Display;
-
-/// Joins the items of an iterator.
-pub trait JoinDisplay: Iterator<Item: Display> + Sized {
-    fn joined(self, separator: &str) -> String {
-        let texts: Vec<_> = self.map(|item| item.to_string()).collect();
-        texts.join(separator)
-    }
-}
-
-impl<I: Iterator<Item: Display>> JoinDisplay for I {}
-
-/// The value after a prefix; an empty text without a value.
-pub fn prefixed(prefix: &str, value: Option<impl Display>) -> String {
-    value.map_or_else(String::new, |value| format!("{prefix}{value}"))
-}
-
-/// The text if the condition is true, otherwise an empty one.
-pub fn only_if<T: Default>(condition: bool, text: T) -> T {
-    if condition { text } else { T::default() }
-}
+//! Measures and groups the parts of a line.
 
 /// The number of characters in the longest text.
 pub fn max_chars<'a>(texts: impl Iterator<Item = &'a String>) -> usize {

@@ -11,12 +11,10 @@ use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
     content::model::PageItem,
-    drawing::{
-        compose::{JoinDisplay, only_if},
-        theme::{TextRole, Theme},
-    },
+    drawing::theme::{TextRole, Theme},
 };
 use session::Finding;
+use text::compose::{JoinExt, only_if};
 use text::wrap;
 
 /// Longer pages are cut, with a note at the end.

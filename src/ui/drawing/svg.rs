@@ -5,8 +5,7 @@ use ratatui::{
     buffer::{Buffer, Cell},
     style::{Color, Modifier},
 };
-
-use crate::drawing::compose::{JoinDisplay, only_if};
+use text::compose::{JoinExt, only_if};
 
 const CELL_WIDTH: usize = 9;
 const CELL_HEIGHT: usize = 19;

@@ -4,11 +4,11 @@
 use crate::{
     content::{evidence_files::table_for_input, model::is_done, pending_decision::current_answer},
     dialog::Choices,
-    drawing::compose::JoinDisplay,
     ui_state::UiState,
 };
 use runbook::model::{DecisionScreen, HostName, Input, InputId, InputKind, LOCAL, Step, StepId};
 use session::{Command, GivenAnswer, RecordedAnswer, State, why_cannot_go_back};
+use text::compose::JoinExt;
 
 /// True if a step was completed, and the session can go back to it.
 fn can_run_again(state: &State, step: &Step) -> bool {

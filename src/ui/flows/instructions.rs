@@ -2,7 +2,6 @@
 
 use crate::{
     content::model::{self, PageItem},
-    drawing::compose::only_if,
     keys::{handlers::Situation, selection::selected_item},
     ui_state::UiState,
 };
@@ -11,6 +10,7 @@ use runbook::{
     model::{HostName, Step, Target},
 };
 use session::{State, StepStatus};
+use text::compose::only_if;
 
 /// The blocks of code in the order of the page. A step without `instructions` has none.
 pub fn code_blocks(state: &State, model: &Step, host: Option<&HostName>) -> Vec<String> {

@@ -8,7 +8,6 @@ use crate::{
         messages, model,
     },
     dialog,
-    drawing::compose::only_if,
     keys::{
         editor::Editor,
         handlers::{KeyPress, Situation, UiRequest},
@@ -19,6 +18,7 @@ use crate::{
 };
 use runbook::model::InputId;
 use session::{RecordedAnswer, State};
+use text::compose::only_if;
 use text::table::{ListEntry, Table, TableBrowser, TableIndex};
 
 /// Columns that a query can use, by their names in a query.

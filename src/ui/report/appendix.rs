@@ -7,8 +7,9 @@ use super::{
     page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::{finding_word, status_word},
 };
-use crate::drawing::compose::{grouped, non_empty, only_if, prefixed};
+use crate::drawing::compose::{grouped, non_empty};
 use session::Finding;
+use text::compose::{only_if, prefixed};
 use text::words::duration;
 
 /// Replaces the host name in texts, to find those that are the same on several hosts.

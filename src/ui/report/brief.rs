@@ -11,10 +11,7 @@ use super::{
     status::{SessionSummary, StatusReport, diagnosis},
     unknowns::list_unknowns,
 };
-use crate::{
-    content::model::{self, DONE, duration_in_seconds, ms_between, steps},
-    drawing::compose::{JoinDisplay, only_if, prefixed},
-};
+use crate::content::model::{self, DONE, duration_in_seconds, ms_between, steps};
 use runbook::output::Output as _;
 use runbook::{
     Mode,
@@ -27,6 +24,7 @@ use session::{
     EndReason, Finding, RecordedAnswer, RenderContext, SessionLifecycle, State, StepRow,
     StepStatus, UndoStatus, active_countdowns, block_reasons, countdowns_after_end,
 };
+use text::compose::{JoinExt, only_if, prefixed};
 use text::{
     clean,
     units::Stamp,

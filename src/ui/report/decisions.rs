@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     content::model::{self, on_host},
-    drawing::compose::{JoinDisplay, non_empty},
+    drawing::compose::non_empty,
 };
 use engine::journal::JournalRecord;
 use runbook::{
@@ -14,6 +14,7 @@ use runbook::{
     plan::describe_on,
 };
 use session::{Event, RecordedAnswer, RenderContext, State, StepState};
+use text::compose::JoinExt;
 use text::{units::Stamp, words::duration};
 
 /// Lists the decisions. This rebuilds the state event by event, because a text may have had other values when the

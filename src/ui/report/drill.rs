@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::page::{Bar, ReportBlock};
-use crate::drawing::compose::only_if;
+use text::compose::only_if;
 use text::words::duration;
 
 /// A drill that is over.

@@ -13,9 +13,11 @@ use super::{
     sentence::finding_word,
     status::{Leftovers, STILL_CHANGED},
 };
-use crate::drawing::compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique};
+use crate::drawing::compose::{grouped, non_empty, unique};
 use runbook::{Mode, kind::loss::Topic};
 use session::{Availability, Finding};
+use text::compose::{JoinExt, only_if, prefixed};
+use text::shell::shell_quote;
 use text::words::{capitalized, clock_difference_ms, duration, utc_time};
 
 /// Most entries of one loss that are listed; the JSON report has all of them.
@@ -77,7 +79,7 @@ pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
                 strong("All later changes are then lost,").plain(" also those since this restore."),
             );
             page.text(plain(&correction.how));
-            let cluster = super::recommendation::shell_quote(&report.inventory);
+            let cluster = shell_quote(&report.inventory);
             let commands = correction
                 .commands
                 .iter()

@@ -19,10 +19,7 @@ use super::{
     },
     status::StatusReport,
 };
-use crate::{
-    content::model::{ms_between, on_host},
-    drawing::compose::only_if,
-};
+use crate::content::model::{ms_between, on_host};
 use engine::journal::JournalRecord;
 use runbook::{
     model::{HostName, StepId},
@@ -32,6 +29,7 @@ use session::{
     AttemptId, CloseReason, Event, Finding, Outcome, RenderContext, State, StepStatus,
     display_status, old_journals,
 };
+use text::compose::only_if;
 use text::{units::Stamp, words::duration};
 
 /// Version of the JSON report. New members may appear within a version, but none changes its meaning.

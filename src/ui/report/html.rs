@@ -6,8 +6,8 @@ use super::{
     markup::escaped,
     page::{ReportBlock, ReportLine, ReportPage, ReportSpan, TimelineItem, Tone},
 };
-use crate::drawing::compose::{JoinDisplay, only_if};
 use text::clean;
+use text::compose::{JoinExt, only_if};
 
 /// The style for screens, phones and paper.
 const STYLE: &str = include_str!("report.css");

@@ -6,7 +6,7 @@ use super::{
     markup::{code, code_block, inline},
     page::{ReportBlock, ReportLine, ReportPage, ReportSpan},
 };
-use crate::drawing::compose::{JoinDisplay, only_if};
+use text::compose::{JoinExt, only_if};
 
 /// The report as Markdown.
 pub fn markdown(report: &SessionReport) -> String {

@@ -1,7 +1,7 @@
 //! Escapes texts for Markdown and HTML, so that texts by people and hosts never become markup.
 
-use crate::drawing::compose::only_if;
 use text::clean;
+use text::compose::only_if;
 
 /// A text inside a line of Markdown.
 pub(super) fn inline(text: &str) -> String {

@@ -1,14 +1,15 @@
 //! Recommends the next commands to type if the cluster is down after a session.
 
-use crate::{content::model::is_done, drawing::compose::only_if};
+use crate::content::model::is_done;
 use runbook::{
     model::{Step, Target},
     shipped::RUNBOOKS,
-    template::quote,
 };
 use session::{
     EndReason, RecordedAnswer, RenderContext, SessionLifecycle, State, shared_outputs::Advice,
 };
+use text::compose::only_if;
+use text::shell::shell_quote;
 
 /// The recommendation.
 pub struct Recommendation {
@@ -152,9 +153,4 @@ fn practice_place(state: &State) -> String {
         return "practice: this cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command".to_owned();
     }
     "practice: type it in another terminal while this cluster is up, or repeat your `firstlight practice` or `drill` command".to_owned()
-}
-
-/// Quotes a word for a shell.
-pub(super) fn shell_quote(word: &str) -> String {
-    quote(word).unwrap_or_else(|| word.to_owned())
 }

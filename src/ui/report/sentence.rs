@@ -1,14 +1,12 @@
 //! Describes each event in a sentence, for the report's timeline and for the line mode.
 
-use crate::{
-    content::model,
-    drawing::compose::{only_if, prefixed},
-};
+use crate::content::model;
 use runbook::{
     model::{HostName, InputId, StepId},
     plan::describe,
 };
 use session::{Event, Finding, Outcome, RecordedAnswer, State, StepDisplayStatus, UndoId};
+use text::compose::{only_if, prefixed};
 
 /// How sentences name steps, hosts and checks. That depends on the text around them.
 pub trait EventNames {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     content::model,
-    drawing::compose::{JoinDisplay, non_empty, only_if, prefixed, unique},
+    drawing::compose::{non_empty, unique},
 };
 use runbook::{
     kind::{
@@ -29,6 +29,7 @@ use session::{
     SessionLifecycle, State, StepLoss, StepState, StepStatus, UndoEntry, UndoStatus, old_journals,
     shared_outputs::{Amendment, EntryNotes},
 };
+use text::compose::{JoinExt, only_if, prefixed};
 use text::units::Stamp;
 
 /// The status of a change that is still in place.

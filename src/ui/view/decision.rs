@@ -11,15 +11,12 @@ use crate::{
         pending_decision::{self, PendingDecision},
         pick_list,
     },
-    drawing::{
-        compose::{JoinDisplay as _, max_chars, only_if},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::max_chars, doc::Doc, theme::TextRole},
     flows::correction,
 };
 use runbook::model::{Confirm, Danger, DecisionScreen, InputKind, LOCAL, StepId};
 use session::{RenderContext, State, StepState};
+use text::compose::{JoinExt, only_if};
 use text::words::duration;
 
 /// Width of pages that are recorded, not drawn.

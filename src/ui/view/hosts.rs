@@ -10,7 +10,6 @@ use crate::{
     content::model,
     drawing::{
         canvas::{Canvas, GAP, right_of},
-        compose::{JoinDisplay, only_if},
         theme::TextRole,
     },
 };
@@ -20,6 +19,7 @@ use runbook::{
     overview::{HostCell, HostColumn},
 };
 use session::{Finding, RenderContext, State, StepRow, UndoStatus};
+use text::compose::{JoinExt, only_if};
 
 /// Of more hosts, those with a problem come first, and the others are counted.
 const ROWS_MAX: usize = 7;

@@ -7,17 +7,14 @@ use crate::{
         model::{self, PageItem},
     },
     dialog,
-    drawing::{
-        compose::{JoinDisplay, non_empty, only_if, prefixed},
-        doc::Doc,
-        theme::Theme,
-    },
+    drawing::{compose::non_empty, doc::Doc, theme::Theme},
     keys::handlers::Situation,
     ui_state::UiState,
 };
 use engine::{LeaderDisplay, LeaderPhase, WriteAccess};
 use runbook::model::StepId;
 use session::{OutputStore, State};
+use text::compose::{JoinExt, only_if, prefixed};
 use text::units::Stamp;
 use text::words::bytes;
 

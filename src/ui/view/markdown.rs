@@ -6,12 +6,12 @@ use crate::{
     content::model::PageItem,
     drawing::{
         canvas::{GAP, width_with_gaps},
-        compose::JoinDisplay,
         doc::Doc,
         theme::TextRole,
     },
 };
 use runbook::markdown::{Block, Span, SpanKind, parse, plain_text};
+use text::compose::JoinExt;
 
 /// The admonitions that are warnings.
 const WARNINGS: [&str; 8] = [

@@ -7,11 +7,7 @@ use crate::{
         messages,
         model::{self, HostProgress, NAMED_HOSTS_MAX, PageItem},
     },
-    drawing::{
-        compose::{JoinDisplay, grouped},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::grouped, doc::Doc, theme::TextRole},
 };
 use engine::WriteAccess;
 use runbook::model::{Danger, HostName, Step, StepId};
@@ -19,6 +15,7 @@ use session::{
     EndReason, RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState,
     StepStatus, block_reasons, display_status, steps_confirmed_with,
 };
+use text::compose::JoinExt;
 use text::words::{count, duration};
 
 /// Most reasons that are shown if the step has many hosts.

@@ -9,13 +9,13 @@ use crate::{
         pick_list,
     },
     drawing::{
-        compose::only_if,
         doc::{Doc, centred_start},
         theme::TextRole,
     },
 };
 use runbook::model::{Input, InputKind};
 use session::{RenderContext, State};
+use text::compose::only_if;
 
 /// Most warnings about the selected entry.
 const WARNINGS_MAX: usize = 3;

@@ -3,14 +3,11 @@
 use super::{Scene, step_page};
 use crate::{
     content::{messages, model::PageItem},
-    drawing::{
-        compose::{JoinDisplay, only_if, prefixed},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{doc::Doc, theme::TextRole},
 };
 use runbook::model::{Danger, SUBSECTION_MARK};
 use session::RenderContext;
+use text::compose::{JoinExt, only_if, prefixed};
 
 pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let state = scene.state();

@@ -5,15 +5,12 @@ use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
     content::model,
-    drawing::{
-        compose::{JoinDisplay as _, only_if, unique},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::unique, doc::Doc, theme::TextRole},
     keys::handlers::Situation,
 };
 use runbook::model::{Danger, HostName, LOCAL, Step, StepId};
 use session::{Finding, Proof, ProofResult, RenderContext, Stamp, State, StepState, StepStatus};
+use text::compose::{JoinExt, only_if};
 use text::words::count;
 
 /// With fewer lines, the checks are only counted.

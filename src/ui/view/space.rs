@@ -7,9 +7,10 @@ use super::{
 };
 use crate::{
     content::pending_decision::decision_question,
-    drawing::{canvas::text_width, compose::only_if, doc::Doc},
+    drawing::{canvas::text_width, doc::Doc},
 };
 use runbook::model::InputKind;
+use text::compose::only_if;
 
 /// With its border.
 const PANE_HEIGHT_MIN: u16 = 6;

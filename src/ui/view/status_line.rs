@@ -8,13 +8,13 @@ use super::Scene;
 use crate::{
     drawing::{
         canvas::{Canvas, right_of},
-        compose::{only_if, prefixed},
         theme::TextRole,
     },
     keys::handlers::Situation,
 };
 use engine::{LeaderDisplay, LeaderPhase};
 use session::{Stamp, State, UndoStatus};
+use text::compose::{only_if, prefixed};
 use text::words::clock;
 
 /// Older findings may be out of date. This is three times the interval between two checks.

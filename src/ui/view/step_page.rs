@@ -6,11 +6,7 @@ use crate::{
         evidence_files,
         model::{self, NAMED_HOSTS_MAX, PageItem, ago},
     },
-    drawing::{
-        compose::{max_chars, only_if, prefixed},
-        doc::Doc,
-        theme::TextRole,
-    },
+    drawing::{compose::max_chars, doc::Doc, theme::TextRole},
     flows::{exclusion, go_back::failed_choice},
 };
 use runbook::model::{
@@ -20,6 +16,7 @@ use session::{
     CloseReason, Finding, RecordedAnswer, RenderContext, RowStatus, State, StepDisplayStatus,
     StepRow, StepState, StepStatus, display_status, gate_view,
 };
+use text::compose::{only_if, prefixed};
 use text::words::duration;
 
 pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {

@@ -6,7 +6,7 @@ use super::{Scene, excluded_hosts, notices};
 use crate::{
     content::model::{self, DONE, ms_between},
     drawing::{
-        compose::{JoinDisplay, grouped, non_empty, only_if, prefixed, unique},
+        compose::{grouped, non_empty, unique},
         doc::Doc,
         theme::TextRole,
     },
@@ -20,6 +20,7 @@ use session::{
     Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepLoss,
     StepStatus, UndoStatus,
 };
+use text::compose::{JoinExt, only_if, prefixed};
 use text::words::{capitalized, duration};
 
 pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {

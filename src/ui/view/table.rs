@@ -10,13 +10,14 @@ use crate::{
         canvas::{
             Canvas, GAP, below, last_columns, right_of, split_bottom, text_width, width_with_gaps,
         },
-        compose::{max_chars, non_empty, only_if},
+        compose::{max_chars, non_empty},
         doc::{Doc, scroll_to},
         theme::{TextRole, Theme},
     },
     flows::table_viewer::{LoadState, LoadedTable, TableViewer},
     keys::mouse::ClickTarget,
 };
+use text::compose::only_if;
 use text::{
     table::{ColumnKind, ListEntry, Table, TableBrowser},
     words,

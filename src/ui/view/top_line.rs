@@ -8,12 +8,12 @@ use crate::{
     content::{messages, model},
     drawing::{
         canvas::{Canvas, GAP, last_columns, right_of, width_with_gaps},
-        compose::only_if,
         theme::TextRole,
     },
 };
 use runbook::Mode;
 use session::{Countdown, active_countdowns};
+use text::compose::only_if;
 use text::words::clock;
 
 /// With little space, the title of a clock is cut to this width.

@@ -12,8 +12,9 @@ use super::{
     options::{BasicLogin, ClientOptions},
     routed::RoutedClient,
 };
-use actions::{wait_message::with_wait_message, wording::JoinExt as _};
+use actions::wait_message::with_wait_message;
 use hosts::tls::{ClientCertificate, Trust, client_builder};
+use text::compose::JoinExt;
 
 /// Maximum length of an unexpected body in an error.
 const QUOTED_BYTES_MAX: usize = 200;
