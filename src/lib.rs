@@ -40,6 +40,7 @@
 //!    change.
 //! 6. "Unknown" is a result of its own. It never counts as good or bad. A person can waive an unknown guard, but not one
 //!    that fails. A runbook can let a check pass without a result (`may_be_unknown`); its outputs then say "unknown".
+//!    The exception is a step's `unless`: see `runbook::need`, which alone decides whether a step runs.
 //! 7. Views (the wizard, line mode and answers files) never change the session's state, and the state does not know the views. The code
 //!    that blocks a step also writes the reason, and views show it unchanged.
 //! 8. Live output may lose lines. It is never an event, and no gate depends on it. The full output of each attempt is

@@ -103,7 +103,7 @@ pub fn find_invalid_values(
     let mut asks_zookeeper = false;
     for row in rows
         .iter()
-        .filter(|row| row.applies(row.step.when.as_ref(), mode))
+        .filter(|row| !runbook::plan::need_on_cluster(runbook, row.step, inventory, mode).is_no())
     {
         let step = row.step;
         let actions = step

@@ -98,7 +98,7 @@ pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
         let is_possible = |gate: &Gate| gate.kind.get::<Possible>().is_some();
         let preflight = runbook
             .all_steps()
-            .filter(|step| step.when.is_none() && step.gates.iter().any(is_possible))
+            .filter(|step| !runbook.is_branch(step) && step.gates.iter().any(is_possible))
             .flat_map(|step| {
                 // A session may find a way around a problem, but it is still worth repairing.
                 let mut step = step.clone();

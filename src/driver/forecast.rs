@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use crate::{predict, run::RunningSession};
 use engine::Executor;
 use runbook::model::{Condition, Step};
-use session::{ActionPrediction, Command, Finding, RenderContext, State};
+use session::{ActionPrediction, Command, Finding, Need, RenderContext, State};
 
 /// The first change waits no longer.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -35,12 +35,15 @@ pub async fn serve(running: &RunningSession) -> std::convert::Infallible {
 
 /// Leaves out what depends on a later result. Such a condition usually exists because the action is not always possible.
 fn without_undecided(state: &State, step: &Step) -> Option<Step> {
+    if state.will_run(step) != Some(true) {
+        return None;
+    }
     let is_decided = |when: &Condition| {
         !RenderContext::local(state)
             .evaluate(when)
             .is_err_and(|error| error.is_not_yet_known() || error.is_unforeseen())
     };
-    let mut step = step.when.iter().all(is_decided).then(|| step.clone())?;
+    let mut step = step.clone();
     step.actions
         .retain(|action| action.when.iter().all(is_decided));
     Some(step)
@@ -56,11 +59,10 @@ async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
             .skip_while(|step| !state.is_current(&step.id))
             .filter_map(|step| without_undecided(state, step))
         {
-            let need = state.step_need(&step);
             predict::for_step(
                 state,
                 &step,
-                need,
+                Need::Yes,
                 &mut earlier,
                 async |host, kind, earlier| {
                     // A check may depend on the changes before it.

@@ -37,7 +37,7 @@ impl StepPrediction {
         let (line, is_certain) = match need {
             Need::Yes => return Some(true),
             Need::No(why) => (format!("not needed: {why}"), None),
-            Need::Perhaps(why) => (format!("may run: {why}"), Some(false)),
+            Need::Expected(why) | Need::Perhaps(why) => (format!("may run: {why}"), Some(false)),
             Need::Undecidable(why) => {
                 self.possible = worse(self.possible, Finding::Unknown);
                 (

@@ -60,3 +60,7 @@ id_type! {
     /// Names a host of the inventory; `local` is the engineer's own machine.
     HostName
 }
+id_type! {
+    /// Names a route within a runbook.
+    RouteId
+}

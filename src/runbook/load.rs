@@ -282,6 +282,7 @@ impl Checker<'_> {
             }
         }
         self.check_unique_ids(runbook);
+        self.check_routes(runbook);
         self.check_overview(runbook);
     }
 
@@ -418,7 +419,7 @@ impl Checker<'_> {
     }
 
     /// Checks the `when` of the map at `path`.
-    fn check_when(&mut self, when: Option<&Condition>, path: &DocPath) {
+    pub(crate) fn check_when(&mut self, when: Option<&Condition>, path: &DocPath) {
         if let Some(when) = when {
             self.check_condition(when, &path.key("when"));
         }

@@ -16,10 +16,11 @@ use super::{
     kind::{Command, Kind},
     overview::{Branch, HostColumn, OfferedAction, OutlineSection},
     raw,
+    routes::Route,
     text::Text,
 };
 
-pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, StepId};
+pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, RouteId, StepId};
 pub use super::watch::{Watch, WatchReaction};
 
 /// A phase with the title `Rollback › Keys` is part of the section `Rollback`.
@@ -78,6 +79,9 @@ pub struct Runbook {
     /// More columns for the wizard's table of hosts.
     #[serde(default)]
     pub host_columns: Vec<HostColumn>,
+    /// Ways through the procedure, of which a session takes one.
+    #[serde(default)]
+    pub routes: Vec<Route>,
     /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
 }
@@ -228,13 +232,17 @@ pub struct Step {
     /// The order of its rows. Without it, `parallel`.
     #[serde(default)]
     pub order: RowOrder,
+    /// The id of the route that has this step, or a list of them. Without it, every route has it.
+    #[serde(default, deserialize_with = "raw::routes")]
+    #[schemars(with = "raw::OnRoutes")]
+    pub route: Vec<RouteId>,
     /// The step is skipped unless this is true.
     pub when: Option<Condition>,
-    /// For a step of the usual route: it is left out if this is known to be true. Until then, predictions and the check
-    /// of an answers file expect the step to run.
+    /// The step is left out if this is known to be true. It runs if a value stays unknown, and an answers file has to be
+    /// ready for it.
     pub unless: Option<Condition>,
-    /// The ids of steps whose part this one plays on another route. If their `unless` leaves them out, a `holds_until`
-    /// or a watch that names them lasts until this step. If one has the same phrase, it is typed only here. An answers
+    /// The ids of steps whose part this one plays on another route. If their `route` or `unless` leaves them out, a
+    /// `holds_until` or a watch that names them lasts until this step. If one has the same phrase, it is typed only here. An answers
     /// file's `type` for that phrase counts here, too, and so does its `override` if this step only reads.
     #[serde(default)]
     pub stands_for: Vec<StepId>,

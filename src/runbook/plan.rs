@@ -18,11 +18,12 @@ use super::{
         Condition, Confirm, ConfirmedWith, Danger, Gate, GroupName, HostName, Input, InputId,
         InputKind, LOCAL, RowOrder, Runbook, Step, StepId, Target, UndoPolicy,
     },
-    template::{self, Lookup, LookupError},
+    need::{Knowledge, Need},
+    template::{self, Lookup, LookupError, RenderError},
     text::Text,
 };
 use crate::inventory::{Inventory, scalar_text};
-use text::{clean, words};
+use text::{clean, compose::only_if, words};
 
 pub use super::describe::{HostLookup, describe, describe_on};
 pub use super::plan_digest::plan_digest;
@@ -236,10 +237,15 @@ impl<'a> Planner<'a> {
                 .iter()
                 .map(|input| step_context.describe_input(input)),
         );
+        let routes = runbook.routes.iter().map(|route| match &route.when {
+            Some(when) => format!("{}, if {}", route.id, step_context.describe_condition(when)),
+            None => format!("otherwise {}", route.id),
+        });
+        self.push_list("routes; the first that applies", routes);
         if self.explains {
             // An overview with one line for each step, because the details fill many pages.
             let lines = runbook.numbered_steps().map(|(number, _, step)| {
-                step_heading(&number, step) + step.when.as_ref().map_or("", |_| ", if needed")
+                step_heading(&number, step) + only_if(runbook.is_branch(step), ", if needed")
             });
             if step_context.is_on_paper {
                 self.push_field("without a session", "follow “by hand” in each step that applies, and compare with “expect”. The other lines say what a session does".to_owned());
@@ -423,6 +429,7 @@ impl<'a> Planner<'a> {
 
     fn push_conditions(&mut self, step: &Step) {
         let step_context = self.step_context;
+        self.push_field("route", step.route_text());
         if let Some(when) = &step.when {
             let (label, condition) = step_context.labeled_condition(when);
             self.push_field(label, condition);
@@ -524,6 +531,29 @@ impl Lookup for RowContext<'_> {
         };
         value.ok_or(LookupError::Undefined)
     }
+}
+
+impl Knowledge for RowContext<'_> {
+    fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
+        let mode = self.known.mode;
+        let is_true = template::evaluate(condition, mode.unwrap_or(Mode::Recovery), self)?;
+        if mode.is_none() && template::evaluate(condition, Mode::Training, self)? != is_true {
+            return Err(RenderError::NoValue {
+                name: "session.mode".to_owned(),
+                why: LookupError::NotYet,
+            });
+        }
+        Ok(is_true)
+    }
+}
+
+/// Whether a step runs, as far as the inventory and the mode decide that.
+pub fn need_on_cluster(runbook: &Runbook, step: &Step, inventory: &Inventory, mode: Mode) -> Need {
+    let known = KnownValues {
+        mode: Some(mode),
+        ..KnownValues::default()
+    };
+    runbook.need(step, &RowContext::new(runbook, Some(inventory), &known))
 }
 
 impl<'a> RowContext<'a> {
@@ -722,7 +752,7 @@ impl<'a> RowContext<'a> {
                 template::render_commands(
                     &self
                         .runbook
-                        .reworded(commands, |when| self.evaluate(when) == Some(true)),
+                        .reworded(commands, |when| self.is_true(when) == Some(true)),
                     self,
                 )
             }
@@ -741,19 +771,15 @@ impl<'a> RowContext<'a> {
                 .all(|action| action.when.as_ref() == first)
         });
         let when = step.by_hand_when.as_ref().or(shared);
-        match when.map_or(Some(true), |when| self.evaluate(when)) {
+        match when.map_or(Some(true), |when| self.is_true(when)) {
             Some(is_true) => is_true.then_some(commands),
             None => Some(self.describe_when("# ", when, ":\n") + &commands),
         }
     }
 
     /// Returns whether a condition is true, if that is already known.
-    pub(crate) fn evaluate(&self, condition: &Condition) -> Option<bool> {
-        let mode = self.known.mode;
-        let is_true = template::evaluate(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
-        let is_certain =
-            mode.is_some() || template::evaluate(condition, Mode::Training, self) == Ok(is_true);
-        is_certain.then_some(is_true)
+    pub(crate) fn is_true(&self, condition: &Condition) -> Option<bool> {
+        self.evaluate(condition).ok()
     }
 
     /// Describes a condition between two texts. Empty if there is no condition.

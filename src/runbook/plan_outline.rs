@@ -58,10 +58,7 @@ pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownVa
             {
                 texts.push("also after an abort or an early end:".to_owned());
             }
-            let applies = step
-                .when
-                .as_ref()
-                .map_or(Some(true), |when| context.evaluate(when));
+            let applies = runbook.need(step, &context).expectation();
             let is_notable = mark(step) != '-'
                 || step.ends.is_some()
                 || step.is_manual()

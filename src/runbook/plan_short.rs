@@ -3,6 +3,7 @@
 use super::{
     inventory::Inventory,
     model::{Danger, Runbook, Step, Target},
+    need::Need,
     plan::{KnownValues, RowContext},
 };
 use text::{clean, wrap_hanging};
@@ -29,13 +30,12 @@ pub fn short(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValu
         let is_chosen = item.outline.is_some_and(|item| !item.main.is_empty());
         lines.push(String::new());
         for (index, step) in (1..).zip(item.main_steps()) {
-            let condition = match step
-                .when
-                .as_ref()
-                .map(|when| (when, context.evaluate(when)))
-            {
-                Some((_, Some(false))) => continue,
-                Some((when, None)) if !is_chosen => {
+            let need = runbook.need(step, &context);
+            if need.is_no() || !runbook.is_on_usual_route(step) {
+                continue;
+            }
+            let condition = match &step.when {
+                Some(when) if !need.is_expected() && !is_chosen => {
                     format!(", only if {}", context.describe_condition(when))
                 }
                 _ => String::new(),
@@ -55,7 +55,7 @@ pub fn short(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValu
                     .iter()
                     .map(|line| format!("    {line}")),
             );
-            let check = checks(context, step);
+            let check = checks(runbook, context, step);
             if !check.is_empty() {
                 lines.extend(wrap_hanging("  check: ", "         ", &check, WIDTH));
             }
@@ -80,8 +80,12 @@ fn place(context: RowContext<'_>, step: &Step) -> String {
     }
 }
 
-/// Hosts share each line that differs at most in their names. A host that is not known yet can be any of them.
-fn commands(runbook: &Runbook, context: RowContext<'_>, step: &Step) -> Vec<String> {
+/// A host that is not known yet can be any host of the runbook's only group.
+fn possible_rows<'a>(
+    runbook: &Runbook,
+    context: RowContext<'a>,
+    step: &Step,
+) -> Vec<(RowContext<'a>, String)> {
     let mut rows = context.rows(&step.on);
     if let ([(RowContext { host: None, .. }, _)], [group]) = (
         &rows[..],
@@ -89,7 +93,12 @@ fn commands(runbook: &Runbook, context: RowContext<'_>, step: &Step) -> Vec<Stri
     ) {
         rows = context.rows(&Target::Group((*group).clone()));
     }
-    let by_host: Vec<_> = rows
+    rows
+}
+
+/// Hosts share each line that differs at most in their names.
+fn commands(runbook: &Runbook, context: RowContext<'_>, step: &Step) -> Vec<String> {
+    let by_host: Vec<_> = possible_rows(runbook, context, step)
         .iter()
         .map(|(row, _)| {
             let mut text = row.by_hand_commands(step, true).unwrap_or_default();
@@ -131,11 +140,11 @@ fn commands(runbook: &Runbook, context: RowContext<'_>, step: &Step) -> Vec<Stri
     lines
 }
 
-fn checks(context: RowContext<'_>, step: &Step) -> String {
+fn checks(runbook: &Runbook, context: RowContext<'_>, step: &Step) -> String {
+    let rows = possible_rows(runbook, context, step);
     let gates = step.gates.iter().filter(|gate| {
-        gate.when
-            .as_ref()
-            .is_none_or(|when| context.evaluate(when) == Some(true))
+        rows.iter()
+            .any(|(row, _)| Need::when(gate.when.as_ref(), row).is_expected())
     });
     let said: Vec<_> = gates
         .map(|gate| {

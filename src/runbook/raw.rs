@@ -17,7 +17,7 @@ use super::{
     locate::{YamlContent, YamlNode},
     model::{
         AnswerPattern, Choice, CompareOp, Condition, ConfirmedWith, GroupName, InputKind, Register,
-        StepId,
+        RouteId, StepId,
     },
     problem::FilePosition,
     text::Text,
@@ -73,6 +73,23 @@ pub(crate) fn with<'de, D: Deserializer<'de>>(
         _ => ConfirmedWith::Step(id),
     });
     Ok(with.collect())
+}
+
+/// The routes that have a step.
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged)]
+pub(crate) enum OnRoutes {
+    /// One route.
+    One(RouteId),
+    /// Each of these.
+    Several(Vec<RouteId>),
+}
+
+pub(crate) fn routes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<RouteId>, D::Error> {
+    Ok(match OnRoutes::deserialize(deserializer)? {
+        OnRoutes::One(id) => vec![id],
+        OnRoutes::Several(ids) => ids,
+    })
 }
 
 /// The results of an earlier step.

@@ -72,13 +72,14 @@ pub use progress::step_status::{
     countdowns_after_end, display_status, row_gates, why_cannot_go_back,
 };
 pub use protocol::ids::{AttemptId, UndoId};
+pub use runbook::need::Need;
 pub use state::{
     Attempt, CloseReason, DriftedGate, EndReason, GateObservation, GateOverride, GateState,
     OperatorNote, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow, StepState,
     StepStatus, UndoEntry, UndoStatus,
 };
 pub use text::units::Stamp;
-pub use values::foresight::{Foresight, Need};
+pub use values::foresight::Foresight;
 pub use values::later_actions::needed_programs;
 pub use values::missing_values::MissingValue;
 pub use values::prediction::{ActionPrediction, Forecast};

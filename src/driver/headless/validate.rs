@@ -8,8 +8,9 @@ use serde_json::Value;
 use super::AnswersFile;
 use runbook::{
     model::{Condition, Confirm, Input, InputId, InputKind, Runbook, Step},
+    need::{Knowledge, Need},
     problem::did_you_mean,
-    template::{self, Lookup, LookupError},
+    template::{self, Lookup, LookupError, RenderError},
 };
 use session::{
     Command, RecordedAnswer, RenderContext, SessionLifecycle, State, StepStatus, decide,
@@ -287,21 +288,17 @@ impl<'a> KnownAtStart<'a> {
     }
 
     fn is_off_route(&self, step: &Step) -> bool {
-        step.unless.is_some() && self.applies(step.unless.as_ref()) == Some(true)
+        self.state.runbook().need_on_route(step, self).is_no()
     }
 
-    /// Whether a step is needed, if that is known.
+    /// Whether the file has to be ready for a step, if that is known.
     pub(super) fn is_needed(&self, step: &Step) -> Option<bool> {
-        if self.is_off_route(step) {
-            return Some(false);
-        }
-        self.applies(step.when.as_ref())
+        self.state.runbook().need(step, self).expectation()
     }
 
     /// Whether a condition applies, if that is known.
     pub(super) fn applies(&self, when: Option<&Condition>) -> Option<bool> {
-        let mode = self.state.session.opened.mode;
-        when.map_or(Some(true), |when| template::evaluate(when, mode, self).ok())
+        Need::when(when, self).expectation()
     }
 
     /// Adds the answer to a question. `is_needed` is about its step. `is_open` is true if it can still be answered.
@@ -374,6 +371,12 @@ impl<'a> KnownAtStart<'a> {
         };
         self.inputs
             .extend(value.map(|value| (input.id.as_str(), value)));
+    }
+}
+
+impl Knowledge for KnownAtStart<'_> {
+    fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
+        template::evaluate(condition, self.state.session.opened.mode, self)
     }
 }
 

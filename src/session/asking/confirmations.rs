@@ -153,7 +153,7 @@ pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
         .skip(1)
         .filter(|later| {
             is_step_open(state, &later.id)
-                && later.when.is_none()
+                && !state.runbook().is_branch(later)
                 && !state.is_off_route(later)
                 && !later.may_be_agreed()
         })

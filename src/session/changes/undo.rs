@@ -226,6 +226,7 @@ fn undo_step(id: &str) -> Step {
         takes_back: Vec::new(),
         unless: None,
         stands_for: Vec::new(),
+        route: Vec::new(),
         on_return: None,
         outcome: None,
         excludes: None,

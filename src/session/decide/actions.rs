@@ -38,7 +38,7 @@ impl DecisionDraft<'_> {
         match RenderContext::new(&self.state, host).action_need(action.when.as_ref()) {
             Need::Yes => {}
             Need::No(_) => return self.skip_action(id, host, next),
-            Need::Perhaps(why) | Need::Undecidable(why) => {
+            Need::Expected(why) | Need::Perhaps(why) | Need::Undecidable(why) => {
                 return Err(cannot_render("whether an action is needed")(why));
             }
         }

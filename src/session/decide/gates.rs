@@ -47,7 +47,7 @@ impl DecisionDraft<'_> {
         let mut not_needed = match context.need(gate.when.as_ref()) {
             Need::Yes => None,
             Need::No(why) => Some(why),
-            Need::Perhaps(why) | Need::Undecidable(why) => {
+            Need::Expected(why) | Need::Perhaps(why) | Need::Undecidable(why) => {
                 return Err(cannot_render("whether a check is needed")(why));
             }
         };

@@ -2,34 +2,37 @@
 
 use std::sync::Arc;
 
-use crate::{Need, RenderContext, State, UndoStatus};
-use runbook::model::{Condition, Danger, Step, StepId};
+use crate::{RenderContext, State, UndoStatus, values::foresight::Certain};
+use runbook::{
+    model::{Danger, Step, StepId},
+    need::{KnownSoFar, Need},
+};
 
 impl State {
-    /// True once the `unless` of a step is known to be true.
+    fn known_so_far(&self) -> KnownSoFar<Certain<'_>> {
+        KnownSoFar(
+            self.session.opened.mode,
+            Certain(RenderContext::local(self)),
+        )
+    }
+
+    /// True once it is known that a step belongs to another route.
     pub fn is_off_route(&self, model: &Step) -> bool {
-        model
-            .unless
-            .iter()
-            .any(|unless| RenderContext::local(self).is_true(unless))
+        self.runbook()
+            .need_on_route(model, &self.known_so_far())
+            .is_no()
     }
 
-    /// Whether a step runs when its turn comes, if that is known already.
+    /// Whether a later step is expected to run, if that is known already.
     pub fn will_run(&self, model: &Step) -> Option<bool> {
-        if self.is_off_route(model) {
-            return Some(false);
-        }
-        RenderContext::local(self).applies_if_known(model.when.as_ref())
+        self.runbook()
+            .need(model, &self.known_so_far())
+            .expectation()
     }
 
+    /// Whether a step runs, now that its turn has come.
     pub fn step_need(&self, model: &Step) -> Need {
-        let context = RenderContext::local(self);
-        match &model.unless {
-            Some(unless) if context.is_true(unless) => {
-                Need::No(context.why_false(&Condition::Not(unless.clone().into())))
-            }
-            _ => context.need(model.when.as_ref()),
-        }
+        self.runbook().need(model, &RenderContext::local(self))
     }
 
     /// The step that plays the part of this one on the session's route.

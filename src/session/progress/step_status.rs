@@ -279,11 +279,12 @@ fn undecidable_conditions(state: &State, model: &Step, context: &RenderContext<'
     if state.lifecycle != SessionLifecycle::Running {
         return Vec::new();
     }
-    let needed = model
-        .when
-        .as_ref()
-        .and_then(|when| context.why_never_known(when));
-    let needed = needed.map(|why| format!("it is unknown whether this step is needed: {why}. Go back to find the value again, or abort"));
+    let needed = match state.step_need(model) {
+        crate::Need::Undecidable(why) => Some(format!(
+            "it is unknown whether this step is needed: {why}. Go back to find the value again, or abort"
+        )),
+        _ => None,
+    };
     let ended = state.done_models().filter_map(|earlier| {
         let why = context.why_never_known(&earlier.ends.as_ref()?.when)?;
         Some(format!(

@@ -1,4 +1,4 @@
-//! Decides whether a step, an action or a question is needed: in a run, and in a prediction that lacks some of its values.
+//! What a condition can rely on at its step's turn: in a run, and in a prediction that lacks some of its values.
 
 use std::collections::BTreeSet;
 
@@ -7,21 +7,11 @@ use serde_json::Value;
 use crate::{RenderContext, State};
 use runbook::{
     model::{Condition, InputId, Register},
+    need::{Knowledge, Need},
     output::Output as _,
     template::{self, Lookup, LookupError, RenderError},
     text::Text,
 };
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Need {
-    Yes,
-    /// With the reason.
-    No(String),
-    /// Only in a prediction: the run will know it.
-    Perhaps(RenderError),
-    /// It will never be known, so a run stops here.
-    Undecidable(RenderError),
-}
 
 /// How a predicted session differs from its state.
 #[derive(Debug, Clone, PartialEq)]
@@ -78,6 +68,20 @@ impl State {
     }
 }
 
+impl Knowledge for RenderContext<'_> {
+    fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
+        RenderContext::evaluate(self, condition)
+    }
+
+    fn may_come(&self, missing: &RenderError) -> bool {
+        missing.is_unforeseen()
+    }
+
+    fn why_false(&self, condition: &Condition) -> String {
+        RenderContext::why_false(self, condition)
+    }
+}
+
 impl RenderContext<'_> {
     /// For an action: every value of its condition has to exist.
     pub fn action_need(&self, when: Option<&Condition>) -> Need {
@@ -92,12 +96,7 @@ impl RenderContext<'_> {
 
     /// For a step, a gate or a question: a condition that depends on a skipped step does not apply.
     pub fn need(&self, when: Option<&Condition>) -> Need {
-        match (self.action_need(when), when) {
-            (Need::Undecidable(error), Some(when)) if !error.is_never_known() => {
-                Need::No(self.why_false(when))
-            }
-            (need, _) => need,
-        }
+        Need::when(when, self)
     }
 
     /// True if a question or a choice with this condition cannot be answered.

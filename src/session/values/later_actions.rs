@@ -7,16 +7,9 @@ use runbook::{
     inventory::HostVars,
     kind::{Kind, LaterAction, LaterCheck, NeededProgram, PlannedAction},
     model::{Condition, HostName, InputId, LOCAL, Step, Target},
-    template::{self, Lookup, LookupError, render_known_kind},
+    need::{KnownSoFar, Need},
+    template::{Lookup, LookupError, render_known_kind},
 };
-
-/// Whether an action or a check will run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum WillRun {
-    No,
-    Maybe,
-    Yes,
-}
 
 /// The actions of these steps that may run on a host, with the changes between them, in the runbook's order.
 pub(crate) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> Vec<LaterAction> {
@@ -53,11 +46,11 @@ pub(crate) fn is_listed(step: &Step, ids: &[String]) -> bool {
 pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<NeededProgram> {
     let mut programs: Vec<NeededProgram> = Vec::new();
     for (index, step) in steps.iter().enumerate() {
-        if will_step_run(state, host, step) != WillRun::Yes {
+        if !step_need(state, host, step).is_expected() {
             continue;
         }
         let kinds = conditional_kinds(step)
-            .filter(|(when, _)| will_apply(state, host, *when) == WillRun::Yes);
+            .filter(|(when, _)| Need::when(*when, &answered(state, host)).is_expected());
         for program in kinds.flat_map(|(_, kind)| kind_programs(state, host, kind)) {
             let mut earlier = steps.iter().take(index + 1).flat_map(|step| &step.actions);
             if !programs.iter().any(|needed| needed.program == program)
@@ -115,7 +108,7 @@ pub(crate) fn later_checks(state: &State, host: &HostName, ids: &[String]) -> Ve
     state
         .runbook()
         .all_steps()
-        .filter(|step| is_listed(step, ids) && will_step_run(state, host, step) == WillRun::Yes)
+        .filter(|step| is_listed(step, ids) && step_need(state, host, step).is_expected())
         .flat_map(|step| {
             LaterCheck::for_step(
                 step,
@@ -127,12 +120,14 @@ pub(crate) fn later_checks(state: &State, host: &HostName, ids: &[String]) -> Ve
 }
 
 fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAction> {
-    let step_runs = will_step_run(state, host, step);
+    let step_runs = step_need(state, host, step);
     let mut actions = Vec::new();
     for action in &step.actions {
-        let action_runs = step_runs.min(will_apply(state, host, action.when.as_ref()));
+        let action_runs = step_runs
+            .clone()
+            .and(|| Need::when(action.when.as_ref(), &answered(state, host)));
         // Checks that predict something themselves run later.
-        if action_runs == WillRun::No || action.kind.predicts_steps() {
+        if action_runs.is_no() || action.kind.predicts_steps() {
             continue;
         }
         let known = match RenderContext::new(state, host).render_kind(&action.kind) {
@@ -145,7 +140,7 @@ fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAct
         };
         actions.push(LaterAction {
             step: step.title.clone(),
-            perhaps: action_runs == WillRun::Maybe,
+            perhaps: !action_runs.is_expected(),
             unasked: false,
             known,
         });
@@ -154,42 +149,32 @@ fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAct
 }
 
 /// Whether a step runs on this host.
-fn will_step_run(state: &State, host: &HostName, step: &Step) -> WillRun {
+fn step_need(state: &State, host: &HostName, step: &Step) -> Need {
     let local = HostName::from(LOCAL);
-    if step.unless.is_some() && will_apply(state, &local, step.unless.as_ref()) == WillRun::Yes {
-        return WillRun::No;
-    }
-    will_run_on_host(state, host, step).min(will_apply(state, &local, step.when.as_ref()))
+    need_of_host(state, host, step).and(|| state.runbook().need(step, &answered(state, &local)))
 }
 
-fn will_run_on_host(state: &State, host: &HostName, step: &Step) -> WillRun {
-    let local = HostName::from(LOCAL);
+fn need_of_host(state: &State, host: &HostName, step: &Step) -> Need {
+    let is_local = host.as_str() == LOCAL;
     let is_target = match &step.on {
-        Target::Local => *host == local,
+        Target::Local => is_local,
         Target::Group(group) => state.included_hosts(group).contains(host),
         Target::Host(text) => match RenderContext::local(state).render(text) {
             Ok(name) => name == host.as_str(),
             // The host is unknown, but it is not the operator's own machine.
-            Err(_) if *host != local => return WillRun::Maybe,
+            Err(missing) if !is_local => return Need::Perhaps(missing),
             Err(_) => false,
         },
     };
-    if is_target { WillRun::Yes } else { WillRun::No }
+    if is_target {
+        Need::Yes
+    } else {
+        Need::No("it runs on other hosts".to_owned())
+    }
 }
 
-fn will_apply(state: &State, host: &HostName, when: Option<&Condition>) -> WillRun {
-    let Some(when) = when else {
-        return WillRun::Yes;
-    };
-    match template::evaluate(
-        when,
-        state.session.opened.mode,
-        &AnsweredLookup(state, host),
-    ) {
-        Ok(true) => WillRun::Yes,
-        Ok(false) => WillRun::No,
-        Err(_) => WillRun::Maybe,
-    }
+fn answered<'a>(state: &'a State, host: &'a HostName) -> KnownSoFar<AnsweredLookup<'a>> {
+    KnownSoFar(state.session.opened.mode, AnsweredLookup(state, host))
 }
 
 /// The known values, without proposed answers to questions that are still open.

@@ -418,7 +418,7 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
             .iter()
             .find(|with| matches!(with, ConfirmedWith::Step(id) if is_open(state, id)));
         next == Some(&ConfirmedWith::Step(id.clone()))
-            && step.when.is_none()
+            && !state.runbook().is_branch(step)
             && !state.is_off_route(step)
             && !step.may_be_agreed()
             && is_open(state, &step.id)
@@ -435,19 +435,16 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
                 .take_while(|step| step.id != *later)
                 .any(|step| step.ends.is_some())
     };
+    let may_be_left_out = |later: &Step| {
+        state.runbook_step(id).is_some_and(|own| {
+            later.unless.is_some() && later.unless != own.unless
+                || !later.route.is_empty() && later.route != own.route
+        })
+    };
     covered
         .map(|step| {
-            step.title.clone()
-                + if may_end_before(&step.id)
-                    || step.unless.is_some()
-                        && state
-                            .runbook_step(id)
-                            .is_some_and(|own| own.unless != step.unless)
-                {
-                    " (only if the plan needs it)"
-                } else {
-                    ""
-                }
+            let is_open = may_end_before(&step.id) || may_be_left_out(step);
+            step.title.clone() + text::compose::only_if(is_open, " (only if the plan needs it)")
         })
         .collect()
 }

@@ -123,7 +123,7 @@ fn write_steps(state: &session::State, doc: &mut Doc) {
             } else {
                 TextRole::Plain
             };
-            let sometimes = only_if(step.when.is_some(), ", only if needed");
+            let sometimes = only_if(state.runbook().is_branch(step), ", only if needed");
             doc.labelled(
                 &format!("  {number}.{step_number} "),
                 role,

@@ -15,6 +15,7 @@ use runbook::{
 const PARTS: &[(&str, &str)] = &[
     ("Phase", "A phase (`phases`)"),
     ("Step", "A step (`steps`)"),
+    ("Route", "A route (`routes`)"),
     ("Input", "A question (`inputs`)"),
     ("Choice", "An answer of a choice (`choices`)"),
     ("Decision", "A decision (`decision`)"),

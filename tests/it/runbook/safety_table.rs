@@ -66,6 +66,9 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
         ("step", format!("{}, on {on}", step.danger_label())),
         ("confirm", confirm),
     ];
+    if !step.route.is_empty() {
+        facts.push(("route", step.route_text()));
+    }
     facts.extend(step.when.iter().map(|when| ("if", condition_text(when))));
     facts.extend(
         step.unless
@@ -121,6 +124,14 @@ fn every_change_keeps_its_guards_gates_and_undo() {
             let lines = lines.map(|(role, text)| format!("{}  {role:<7}  {text}\n", step.id));
             lines.collect::<Vec<_>>().concat()
         });
-        insta::assert_snapshot!(runbook.id.clone(), steps.collect::<Vec<_>>().join("\n"));
+        let routes = runbook.routes.iter().map(|route| {
+            let when = route
+                .when
+                .as_ref()
+                .map_or("no other applies".to_owned(), condition_text);
+            format!("route {}, if {when}\n", route.id)
+        });
+        let table = routes.chain(steps).collect::<Vec<_>>().join("\n");
+        insta::assert_snapshot!(runbook.id.clone(), table);
     }
 }

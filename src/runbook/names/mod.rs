@@ -5,6 +5,8 @@
 //! step (`why`, `expect`, its conditions and confirmation) have no host. If a text on the screen has a value that is
 //! still unknown, its name is shown instead.
 
+mod conditions;
+
 use std::collections::BTreeMap;
 
 use super::{
@@ -12,8 +14,8 @@ use super::{
     inventory::{SERVICE_VERBS, model::BUILT_IN_CLUSTER_VARS},
     kind::{Kind, Reference},
     model::{
-        Condition, Confirm, ConfirmedWith, GroupName, GroupNeeds, Input, InputKind, LOCAL, Needs,
-        Register, Runbook, Step, Target,
+        Confirm, ConfirmedWith, GroupName, GroupNeeds, Input, InputKind, LOCAL, Needs, Register,
+        Runbook, Step, Target,
     },
     overview::HostCell,
     problem::{DocPath, PathSegment, did_you_mean},
@@ -21,7 +23,6 @@ use super::{
     template::{self, PlaceholderName, ROOTS, SESSION_NAMES, TemplatePart},
     text::{Text, TextSlot},
 };
-use text::units::meaning;
 
 /// Returns every step in order, with its path.
 pub(crate) fn steps_with_paths(runbook: &Runbook) -> impl Iterator<Item = (DocPath, &Step)> {
@@ -44,6 +45,7 @@ pub(crate) fn check_names(runbook: &Runbook, checker: &mut Checker<'_>) -> Needs
     };
     names.collect_definitions();
     names.check_top_level();
+    names.check_routes();
     for (position, (path, step)) in steps_with_paths(runbook).enumerate() {
         names.check_step(position, step, &path);
         names.check_step_references(position, step, &path);
@@ -559,88 +561,6 @@ impl<'a> NameChecker<'a, '_> {
                 (Reference::LaterStep(id), _) => self.check_predicted_step(id, path, scope),
             }
         });
-    }
-
-    /// Checks a condition, if there is one.
-    fn check_condition(
-        &mut self,
-        condition: impl IntoIterator<Item = &'a Condition>,
-        path: &DocPath,
-        scope: &Scope<'a>,
-    ) {
-        for condition in condition {
-            self.check_condition_texts([condition], path, scope);
-            self.check_impossible_answer(condition, path);
-        }
-    }
-
-    /// Checks only the texts of a condition, if there is one.
-    fn check_condition_texts(
-        &mut self,
-        condition: impl IntoIterator<Item = &'a Condition>,
-        path: &DocPath,
-        scope: &Scope<'a>,
-    ) {
-        for condition in condition {
-            let mut parts = Vec::new();
-            match condition {
-                Condition::Mode(_) => {}
-                Condition::Is { text, values } => {
-                    self.check_texts([text], &path.key("text"), scope);
-                    self.check_texts(values, &path.key("is"), scope);
-                }
-                Condition::Compare { text, than, .. } => {
-                    self.check_texts([text], &path.key("text"), scope);
-                    self.check_texts([than], path, scope);
-                }
-                Condition::Known(text) => self.check_texts([text], &path.key("text"), scope),
-                Condition::All(all) => parts = path.list("all", all),
-                Condition::Any(any) => parts = path.list("any", any),
-                Condition::Not(part) => parts.push((path.key("not"), part)),
-            }
-            for (path, part) in parts {
-                self.check_condition_texts([part], &path, scope);
-            }
-        }
-    }
-
-    /// Reports a condition that compares an answer with a value that it cannot have. After a choice is renamed, such
-    /// a condition would silently skip a step, or run it.
-    fn check_impossible_answer(&mut self, condition: &Condition, path: &DocPath) {
-        let (text, values) = match condition {
-            Condition::Is { text, values } => (text, values),
-            Condition::All(parts) | Condition::Any(parts) => {
-                return parts
-                    .iter()
-                    .for_each(|part| self.check_impossible_answer(part, path));
-            }
-            Condition::Not(part) => return self.check_impossible_answer(part, path),
-            _ => return,
-        };
-        let id =
-            template::between_braces(text.0.trim()).and_then(|name| name.strip_prefix("inputs."));
-        let input = id
-            .and_then(|id| self.inputs.get(id))
-            .map(|(_, input)| *input);
-        let Some(input) = input.filter(|input| matches!(input.kind, InputKind::Choice(_))) else {
-            return;
-        };
-        let (id, offered) = (&input.id, input.kind.choice_values());
-        let values: Vec<&str> = values.iter().map(Text::as_str).collect();
-        let may_be_true = values.iter().map(|value| value.trim()).any(|value| {
-            value.is_empty()
-                || value.contains("{{")
-                || offered.iter().any(|choice| meaning::is_same(choice, value))
-        });
-        if !offered.is_empty() && !may_be_true {
-            let (expected, choices) = (values.join("` or `"), offered.join(", "));
-            let message =
-                format!("`inputs.{id}` cannot be `{expected}`: its choices are {choices}");
-            let suggestion = values
-                .first()
-                .and_then(|value| did_you_mean(value, offered));
-            self.checker.report(path, message, suggestion);
-        }
     }
 
     /// Checks the texts at a path: an optional one, or a list.
