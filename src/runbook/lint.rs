@@ -14,7 +14,7 @@ use super::{
     model::{Condition, Confirm, Danger, Runbook, Step, UNDO_STEP_ID, UndoPolicy},
     names::{is_secret, steps_with_paths},
     problem::{DocPath, ProblemSeverity, Problems},
-    template,
+    template::{self, PlaceholderName},
     text::{Text, TextSlot},
 };
 
@@ -120,6 +120,7 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
             }
         }
         lint_conditions(&mut checker, step, &path);
+        lint_unless(&mut checker, runbook, step, &path.key("unless"));
         if step.id.as_str() == UNDO_STEP_ID && runbook.cleanup_step().is_none() {
             let message = format!(
                 "`{UNDO_STEP_ID}` is reserved for the step that undoes the changes after an abort"
@@ -498,6 +499,53 @@ fn lint_conditions(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
             lint_condition(checker, condition, &path.key("when"));
         }
     }
+}
+
+/// `unless` takes an unknown value for "no". That is dangerous before a change.
+fn lint_unless(checker: &mut Checker<'_>, runbook: &Runbook, step: &Step, path: &DocPath) {
+    let Some(unless) = &step.unless else { return };
+    lint_condition(checker, unless, path);
+    if step.danger > Danger::Reads
+        && let Some(name) = doubtful_value(runbook, unless)
+    {
+        checker.warn(
+            path,
+            format!("`unless` lets this change run if its command gives no usable `{name}`"),
+            Some("write `when: { not: … }`, which runs no step on an unknown value"),
+        );
+    }
+}
+
+/// Finds a value in a condition that its command may not give, or not in a form that can be compared.
+fn doubtful_value(runbook: &Runbook, condition: &Condition) -> Option<PlaceholderName> {
+    let (texts, needs_order): (Vec<&Text>, _) = match condition {
+        Condition::Mode(_) | Condition::Known(_) => return None,
+        Condition::Not(part) => return doubtful_value(runbook, part),
+        Condition::All(parts) | Condition::Any(parts) => {
+            return parts.iter().find_map(|part| doubtful_value(runbook, part));
+        }
+        Condition::Is { text, values } => (values.iter().chain([text]).collect(), false),
+        Condition::Compare { text, than, .. } => (vec![text, than], true),
+    };
+    let may_lack = |step: &Step, wanted: &str| {
+        let mut writers = step
+            .writers()
+            .filter(|(register, _)| register.as_str() == wanted);
+        writers.any(|(register, kind)| {
+            kind.get::<Command>().is_some_and(|command| {
+                // With `prints`, the command fails if a member is missing.
+                let is_unchecked = kind.facts().prints_outputs && command.prints.is_empty();
+                is_unchecked || needs_order || step.may_skip || step.may_fail_in(register)
+            })
+        })
+    };
+    let mut names = texts
+        .into_iter()
+        .flat_map(|text| template::names(&text.0).unwrap_or_default());
+    names.find(|name| match *name.parts() {
+        ["outputs", register, ..] => runbook.all_steps().any(|step| may_lack(step, register)),
+        _ => false,
+    })
 }
 
 /// Warns about a limit that gives no answer: always, as `2G`, or for some values, as `10.6`. It is no error, because a
