@@ -1,6 +1,8 @@
 //! Joins a runbook and the files that it includes into one text. The digest, the journal and every check use that text,
 //! so a runbook means the same however it is divided.
 
+use std::sync::Arc;
+
 use super::{
     locate::{FILE_BYTES_MAX, YamlContent, YamlNode, decode, parse_structure},
     problem::{DocPath, FilePosition, PathSegment, Problem, Problems},
@@ -19,7 +21,7 @@ pub struct Origins(Vec<Origin>);
 
 #[derive(Debug, Clone)]
 struct Origin {
-    file: std::sync::Arc<str>,
+    file: Arc<str>,
     line: usize,
     /// The number of columns by which the line has moved to the right.
     shift: isize,
@@ -54,8 +56,8 @@ pub fn join(
         .then(|| parse_structure(name, &bytes).ok())
         .flatten();
     let phases = root.iter().flat_map(|root| list(root, "phases"));
-    let steps: Vec<_> = phases.flat_map(|phase| list(phase, "steps")).collect();
-    if steps.iter().all(|step| member(step, KEY).is_none()) {
+    let includes: Vec<_> = phases.flat_map(includes_in).collect();
+    if includes.is_empty() {
         return Ok((bytes, Origins::default()));
     }
     let (folder, file) = name.split_at(name.rfind('/').map_or(0, |slash| slash + 1));
@@ -66,16 +68,36 @@ pub fn join(
         text: String::new(),
         origins: Vec::new(),
     };
-    joiner.add_file(file, &text, &steps, 0)?;
+    joiner.add_file(file, &text, &includes, 0)?;
     Ok((joiner.text.into_bytes(), Origins(joiner.origins)))
 }
 
 /// Returns whether a file is a part of a runbook, and not a whole one.
 pub fn is_list_of_steps(bytes: &[u8]) -> bool {
     parse_structure("", bytes).is_ok_and(|root| {
-        let mut steps = items(&root).iter();
-        steps.any(|step| member(step, "title").or(member(step, KEY)).is_some())
+        let is_entry = |entry| {
+            ["title", KEY, "steps"]
+                .iter()
+                .any(|key| member(entry, key).is_some())
+        };
+        is_group(&root) || items(&root).iter().any(is_entry)
     })
+}
+
+/// A whole runbook has a title, even if its `steps` are in the wrong place.
+fn is_group(file: &YamlNode) -> bool {
+    !list(file, "steps").is_empty() && member(file, "title").is_none()
+}
+
+/// Returns the entries with `include` in a list of steps, a phase or a group, in the order of the file.
+fn includes_in(node: &YamlNode) -> Vec<&YamlNode> {
+    let entries = items(node).iter().chain(list(node, "steps"));
+    entries
+        .flat_map(|entry| match member(entry, KEY) {
+            Some(_) => vec![entry],
+            None => includes_in(entry),
+        })
+        .collect()
 }
 
 fn member<'n>(node: &'n YamlNode, key: &str) -> Option<&'n YamlNode> {
@@ -95,6 +117,17 @@ fn list<'n>(node: &'n YamlNode, key: &str) -> &'n [YamlNode] {
 
 fn indent_of(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()
+}
+
+fn has_content(line: &str) -> bool {
+    !(is_marker(line) || line.trim().is_empty() || line.trim().starts_with('#'))
+}
+
+/// Returns how many of the lines below the first one of an entry belong to it.
+fn continued_lines<'t>(first: &str, below: impl Iterator<Item = &'t str>) -> usize {
+    let filled = (1..).zip(below).filter(|(_, line)| has_content(line));
+    let own = filled.take_while(|(_, line)| indent_of(line) > indent_of(first));
+    own.last().map_or(0, |(count, _)| count)
 }
 
 /// Returns whether a line marks the beginning or the end of a document.
@@ -133,35 +166,51 @@ impl Joiner<'_> {
         &mut self,
         path: &str,
         text: &str,
-        steps: &[&YamlNode],
+        includes: &[&YamlNode],
         shift: isize,
     ) -> Result<(), Problems> {
-        let (file, is_included) = (
-            format!("{}{path}", self.folder).into(),
-            !self.open.is_empty(),
-        );
-        let mut entries = steps
-            .iter()
-            .filter(|step| member(step, KEY).is_some())
-            .peekable();
+        let file: Arc<str> = format!("{}{path}", self.folder).into();
+        let origin = |line| Origin {
+            file: Arc::clone(&file),
+            line,
+            shift,
+        };
+        let is_included = !self.open.is_empty();
+        let mut entries = includes.iter().peekable();
         self.open.push(path.to_owned());
-        for (number, line) in (1..).zip(text.lines()) {
-            let indent = indent_of(line).saturating_add_signed(shift);
-            if let Some(entry) = entries.next_if(|entry| entry.position.line == number) {
-                self.include(path, entry, line, indent)?;
-            } else if !(is_included && is_marker(line)) {
-                let spaces = " ".repeat(if line.is_empty() { 0 } else { indent });
-                self.text
-                    .extend([&spaces, line.trim_start_matches(' '), "\n"]);
-                self.origins.push(Origin {
-                    file: std::sync::Arc::clone(&file),
-                    line: number,
-                    shift,
-                });
+        let mut lines = (1..).zip(text.lines());
+        while let Some((number, line)) = lines.next() {
+            let Some(entry) = entries.next_if(|entry| entry.position.line == number) else {
+                if !(is_included && is_marker(line)) {
+                    self.add_line(line, origin(number));
+                }
+                continue;
+            };
+            let mut indent = indent_of(line);
+            let more = continued_lines(line, lines.clone().map(|(_, line)| line));
+            if more > 0 {
+                // The entry becomes a group with its other keys.
+                self.add_line(&format!("{:indent$}-", ""), origin(number));
+                for (number, line) in lines.by_ref().take(more) {
+                    self.add_line(line, origin(number));
+                }
+                indent = line.len() - line.trim_start_matches([' ', '-']).len();
+                self.add_line(&format!("{:indent$}steps:", ""), origin(number));
             }
+            self.include(path, entry, line, indent.saturating_add_signed(shift))?;
         }
         self.open.pop();
         Ok(())
+    }
+
+    fn add_line(&mut self, line: &str, origin: Origin) {
+        if !line.is_empty() {
+            let indent = indent_of(line).saturating_add_signed(origin.shift);
+            self.text
+                .extend([&" ".repeat(indent), line.trim_start_matches(' ')]);
+        }
+        self.text.push('\n');
+        self.origins.push(origin);
     }
 
     /// Adds the steps that an entry on this line stands for.
@@ -177,7 +226,7 @@ impl Joiner<'_> {
         let written = included_path(entry, line).ok_or_else(|| {
             refuse(
                 format!("`{KEY}` needs a line of its own, with one file and no other key"),
-                "write `- include: FILE`",
+                "write `- include: FILE`, and its `route` or `when` on the next line",
             )
         })?;
         let path = resolve(from, written).ok_or_else(|| {
@@ -209,26 +258,24 @@ impl Joiner<'_> {
             parse_structure(&name, &bytes)?,
             decode(&bytes).unwrap_or_default(),
         );
-        let first = text.lines().find(|line| {
-            !(is_marker(line) || line.trim().is_empty() || line.trim().starts_with('#'))
-        });
-        let Some(first) =
-            first.filter(|line| line.trim().starts_with('-') && !items(&root).is_empty())
-        else {
-            let message = "an included file is a list of steps".to_owned();
-            return Err(self.refusal(
-                &path,
-                root.position,
-                message,
-                "begin each step with `- `, and leave out `steps:`",
-            ));
-        };
-        self.add_file(
-            &path,
-            &text,
-            &Vec::from_iter(items(&root)),
-            indent as isize - indent_of(first) as isize,
-        )
+        let first = text
+            .lines()
+            .find(|line| has_content(line))
+            .unwrap_or_default();
+        let mut shift = indent as isize - indent_of(first) as isize;
+        if is_group(&root) {
+            let origin = Origin {
+                file: name.into(),
+                line: root.position.line,
+                shift: 0,
+            };
+            self.add_line(&format!("{:indent$}-", ""), origin);
+            shift += 2;
+        } else if !first.trim().starts_with('-') || items(&root).is_empty() {
+            let message = "an included file is a list of steps, alone or below `steps`".to_owned();
+            return Err(self.refusal(&path, root.position, message, "begin each step with `- `"));
+        }
+        self.add_file(&path, &text, &includes_in(&root), shift)
     }
 
     fn refusal(&self, path: &str, place: FilePosition, message: String, advice: &str) -> Problems {
@@ -242,20 +289,16 @@ impl Joiner<'_> {
     }
 }
 
-/// Returns the path of an entry, if its line has all of the entry and nothing else.
+/// Returns the path of an entry, if its first line has all of the path and nothing else.
 fn included_path<'n>(entry: &'n YamlNode, line: &str) -> Option<&'n str> {
-    fn only_path(entry: &YamlNode) -> Option<&str> {
-        match (&entry.content, &member(entry, KEY)?.content) {
-            (YamlContent::Map(keys), YamlContent::Scalar { text, .. })
-                if keys.len() == 1 && !text.is_empty() =>
-            {
-                Some(text)
-            }
-            _ => None,
-        }
-    }
-    let alone = parse_structure("", line.as_bytes())
-        .ok()
-        .filter(|_| line.trim().starts_with('-'))?;
-    only_path(entry).filter(|path| items(&alone).first().and_then(only_path) == Some(path))
+    let YamlContent::Scalar { text: path, .. } = &member(entry, KEY)?.content else {
+        return None;
+    };
+    let alone = parse_structure("", line.as_bytes()).ok()?;
+    let YamlContent::Map(keys) = &items(&alone).first()?.content else {
+        return None;
+    };
+    let [only] = &keys[..] else { return None };
+    let is_whole = only.key == KEY && only.value.content == member(entry, KEY)?.content;
+    (is_whole && !path.is_empty() && line.trim().starts_with('-')).then_some(path)
 }

@@ -8,6 +8,7 @@
 pub mod checker;
 pub mod compare;
 pub mod describe;
+mod groups;
 mod hidden_failure;
 mod ids;
 pub mod includes;

@@ -9,8 +9,7 @@ use super::{
     compare::{Comparison, compare_values, disambiguation_advice, is_decimal_or_version},
     hidden_failure::{HiddenFailure, find_hidden_failure},
     kind::{Command, ExpectedOutput, Kind, Role, file_name},
-    load::{CHANGES_NOTHING, has_inverse, load_repaired, merge_problems},
-    locate::parse_structure,
+    load::{CHANGES_NOTHING, has_inverse, load_repaired, merge_problems, read_runbook_structure},
     model::{Condition, Confirm, Danger, Runbook, Step, UNDO_STEP_ID, UndoPolicy},
     names::{is_secret, steps_with_paths},
     problem::{DocPath, ProblemSeverity, Problems},
@@ -34,7 +33,7 @@ pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
     if let Some(runbook) = &runbook
         && shape.problems.0.is_empty()
         && problems.0.is_empty()
-        && let Ok(node) = parse_structure(name, bytes)
+        && let Some(node) = read_runbook_structure(bytes)
     {
         let mut checker = Checker::new(name, &node);
         crate::output::lint::lint_outputs(&mut checker, runbook, &node);
@@ -134,7 +133,7 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     let mut problems = checker.problems;
     // The places are only needed if there are problems.
     if !problems.0.is_empty()
-        && let Ok(node) = parse_structure(name, bytes)
+        && let Some(node) = read_runbook_structure(bytes)
     {
         for problem in &mut problems.0 {
             problem.position = Some(node.nearest(&problem.path).position);

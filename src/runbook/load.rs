@@ -88,7 +88,7 @@ fn parse_document(
     what: &str,
     schema: &Value,
 ) -> Result<Document, Problems> {
-    let node = parse_structure(file, bytes)?;
+    let mut node = parse_structure(file, bytes)?;
     let root = DocPath::root();
     let mut value = raw::parse_values(text, &node).map_err(|(place, message)| {
         Problems(vec![Problem::new(file, Some(place), &root, message)])
@@ -115,6 +115,9 @@ fn parse_document(
         checker.report(&root.key("format"), message, suggestion);
         return Err(checker.problems);
     }
+    if schema.pointer("/properties/phases").is_some() {
+        (node, value) = crate::groups::dissolve(file, node, value)?;
+    }
     let shape = shape::check_shape(file, schema, &mut value, &node);
     Ok(Document { node, value, shape })
 }
@@ -125,6 +128,15 @@ pub(crate) fn read_runbook_values(bytes: &[u8]) -> Option<Value> {
     let mut value = document.ok()?.value;
     short_form::fill_in(&mut value);
     Some(value)
+}
+
+/// Returns the structure of a runbook, in which each step has the same path as in the model.
+pub(crate) fn read_runbook_structure(bytes: &[u8]) -> Option<YamlNode> {
+    Some(
+        read_document("", bytes, "a runbook", runbook_schema())
+            .ok()?
+            .node,
+    )
 }
 
 /// Reads and checks a runbook. `name` is the beginning of every problem.

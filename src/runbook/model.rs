@@ -186,7 +186,8 @@ pub struct Phase {
     /// result comes first in the report. A gate that does not pass in time is a result, and does not block the phase.
     #[serde(default)]
     pub serves: bool,
-    /// Its steps, in order. An entry `include: FILE` stands for the steps in that file.
+    /// Its steps, in order. An entry `include: FILE` stands for the steps in that file, and an entry with `steps` for
+    /// those. Both can have a `route`, a `when` and an `unless` for all their steps.
     pub steps: Vec<Step>,
 }
 

@@ -177,6 +177,10 @@ impl Problems {
         self.0
             .sort_by(|a, b| (a.position, &a.path).cmp(&(b.position, &b.path)));
         self.0.dedup();
+        // The condition of a group is checked with each of its steps.
+        self.0.dedup_by(|a, b| {
+            a.position.is_some() && a.position == b.position && a.message == b.message
+        });
     }
 }
 

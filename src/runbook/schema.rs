@@ -14,7 +14,7 @@ pub const NEEDED_KEYWORD: &str = "x-needed";
 pub fn runbook_schema() -> &'static Value {
     static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
         let mut schema = parse(include_str!("assets/runbook.schema.json"));
-        // The other form of an entry is `include`.
+        // The other forms of an entry are `include` and a group.
         if let Some(entry) = schema.pointer_mut("/$defs/Phase/properties/steps/items") {
             *entry = serde_json::json!({ "$ref": "#/$defs/Step" });
         }

@@ -43,8 +43,7 @@ type Member<'n> = (&'n YamlEntry, Value, DocPath);
 impl<'a> Walker<'a> {
     /// Checks the definitions of a runbook, and removes them from its values.
     pub(super) fn take_definitions(&mut self, document: &mut Value, node: &YamlNode) {
-        let Some(schema) =
-            (self.root).pointer("/properties/conditions/additionalProperties/anyOf/0")
+        let Some(schema) = (self.root).pointer("/properties/conditions/additionalProperties")
         else {
             return;
         };
@@ -54,18 +53,13 @@ impl<'a> Walker<'a> {
             let value = document.as_object_mut()?.shift_remove(key)?;
             Some(self.members(node.nearest(&path), &value, &path))
         });
-        for (entry, mut value, path) in conditions.into_iter().flatten() {
-            let mut entry = entry.clone();
-            let say = self.take_words(&mut entry.value, &mut value, &path);
-            let mut definition = self.define(schema, &(&entry, value, path.clone()));
+        for (entry, value, path) in conditions.into_iter().flatten() {
+            let mut definition = self.define(schema, &(entry, value, path.clone()));
             if count_maps(&definition.value) > CONDITION_PARTS_MAX {
                 let message = format!("this condition has more than {CONDITION_PARTS_MAX} parts");
                 self.report(entry.key_position, path, message, None);
                 definition.value = json!({ "mode": "recovery" });
             }
-            self.definitions
-                .branches
-                .extend(say.map(|say| json!({ "when": definition.value, "say": say })));
             self.definitions
                 .conditions
                 .insert(entry.key.clone(), definition);
@@ -75,7 +69,36 @@ impl<'a> Walker<'a> {
         }
     }
 
-    /// Removes `say` from a named condition.
+    pub(super) fn is_worded_condition(&self, spot: &CheckedValue<'a, '_>) -> bool {
+        let schema = self.definitions.condition_schema;
+        schema.is_some_and(|schema| ptr::eq(schema, spot.schema)) && spot.value.get("say").is_some()
+    }
+
+    /// Checks a condition, and moves its `say` to `branches`.
+    pub(super) fn check_worded_condition(&mut self, spot: CheckedValue<'a, '_>) {
+        let CheckedValue {
+            schema,
+            value,
+            node,
+            path,
+        } = spot;
+        let mut node = node.clone();
+        let say = self.take_words(&mut node, value, &path);
+        self.walk(CheckedValue {
+            schema,
+            value,
+            node: &node,
+            path,
+        });
+        if let Some(say) = say {
+            let branch = json!({ "when": value, "say": say });
+            if !self.definitions.branches.contains(&branch) {
+                self.definitions.branches.push(branch);
+            }
+        }
+    }
+
+    /// Removes `say` from a condition.
     fn take_words(
         &mut self,
         node: &mut YamlNode,

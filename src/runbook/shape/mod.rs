@@ -146,6 +146,8 @@ impl<'a> Walker<'a> {
         let spot = CheckedValue { schema, ..spot };
         if let Some(name) = self.condition_name(&spot) {
             self.insert_condition(name, spot);
+        } else if self.is_worded_condition(&spot) {
+            self.check_worded_condition(spot);
         } else if let Some(branches) = self.branches(schema) {
             self.check_alternatives(&branches, spot);
         } else if let Some(words) = allowed_words(schema) {

@@ -120,23 +120,29 @@ pub fn runbook() -> Value {
 /// Editors see a runbook before its files are joined.
 fn with_includes(mut schema: Value) -> Value {
     let file = json!({ "type": "string", "description": "A file with a list of steps, relative to this file." });
-    let include = json!({ "type": "object", "properties": { "include": file }, "required": ["include"], "additionalProperties": false });
+    let steps = json!({ "$ref": "#/$defs/Phase/properties/steps" });
+    let [include, group] = [("include", file), ("steps", steps)].map(|(key, content)| {
+        let mut keys = json!({ key: content });
+        for shared in ["route", "when", "unless"] {
+            keys[shared] = schema["$defs"]["Step"]["properties"][shared].clone();
+        }
+        for named in ["conditions", "checks"] {
+            keys[named] = schema["properties"][named].clone();
+        }
+        json!({ "type": "object", "properties": keys, "required": [key], "additionalProperties": false })
+    });
     let entry = &mut schema["$defs"]["Phase"]["properties"]["steps"]["items"];
-    *entry = json!({ "anyOf": [entry.take(), include] });
+    *entry = json!({ "anyOf": [entry.take(), include, group] });
     schema
 }
 
 /// Adds `conditions` and `defaults`, which the check of the shape inserts.
 fn add_definitions(schema: &mut Value) {
-    let mut worded = schema["$defs"]["Condition"].clone();
-    worded["properties"]["say"] =
-        json!({ "type": "string", "description": "Words that can follow “if”." });
+    schema["$defs"]["Condition"]["properties"]["say"] = json!({ "type": "string", "description": "Words that can follow “if”. `firstlight plan` prints them in its place." });
     let conditions = json!({
         "type": "object",
-        "additionalProperties": {
-            "anyOf": [{ "$ref": "#/$defs/Condition" }, worded]
-        },
-        "description": "Conditions by name. The name can stand for any condition, as in `when: NAME` or `not: NAME`. Each can have `say`: words that `firstlight plan` prints in its place."
+        "additionalProperties": { "$ref": "#/$defs/Condition" },
+        "description": "Conditions by name. The name can stand for any condition, as in `when: NAME` or `not: NAME`."
     });
     insert_before(schema, "commands", "conditions", conditions);
     let defaults = json!({

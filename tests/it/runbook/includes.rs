@@ -81,12 +81,7 @@ fn errors_name_the_file_and_the_line() {
             "a.yaml:2:3",
             "in line 1",
         ),
-        (
-            include,
-            "steps:\n- title: A\n",
-            "a.yaml:1",
-            "a list of steps",
-        ),
+        (include, "title: A\n", "a.yaml:1", "a list of steps"),
         (include, "- include: a.yaml\n", "a.yaml:1", "circle"),
         (include, "- include: r.yaml\n", "a.yaml:1", "circle"),
         (
@@ -100,10 +95,40 @@ fn errors_name_the_file_and_the_line() {
         ("- include: /a.yaml", STEP, "r.yaml:7", "outside"),
         ("- include: link.yaml", STEP, "r.yaml:7", "outside"),
         (
-            "- include: a.yaml\n        when: x",
+            "- { include: a.yaml, when: x }",
             STEP,
             "r.yaml:7",
-            "no other key",
+            "on the next line",
+        ),
+        (
+            "- include: a.yaml\n        when: x",
+            STEP,
+            "r.yaml:8",
+            "no condition `x`",
+        ),
+        (
+            "- include: a.yaml\n        rout: x",
+            STEP,
+            "r.yaml:8",
+            "did you mean `route`",
+        ),
+        (
+            "- include: a.yaml\n        route: x",
+            "- { title: A, route: y }",
+            "a.yaml:1",
+            "not on the route",
+        ),
+        (
+            include,
+            "conditions:\n  x: { mode: trainig }\nsteps:\n- title: A\n",
+            "a.yaml:2:14",
+            "`training`",
+        ),
+        (
+            "- include: a.yaml\nconditions: { x: { mode: training } }",
+            "conditions: { x: { mode: recovery } }\nsteps:\n- title: A\n",
+            "a.yaml:1",
+            "already",
         ),
         (
             "[{ include: a.yaml }, { title: B }]",
@@ -137,4 +162,31 @@ fn a_session_resumes_without_the_files() {
     folder.run("run r --answers answers.yaml").unwrap_err();
     fs::rename(folder.0.path().join("book"), ready).unwrap();
     folder.run("resume last --answers answers.yaml").unwrap();
+}
+
+#[test]
+fn the_condition_of_an_include_counts_for_each_of_its_steps() {
+    let whole = "- { title: A, when: { mode: recovery } }\n      \
+        - { title: B, when: { all: [{ mode: recovery }, { say: it is real, not: { mode: training } }] } }\n      \
+        - { title: C }";
+    let whole = Folder::new(whole, &[]).run("plan r").unwrap();
+    assert!(
+        whole.contains("the mode is recovery and it is real"),
+        "{whole}"
+    );
+    let entry = "- include: a.yaml\n        when:\n# Why.\n\n          mode: recovery\n      # Last.\n      - title: C";
+    let own = "conditions:\n  real: { say: it is real, not: { mode: training } }\n\
+        steps:\n- title: A\n- include: b.yaml\n  when: real\n";
+    let folder = Folder::new(entry, &[("a.yaml", own), ("b.yaml", "- title: B")]);
+    assert_eq!(folder.run("plan r").unwrap(), whole);
+    assert!(!folder.run("runbooks").unwrap().contains("does not load"));
+    folder.write("alone.yaml", &folder.run("runbooks r").unwrap());
+    assert_eq!(folder.run("plan alone.yaml").unwrap(), whole);
+}
+
+#[test]
+fn a_wrong_condition_of_a_group_is_reported_once() {
+    let group = "- { when: x, steps: [{ title: A }, { title: B }] }";
+    let error = Folder::new(group, &[]).run("lint r").unwrap_err();
+    assert_eq!(error.matches("no condition `x`").count(), 1, "{error}");
 }
