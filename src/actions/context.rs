@@ -106,6 +106,28 @@ impl<'a> Context<'a> {
         self.earlier_outputs.get(&Register::from(name))
     }
 
+    /// Fails if a register lacks a member that the kind needs. The kind would read 0, `false` or an empty list.
+    pub(crate) fn require_registers(&self, kind: &runbook::kind::Kind) -> Result<(), String> {
+        if self.has_register(session::OTHER_RELEASE_REGISTER) {
+            return Ok(());
+        }
+        for needed in kind.needed_registers() {
+            for (host, outputs) in self.register(needed.name).into_iter().flatten() {
+                // An action has no outputs at all if a person has said that it happened.
+                if !outputs.is_null()
+                    && let Some(member) = (needed.missing)(outputs)
+                {
+                    return Err(format!(
+                        "`{}` needs `{member}` in the register `{}`, and the result of {host} lacks it. Go back to that step, or abort and check the runbook with `firstlight lint`",
+                        kind.name(),
+                        needed.name
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
     pub fn has_register(&self, name: &str) -> bool {
         self.register(name).is_some()
     }

@@ -68,12 +68,6 @@ pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Lists a required register and the optional ones that are given, for `Spec::registers`.
-pub fn register_names<'a>(required: &'a str, optional: &[&'a Option<String>]) -> Vec<&'a str> {
-    let present = optional.iter().filter_map(|name| name.as_deref());
-    std::iter::once(required).chain(present).collect()
-}
-
 /// Passes on the group in the field `among`, and the variable of its hosts in the field `key`, for `Spec::references`.
 pub fn visit_group_references<'a>(
     group: &'a str,

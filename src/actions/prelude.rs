@@ -19,7 +19,7 @@ pub use runbook::{
     checker::Checker,
     kind::{ChangeSpec, Kind, KindFacts, Reference, ReportRole, Role, Spec, ValueFormat},
     model::HostName,
-    output::{Digits, EvidenceFile, Output, OutputType},
+    output::{Digits, EvidenceFile, NeededRegister, Output, OutputType, read_as},
     output_words, outputs,
     problem::DocPath,
     text::Text,

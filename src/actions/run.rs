@@ -159,6 +159,9 @@ async fn run_action(
     if kind.is_read_only() {
         return run_check_as_action(&context, kind).await;
     }
+    if let Err(why) = context.require_registers(kind) {
+        return ActionError::Refused(why).into();
+    }
     foreign_data::before_action(&context, kind).await;
     let result = timeout_at(
         context.deadline + CLEANUP_GRACE,

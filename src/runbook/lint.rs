@@ -12,6 +12,7 @@ use super::{
     load::{CHANGES_NOTHING, has_inverse, load_repaired, merge_problems, read_runbook_structure},
     model::{Condition, Confirm, Danger, Runbook, Step, UNDO_STEP_ID, UndoPolicy},
     names::{is_secret, steps_with_paths},
+    output::lint::lint_registers,
     problem::{DocPath, ProblemSeverity, Problems},
     template::{self, PlaceholderName},
     text::{Text, TextSlot},
@@ -104,6 +105,13 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
                     .iter()
                     .map(|kind| (path.key("did_not"), kind)),
             );
+        }
+        let watch = step
+            .watch
+            .iter()
+            .map(|watch| (path.key("watch"), &watch.kind));
+        for (path, kind) in kinds.iter().cloned().chain(watch) {
+            lint_registers(&mut checker, runbook, step, kind, &path.key(kind.name()));
         }
         for (path, kind) in kinds {
             lint_hidden_failure(&mut checker, kind, &path.key("command"));

@@ -46,7 +46,7 @@ pub use protocol::cause::Cause;
 pub use protocol::command::{Command, GivenAnswer};
 pub use protocol::effect::{
     ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,
-    OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
+    OTHER_RELEASE_REGISTER, OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
 };
 pub use protocol::event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
 pub use protocol::old_journals;

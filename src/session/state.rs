@@ -113,6 +113,8 @@ pub struct State {
     pub outcome_parts: Option<crate::OutcomeParts>,
     /// True while the events come from a release that left some facts to its sentences.
     pub has_old_writer: bool,
+    /// The release that has written all events; `None` if there were several.
+    pub(crate) only_release: Option<Arc<str>>,
     pub is_paused: bool,
     /// `None` unless the engineer has asked for them since the last resume.
     pub(crate) lessons: Option<crate::progress::lessons::Lessons>,

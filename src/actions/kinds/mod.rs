@@ -108,6 +108,9 @@ pub fn action_of(kind: &Kind) -> &dyn DynAction {
 
 /// Runs a check once. An error becomes an unknown result.
 pub async fn check_once(context: &Context<'_>, kind: &Kind) -> Report {
+    if let Err(why) = context.require_registers(kind) {
+        return Report::unknown(why);
+    }
     action_of(kind)
         .check(context)
         .await

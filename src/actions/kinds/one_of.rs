@@ -57,7 +57,7 @@ impl Spec for OneOf {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         self.looks
             .iter()
             .flat_map(|kind| kind.needed_registers())

@@ -89,8 +89,8 @@ impl Spec for Tally {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.found]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<Value>([&self.found])
     }
 }
 

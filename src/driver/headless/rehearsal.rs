@@ -148,7 +148,7 @@ impl Rehearsal<'_> {
     pub fn lacks_results_for(&self, kind: &Kind) -> bool {
         kind.needed_registers()
             .into_iter()
-            .map(Register::from)
+            .map(|needed| Register::from(needed.name))
             .any(|register| {
                 self.is_open_output(&register) && !self.state.outputs.contains_key(&register)
             })

@@ -4,9 +4,10 @@ use crate::{
     SourcesOutputs,
     member_host::{VARS, visit_vars},
     observe,
+    observe::MemberFacts,
     unlisted::{UnlistedOutputs, how_to_add},
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use etcd_formats::{
     diagnosis::{ComparedMembers, Course},
     member::{EtcdMemberFacts, MemberData, hosts_of},
@@ -115,8 +116,13 @@ impl Spec for EtcdDiagnosis {
         visit_vars(&self.among, visit);
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.members, &[&self.sources, &self.unlisted])
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<MemberFacts>([&self.members]),
+            read_as::<SourcesOutputs>(&self.sources),
+            read_as::<UnlistedOutputs>(&self.unlisted),
+        ]
+        .concat()
     }
 }
 

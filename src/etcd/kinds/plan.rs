@@ -85,17 +85,12 @@ impl Spec for EtcdPlan {
         VARS
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         match self {
-            Self::Choose {
-                sources: register, ..
+            Self::Choose { sources, .. } => read_as::<SourcesOutputs>([sources]),
+            Self::NoNewHost { since, .. } | Self::NothingNewer { since, .. } => {
+                read_as::<Returned>([since])
             }
-            | Self::NoNewHost {
-                since: register, ..
-            }
-            | Self::NothingNewer {
-                since: register, ..
-            } => vec![register],
             Self::Returned { .. } => Vec::new(),
         }
     }
@@ -257,7 +252,7 @@ outputs! {
         loses: Option<AgreedLosses>,
     }
 
-    struct Chosen {
+    pub(crate) struct Chosen {
         /// `None` if the choice comes after the stop.
         choice: Option<Choice> as Flat,
     }

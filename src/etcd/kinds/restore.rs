@@ -8,6 +8,7 @@ use crate::{
     kubernetes_ready, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
+    observe::MemberFacts,
 };
 use actions::{
     kinds::{Files, Process},
@@ -271,9 +272,11 @@ impl Spec for EtcdRestore {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         match self {
-            Self::CommonCa { members, .. } | Self::Fits { members, .. } => vec![members],
+            Self::CommonCa { members, .. } | Self::Fits { members, .. } => {
+                read_as::<MemberFacts>([members])
+            }
             _ => Vec::new(),
         }
     }

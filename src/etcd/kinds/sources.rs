@@ -4,11 +4,15 @@ use crate::{
     SourceSurvey, limits,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
+    observe::MemberFacts,
     plan::Choice,
+    plan::Chosen,
     ranking::{JudgedSource, SourceKind},
+    replay::Replayed,
+    restore::SavedData,
     survey::data_name,
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use etcd_formats::{diff::KeyChange, member::ListedMember, origin::Origin};
 use text::words;
 
@@ -177,8 +181,14 @@ impl Spec for EtcdSources {
         );
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.members, &[&self.saved, &self.chosen, &self.replayed])
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<MemberFacts>([&self.members]),
+            read_as::<SavedData>(&self.saved),
+            read_as::<Chosen>(&self.chosen),
+            read_as::<Replayed>(&self.replayed),
+        ]
+        .concat()
     }
 }
 

@@ -5,10 +5,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::{
+    SourcesOutputs,
     member_host::{MemberHost, VARS, visit_vars},
+    observe::MemberFacts,
     observe::{self, Depth},
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use etcd_formats::{
     member::ListedMember,
     unlisted::{Unlisted, UnlistedSign, names},
@@ -79,8 +81,12 @@ impl Spec for EtcdUnlisted {
         visit_vars(&self.among, visit);
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.members, &[&self.sources])
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<MemberFacts>([&self.members]),
+            read_as::<SourcesOutputs>(&self.sources),
+        ]
+        .concat()
     }
 }
 

@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Fields, Kind, KindField, Reference, Spec};
+use crate::output::NeededRegister;
 use crate::{
     Mode,
     checker::Checker,
@@ -192,7 +193,7 @@ impl Spec for Possible {
             .for_each(|step| visit(&["steps"], Reference::LaterStep(step)));
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         let known = self.actions.iter().filter_map(LaterAction::kind);
         known.flat_map(|kind| kind.needed_registers()).collect()
     }

@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{Fields, Kind};
+use crate::output::NeededRegister;
 use crate::{
     checker::Checker,
     describe::HostLookup,
@@ -117,8 +118,8 @@ pub trait Spec: Fields + ErasedSpec {
         None
     }
 
-    /// Returns the registers of which it needs the outputs of all hosts.
-    fn needed_registers(&self) -> Vec<&str> {
+    /// Returns the registers of which it needs the outputs of all hosts, each with the type that it reads.
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         Vec::new()
     }
 

@@ -545,7 +545,11 @@ impl<'a> NameChecker<'a, '_> {
             );
         });
         for register in kind.needed_registers() {
-            self.require_written(register, &self.checker.path_of(register, path), scope);
+            self.require_written(
+                register.name,
+                &self.checker.path_of(register.name, path),
+                scope,
+            );
         }
         kind.visit_references(&mut |keys, reference| {
             let path = &keys.iter().fold(path.key(kind.name()), |path, key| path.key(key));

@@ -2,7 +2,7 @@
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{Map, Output, Shape, Value};
+use super::{Map, Output, Shape, Value, path_below};
 
 type Members = Map<String, Value>;
 type Shapes = Vec<(String, Shape)>;
@@ -11,6 +11,11 @@ pub trait Form<T> {
     fn declare(name: &str, members: &mut Shapes);
     fn write(field: &T, name: &str, to: &mut Members);
     fn read(name: &str, from: &Value) -> T;
+
+    /// As [`Output::missing`]. An optional member needs no check, because it is read as `None`.
+    fn missing(_name: &str, _from: &Value) -> Option<String> {
+        None
+    }
 }
 
 /// A member with the field's name, unless it is `None`.
@@ -28,6 +33,13 @@ impl<T: Output + Default> Form<T> for Plain {
     fn read(name: &str, from: &Value) -> T {
         from.get(name).and_then(T::from_json).unwrap_or_default()
     }
+
+    fn missing(name: &str, from: &Value) -> Option<String> {
+        match from.get(name) {
+            Some(member) => Some(path_below(name, &T::missing(member)?)),
+            None => Some(name.to_owned()),
+        }
+    }
 }
 
 impl<T: Output> Form<Option<T>> for Plain {
@@ -43,6 +55,11 @@ impl<T: Output> Form<Option<T>> for Plain {
 
     fn read(name: &str, from: &Value) -> Option<T> {
         T::from_json(from.get(name)?)
+    }
+
+    fn missing(name: &str, from: &Value) -> Option<String> {
+        let within = T::missing(from.get(name)?)?;
+        (!within.is_empty()).then(|| path_below(name, &within))
     }
 }
 
@@ -107,6 +124,10 @@ impl Form<bool> for Flag {
     fn read(name: &str, from: &Value) -> bool {
         from.get(name) == Some(&Value::Bool(true))
     }
+
+    fn missing(name: &str, from: &Value) -> Option<String> {
+        (!from.get(name).is_some_and(Value::is_boolean)).then(|| name.to_owned())
+    }
 }
 
 /// The members of a struct stand next to the other fields. It is `None` if all of them are missing.
@@ -125,6 +146,10 @@ impl<T: Output + Default> Form<T> for Flat {
 
     fn read(_: &str, from: &Value) -> T {
         T::read(from)
+    }
+
+    fn missing(_: &str, from: &Value) -> Option<String> {
+        T::missing(from)
     }
 }
 
@@ -146,6 +171,11 @@ impl<T: Output + Default> Form<Option<T>> for Flat {
             .any(|(name, _)| from.get(name).is_some())
             .then(|| T::read(from))
     }
+
+    fn missing(name: &str, from: &Value) -> Option<String> {
+        <Self as Form<Option<T>>>::read(name, from)?;
+        T::missing(from)
+    }
 }
 
 /// As serde writes it. This is for the types of decoders, which kinds pass to each other. `lint` does not look inside.
@@ -164,5 +194,12 @@ impl<T: Serialize + DeserializeOwned + Default> Form<T> for Serde {
         from.get(name)
             .and_then(|value| T::deserialize(value).ok())
             .unwrap_or_default()
+    }
+
+    fn missing(name: &str, from: &Value) -> Option<String> {
+        let is_readable = from
+            .get(name)
+            .is_some_and(|value| T::deserialize(value).is_ok());
+        (!is_readable).then(|| name.to_owned())
     }
 }

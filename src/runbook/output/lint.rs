@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use super::{Output, Shape};
 use crate::{
     checker::Checker,
+    kind::Kind,
     locate::{YamlContent, YamlNode},
     model::{InputKind, Runbook, Step},
     problem::{DocPath, PathSegment, did_you_mean},
@@ -33,6 +34,48 @@ pub(crate) fn lint_outputs(checker: &mut Checker<'_>, runbook: &Runbook, documen
         registers,
     }
     .walk(document, &DocPath::root());
+}
+
+/// Warns if a kind of this step names a register that has the outputs of another type.
+pub(crate) fn lint_registers(
+    checker: &mut Checker<'_>,
+    runbook: &Runbook,
+    step: &Step,
+    kind: &Kind,
+    path: &DocPath,
+) {
+    for needed in kind.needed_registers() {
+        let earlier = runbook.all_steps().take_while(|other| other.id != step.id);
+        // A register can be written again with another type. Only the last writer before the reader counts.
+        let writers = earlier
+            .chain([step])
+            .flat_map(|step| step.writers().map(move |writer| (step, writer)));
+        let last = writers
+            .take_while(|(_, (_, writer))| !std::ptr::eq(*writer, kind))
+            .filter(|(_, (register, _))| register.as_str() == needed.name)
+            .last();
+        let Some((source, (register, writer))) = last else {
+            continue;
+        };
+        let mut shape = writer.outputs().shape;
+        if let Shape::Map(members) = &mut shape
+            && source.may_fail_in(register)
+        {
+            members.push(("problem".to_owned(), Shape::Text));
+        }
+        if let Some(member) = (needed.never_has)(&shape) {
+            let message = format!(
+                "`{}` needs `{member}` in the register `{register}`, but `{}` writes no such output there",
+                kind.name(),
+                writer.name()
+            );
+            checker.warn(
+                path,
+                message,
+                Some("`firstlight manual kinds` says which register each key needs"),
+            );
+        }
+    }
 }
 
 struct OutputLint<'a, 'c> {

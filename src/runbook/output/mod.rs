@@ -5,8 +5,10 @@
 
 pub mod form;
 pub(crate) mod lint;
+mod needed;
 mod shape;
 
+pub use needed::{NeededRegister, read_as};
 pub use serde_json::{Map, Value};
 pub use shape::{OutputType, Shape};
 
@@ -20,6 +22,12 @@ pub trait Output: Sized {
 
     /// `None` for a value of another type.
     fn from_json(value: &Value) -> Option<Self>;
+
+    /// Finds a required member that is missing or unreadable, and returns its path, such as `backups.0.fit`. The path is
+    /// empty if the whole value has another type.
+    fn missing(value: &Value) -> Option<String> {
+        Self::from_json(value).is_none().then(String::new)
+    }
 
     fn read(value: &Value) -> Self
     where
@@ -39,8 +47,8 @@ pub trait Output: Sized {
 /// Declares a struct as an [`Output`]. A `bool` is `yes` or `no`, and `None` has no member. `as` names another
 /// [form](crate::output::form) for a field.
 ///
-/// A missing member is read as the default of its type. So if a release or a result can lack a number or a `bool` that
-/// code decides on, make it an `Option`.
+/// A member that is no `Option` is required: a kind that declares the type with [`read_as`] does not run without it. Only
+/// in the journal of another release is it read as its default, so make a new member an `Option` if code decides on it.
 #[macro_export]
 macro_rules! outputs {
     (@form) => { $crate::output::form::Plain };
@@ -73,6 +81,13 @@ macro_rules! outputs {
                     value.is_object().then(|| Self {
                         $($field: <$crate::outputs!(@form $($Form)?) as Form<$Type>>::read(stringify!($field), value),)*
                     })
+                }
+
+                fn missing(value: &Value) -> Option<String> {
+                    [$(<$crate::outputs!(@form $($Form)?) as Form<$Type>>::missing(stringify!($field), value),)*]
+                        .into_iter()
+                        .flatten()
+                        .next()
                 }
             }
 
@@ -203,6 +218,16 @@ impl<T: Output> Output for Vec<T> {
     fn from_json(value: &Value) -> Option<Self> {
         Some(value.as_array()?.iter().filter_map(T::from_json).collect())
     }
+
+    fn missing(value: &Value) -> Option<String> {
+        let Some(entries) = value.as_array() else {
+            return Some(String::new());
+        };
+        entries
+            .iter()
+            .enumerate()
+            .find_map(|(index, entry)| Some(path_below(index, &T::missing(entry)?)))
+    }
 }
 
 impl<T: Output> Output for std::collections::BTreeMap<String, T> {
@@ -266,5 +291,13 @@ impl Output for Scalar {
             Value::Number(_) | Value::Bool(_) => Some(Self(value.to_string())),
             Value::Null | Value::Array(_) | Value::Object(_) => None,
         }
+    }
+}
+
+fn path_below(name: impl std::fmt::Display, rest: &str) -> String {
+    if rest.is_empty() {
+        name.to_string()
+    } else {
+        format!("{name}.{rest}")
     }
 }

@@ -389,6 +389,9 @@ impl State {
                 version,
                 ..
             } => {
+                if self.only_release.as_deref() != Some(version) {
+                    self.only_release = None;
+                }
                 self.has_old_writer = crate::protocol::old_journals::is_old(version);
                 self.driver = format!("{operator} on {machine}");
                 (self.is_paused, self.lessons) = (false, None);

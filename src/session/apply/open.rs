@@ -46,6 +46,7 @@ impl State {
             .map(|step| Arc::new(StepState::new(step.id.clone())))
             .collect();
         Self {
+            only_release: Some(session.opened.version.as_str().into()),
             has_old_writer: crate::protocol::old_journals::is_old(&session.opened.version),
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,

@@ -6,8 +6,8 @@ use serde_json::json;
 
 use super::DecisionDraft;
 use crate::{
-    CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, OWN_STOPS_REGISTER,
-    PATH_CREATOR_REGISTER, RenderContext, progress::gate::CHECK_TIMEOUT_MS,
+    CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, OTHER_RELEASE_REGISTER,
+    OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER, RenderContext, progress::gate::CHECK_TIMEOUT_MS,
     state::SessionLifecycle, values::later_actions::needed_programs,
 };
 use runbook::{
@@ -41,8 +41,8 @@ impl DecisionDraft<'_> {
     /// The complete outputs of earlier steps that an action or a check needs.
     pub(super) fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
         let mut outputs = self.state.group_registers(kind);
-        for name in kind.needed_registers() {
-            let register = Register::from(name);
+        for needed in kind.needed_registers() {
+            let register = Register::from(needed.name);
             let by_host = self
                 .state
                 .outputs
@@ -50,6 +50,11 @@ impl DecisionDraft<'_> {
                 .cloned()
                 .unwrap_or_default();
             outputs.insert(register, Arc::unwrap_or_clone(by_host));
+        }
+        if self.state.only_release.as_deref() != Some(env!("CARGO_PKG_VERSION"))
+            && !outputs.is_empty()
+        {
+            outputs.entry(OTHER_RELEASE_REGISTER.into()).or_default();
         }
         if kind.facts().needs_own_stops {
             outputs.insert(Register::from(OWN_STOPS_REGISTER), self.state.own_stops());

@@ -31,10 +31,10 @@ impl State {
             });
             registers.insert(register, hosts.collect());
         };
-        for name in kind.needed_registers() {
+        for needed in kind.needed_registers() {
             add(
-                writers_register(name),
-                self.groups_of_steps(|step| step.has_register(name)),
+                writers_register(needed.name),
+                self.groups_of_steps(|step| step.has_register(needed.name)),
             );
         }
         kind.visit_references(&mut |_, reference| {

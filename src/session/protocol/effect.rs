@@ -21,6 +21,9 @@ pub const OWN_STOPS_REGISTER: &str = "session.stops";
 /// A register with the excluded hosts and the reasons. Checks of a group skip these hosts and say so.
 pub const EXCLUDED_HOSTS_REGISTER: &str = "session.left_out";
 
+/// It is there, and empty, if another release may have written the outputs. They can then lack newer members.
+pub const OTHER_RELEASE_REGISTER: &str = "session.other_release";
+
 /// A register with the action that made the files which an undo finds in its way. The undo needs it to recognize and
 /// replace them.
 pub const PATH_CREATOR_REGISTER: &str = "session.keeper";

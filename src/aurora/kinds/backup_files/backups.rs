@@ -12,6 +12,7 @@ use std::{
 
 use crate::{
     backup_files::backup_cache::{self, FileVersion, Proof},
+    frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
     outputs::{BackupEntry, BackupList},
     remote_check::{self, FileProbe},
@@ -44,8 +45,8 @@ fields! {
 }
 
 impl Spec for Backups {
-    fn needed_registers(&self) -> Vec<&str> {
-        Vec::from_iter(self.frameworks.as_deref())
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<FrameworksOutputs>(&self.frameworks)
     }
 
     fn outputs(&self) -> OutputType {

@@ -2,6 +2,7 @@
 
 use crate::{
     backup_files::backups::{output_entry, read_report, summary_line},
+    frameworks::FrameworksOutputs,
     outputs::BackupList,
     site_release,
     tasks::impact,
@@ -21,8 +22,8 @@ fields! {
 }
 
 impl Spec for LocalBackups {
-    fn needed_registers(&self) -> Vec<&str> {
-        Vec::from_iter(self.frameworks.as_deref())
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<FrameworksOutputs>(&self.frameworks)
     }
 
     fn outputs(&self) -> OutputType {

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use crate::{outputs::ReplicaOutputs, plans::listed_backups};
+use crate::{
+    outputs::{BackupList, ReplicaOutputs},
+    plans::listed_backups,
+};
 use actions::prelude::*;
 
 const MB: u64 = 1 << 20;
@@ -34,8 +37,12 @@ impl Spec for RecoveryMemory {
         "compare the memory that the recovery needs with what this machine has".to_owned()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.backups, &self.replicas]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<BackupList>([&self.backups]),
+            read_as::<ReplicaOutputs>([&self.replicas]),
+        ]
+        .concat()
     }
 }
 

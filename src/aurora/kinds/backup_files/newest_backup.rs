@@ -5,7 +5,9 @@
 
 use crate::{
     backup_files::backups::is_stale,
+    frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
+    outputs::BackupList,
     tasks::impact::{fetch_live_side, framework_refusal},
 };
 use actions::prelude::*;
@@ -71,12 +73,12 @@ impl Spec for NewestBackup {
         masters.map(|url| (url, MASTER_URLS)).collect()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        [&self.backups]
-            .into_iter()
-            .chain(&self.frameworks)
-            .map(String::as_str)
-            .collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<BackupList>([&self.backups]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+        ]
+        .concat()
     }
 }
 

@@ -1,6 +1,9 @@
 //! `replayed_backup`: offers the newest backup together with the log's later transactions.
 
-use crate::RecoveryPlans;
+use crate::{
+    RecoveryPlans,
+    outputs::{BackupList, ReplicaOutputs},
+};
 use actions::prelude::*;
 
 fields! {
@@ -38,8 +41,12 @@ impl Spec for ReplayedBackup {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.backups, &self.replicas]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<BackupList>([&self.backups]),
+            read_as::<ReplicaOutputs>([&self.replicas]),
+        ]
+        .concat()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {

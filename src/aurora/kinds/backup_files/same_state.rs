@@ -1,6 +1,6 @@
 //! `same_state`: shows whether a training has left the cluster as it was.
 
-use crate::outputs::PlansOutputs;
+use crate::outputs::{BackupList, PlansOutputs};
 use crate::plans::{best_listed_backup, read_backup};
 use actions::prelude::*;
 use aurora::{
@@ -41,8 +41,12 @@ impl Spec for SameState {
         "compare jobs, tasks, quotas and cron jobs with those at the stop".to_owned()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.before, &self.backups]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<PlansOutputs>([&self.before]),
+            read_as::<BackupList>([&self.backups]),
+        ]
+        .concat()
     }
 }
 

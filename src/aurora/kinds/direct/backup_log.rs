@@ -31,8 +31,8 @@ impl Spec for BackupLog {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.backup]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<BackupEntry>([&self.backup])
     }
 }
 

@@ -4,6 +4,7 @@ use super::{
     in_place::{InPlace, Site},
     install,
 };
+use crate::outputs::BuiltLog;
 use actions::prelude::*;
 use runbook::{
     kind::{Fields as _, KindField},
@@ -86,8 +87,8 @@ impl Spec for NewLog {
         OutputType::NONE
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        self.place().from.iter().map(String::as_str).collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<BuiltLog>(&self.place().from)
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {

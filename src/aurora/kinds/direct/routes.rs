@@ -1,8 +1,8 @@
 //! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
 
 use crate::{
-    log::log_path::LogPathOutputs, plans::listed_backups, schedulers::scheduler_dirs::DirsOutputs,
-    site_release,
+    log::log_path::LogPathOutputs, outputs::BackupList, plans::listed_backups,
+    schedulers::scheduler_dirs::DirsOutputs, site_release,
 };
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
 use logs::replog::from_backup::BACKUP_BYTES_MAX;
@@ -110,23 +110,21 @@ impl Spec for RestoreRoutes {
         "compare the official route with the direct one".to_owned()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         [
-            &self.dirs,
-            &self.official,
-            &self.direct,
-            &self.login,
-            &self.management,
-            &self.backups,
+            read_as::<DirsOutputs>([&self.dirs]),
+            read_as::<Tolerated>([&self.official]),
+            read_as::<Tolerated>([&self.direct]),
+            read_as::<Tolerated>([&self.login]),
+            read_as::<ManagementOutputs>([&self.management]),
+            read_as::<BackupList>([&self.backups]),
+            read_as::<Tolerated>(&self.shared),
+            read_as::<Tolerated>(&self.inventory),
+            read_as::<Tolerated>(&self.readable),
+            read_as::<Tolerated>(&self.writable),
+            read_as::<LogPathOutputs>(&self.paths),
         ]
-        .into_iter()
-        .chain(&self.shared)
-        .chain(&self.inventory)
-        .chain(&self.readable)
-        .chain(&self.writable)
-        .chain(&self.paths)
-        .map(String::as_str)
-        .collect()
+        .concat()
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {

@@ -62,8 +62,8 @@ impl Spec for FirstStart {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        Vec::from_iter(self.since.as_deref())
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<Note>(&self.since)
     }
 
     fn describe(&self) -> String {

@@ -29,8 +29,8 @@ impl Spec for LogsUnchanged {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.since]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<ReplicaOutputs>([&self.since])
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {

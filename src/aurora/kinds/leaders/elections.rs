@@ -3,8 +3,9 @@
 use crate::{
     leaders::leadership::LeadershipOutputs,
     log::earlier_outputs::{combine_with_watched, elections_in, log_summaries},
+    outputs::LogLinesOutputs,
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use aurora::backups::words;
 use logs::{
     logscan::{LeaderEnd, LeaderTerm, count_recent_elections, judge_leadership},
@@ -55,8 +56,12 @@ impl Spec for Elections {
         format!("show who led when, from `{}`", self.logs)
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.logs, &[&self.watched])
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<LogLinesOutputs>([&self.logs]),
+            read_as::<LeadershipOutputs>(&self.watched),
+        ]
+        .concat()
     }
 
     fn facts(&self) -> KindFacts<'_> {

@@ -11,7 +11,7 @@
 use crate::{
     Replica, ReplicaStatus,
     log::{rebuilt_log::recovered_log, restored_log},
-    outputs::ReplicaOutputs,
+    outputs::{BuiltLog, ReplicaOutputs},
 };
 use actions::{
     foreign_data::DataOwner,
@@ -102,8 +102,8 @@ impl Spec for InitializeLog {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        self.log.iter().map(String::as_str).collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<BuiltLog>(&self.log)
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {

@@ -12,9 +12,9 @@ use crate::{
         log_group::GroupState,
         quorum::QuorumOutputs,
     },
-    outputs::LogLinesOutputs,
+    outputs::{LogLinesOutputs, ReplicaOutputs},
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use logs::replog::{OldEnds, group_size};
 
 fields! {
@@ -60,8 +60,14 @@ impl Spec for LogBegin {
         "find the first position of the new log".to_owned()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.replicas, &[&self.aside, &self.quorum, &self.logs])
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<Value>(&self.aside),
+            read_as::<QuorumOutputs>(&self.quorum),
+            read_as::<LogLinesOutputs>(&self.logs),
+        ]
+        .concat()
     }
 }
 

@@ -8,21 +8,18 @@ use std::sync::Arc;
 
 use crate::{
     Replica,
+    frameworks::FrameworksOutputs,
     leaders::roster::{rendered_var, required_var},
     log::{
         replica,
         verdict::{known_lost_positions, parse_quorum, running_task_count},
     },
-    outputs::ReplicaOutputs,
+    outputs::{MasterOutputs, ReplicaOutputs, VerdictOutputs},
     remote_check::{self, FileProbe},
 };
 use futures_util::future::join_all;
 
-use actions::{
-    declare::{register_names, visit_group_references},
-    kinds::process::find_returned_host,
-    prelude::*,
-};
+use actions::{declare::visit_group_references, kinds::process::find_returned_host, prelude::*};
 use hosts::Host;
 use logs::replog::verdict::{self, TriageAnswer, TriageAnswers, VerdictInput};
 
@@ -71,11 +68,14 @@ impl Spec for LogFits {
         visit_group_references(&self.among, ("path_var", &self.path_var), give);
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(
-            &self.judged,
-            &[&self.frameworks, &self.running, &self.brought_back],
-        )
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.judged]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+            read_as::<MasterOutputs>(&self.running),
+            read_as::<VerdictOutputs>(&self.brought_back),
+        ]
+        .concat()
     }
 
     fn facts(&self) -> KindFacts<'_> {

@@ -66,8 +66,8 @@ impl Spec for LogPath {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        Vec::from_iter(self.continues.as_deref())
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<ReplicaOutputs>(&self.continues)
     }
 
     fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
+    frameworks::FrameworksOutputs,
     log::{
         log_fits::{locate_replica, read_host_replica},
         replica::files_fingerprint,
@@ -15,10 +16,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use actions::{
-    declare::{register_names, visit_group_references},
-    prelude::*,
-};
+use actions::{declare::visit_group_references, prelude::*};
 use logs::replog::content::{LogContent, LogSnapshot};
 use text::words::{count, utc_time};
 
@@ -85,10 +83,14 @@ impl Spec for OtherRestore {
         visit_group_references(&self.among, ("path_var", &self.path_var), give);
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        let mut names = register_names(&self.stopped, &[&self.frameworks, &self.earlier]);
-        names.push(&self.backups);
-        names
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.stopped]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+            read_as::<Outputs>(&self.earlier),
+            read_as::<BackupList>([&self.backups]),
+        ]
+        .concat()
     }
 }
 

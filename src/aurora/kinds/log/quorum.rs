@@ -5,7 +5,7 @@ use crate::{
         earlier_outputs::{end_outputs, load_replicas},
         log_group::{self, GroupOutputs},
     },
-    outputs::LogEnds,
+    outputs::{LogEnds, ReplicaOutputs},
 };
 use actions::{kinds::zookeeper::NO_ENSEMBLE, prelude::*};
 use logs::replog::{VotingStatus, group_size, verdict::describe_replica};
@@ -74,8 +74,8 @@ impl Spec for Quorum {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.replicas]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<ReplicaOutputs>([&self.replicas])
     }
 }
 

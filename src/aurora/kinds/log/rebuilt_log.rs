@@ -7,17 +7,20 @@
 //! under their new names if the session has renamed them.
 
 use crate::{
+    frameworks::FrameworksOutputs,
     log::{
         fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
         log_begin::{last_written_positions, parse_begin},
         restored_log::corresponding_path,
     },
-    outputs::{KillsAtStart, RebuiltOutputs, UsedReplica},
+    outputs::{
+        KillsAtStart, LogLinesOutputs, RebuiltOutputs, ReplicaOutputs, UsedReplica, VerdictOutputs,
+    },
     tasks::{impact::fetch_live_side, unknown_tasks},
 };
 use futures_util::future::join_all;
 
-use actions::{declare::register_names, evidence::EvidenceError, prelude::*};
+use actions::{evidence::EvidenceError, prelude::*};
 use aurora::impact::{BackupSide, MasterAnswer};
 use logs::replog::{
     FirstPosition, RebuildOutput, RebuildReport, ReplicaInspection, TaskIndex, describe_spans,
@@ -72,11 +75,14 @@ impl Spec for RebuiltLog {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(
-            &self.replicas,
-            &[&self.frameworks, &self.logs, &self.verdict],
-        )
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+            read_as::<LogLinesOutputs>(&self.logs),
+            read_as::<VerdictOutputs>(&self.verdict),
+        ]
+        .concat()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {

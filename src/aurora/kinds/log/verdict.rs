@@ -1,16 +1,21 @@
 //! `verdict`: weighs the replicas of all hosts, with the results of earlier steps.
 
 use crate::{
+    frameworks::FrameworksOutputs,
+    leaders::leadership::LeadershipOutputs,
     log::{
         earlier_outputs::{
             combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
         },
         fetched_logs::{WhichLog, fetch_logs, read_together},
     },
-    outputs::{Contrary, Decision, JudgedReplica, MasterOutputs, VerdictOutputs},
+    outputs::{
+        Contrary, Decision, JudgedReplica, LogLinesOutputs, MasterOutputs, ReplicaOutputs,
+        VerdictOutputs,
+    },
     tasks::frameworks::{ClusterFrameworks, Orphans},
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use logs::{
     logscan::{judge_leadership, unusual_messages},
     replog::{
@@ -96,18 +101,17 @@ impl Spec for Verdict {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(
-            &self.replicas,
-            &[
-                &self.frameworks,
-                &self.logs,
-                &self.watched,
-                &self.running,
-                &self.brought_back,
-                &self.earlier,
-            ],
-        )
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+            read_as::<LogLinesOutputs>(&self.logs),
+            read_as::<LeadershipOutputs>(&self.watched),
+            read_as::<MasterOutputs>(&self.running),
+            read_as::<VerdictOutputs>(&self.brought_back),
+            read_as::<VerdictOutputs>(&self.earlier),
+        ]
+        .concat()
     }
 
     fn facts(&self) -> KindFacts<'_> {

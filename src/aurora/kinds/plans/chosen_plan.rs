@@ -5,8 +5,9 @@ use super::{
     sources::{Sources, best_of, listed_backups, of_logs_framework, saved_logs},
 };
 use crate::{
+    frameworks::FrameworksOutputs,
     log::fetched_logs::{WhichLog, fetch_logs},
-    outputs::{BaseFile, ChosenOutputs, EffectTexts, PlansOutputs},
+    outputs::{BackupList, BaseFile, ChosenOutputs, EffectTexts, PlansOutputs, ReplicaOutputs},
     tasks::impact::fetch_live_side,
 };
 use actions::prelude::*;
@@ -50,12 +51,14 @@ impl Spec for ChosenPlan {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        [&self.plans, &self.backups, &self.replicas]
-            .into_iter()
-            .chain(&self.frameworks)
-            .map(String::as_str)
-            .collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<PlansOutputs>([&self.plans]),
+            read_as::<BackupList>([&self.backups]),
+            read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+        ]
+        .concat()
     }
 }
 

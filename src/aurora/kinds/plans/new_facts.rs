@@ -1,6 +1,5 @@
 //! `no_new_facts`: notices that a comparison or a prediction would be better now.
 
-use crate::outputs::SeenSources;
 use crate::tasks::impact::fetch_live_side;
 use actions::prelude::*;
 use aurora::impact::{LiveSide, MasterAnswer};
@@ -17,6 +16,14 @@ fields! {
     }
 }
 
+outputs! {
+    /// What `recovery_plans` or `impact` has seen. Only the former notes the hosts.
+    struct SeenThen {
+        master_lists: Option<bool>,
+        back: Option<Vec<HostName>>,
+    }
+}
+
 impl Spec for NoNewFacts {
     fn describe(&self) -> String {
         format!(
@@ -25,19 +32,19 @@ impl Spec for NoNewFacts {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        vec![&self.since]
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<SeenThen>([&self.since])
     }
 }
 
 impl Probe for NoNewFacts {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let then: SeenSources = context
+        let then: SeenThen = context
             .first_result(&self.since)
             .ok_or("that step has no result")?;
         if let Some(host) = returned_hosts(context, self.back.as_ref())
             .into_iter()
-            .find(|host| !then.back.contains(host))
+            .find(|host| !then.back.as_ref().is_some_and(|back| back.contains(host)))
         {
             return Ok(Report::fails(format!(
                 "{host} is back, so its log can be read"

@@ -10,12 +10,16 @@ use super::{
 };
 use crate::{
     backup_files::newest_backup::NewestOutputs,
+    frameworks::FrameworksOutputs,
     leaders::roster::required_var,
     log::fetched_logs::{FetchedLog, WhichLog, fetch_logs, fetch_readable_entries},
-    outputs::{BackupEntry, BaseFile, ChosenOutputs, PlansOutputs, RebuiltOutputs, SeenSources},
+    outputs::{
+        BackupEntry, BackupList, BaseFile, ChosenOutputs, PlansOutputs, RebuiltOutputs,
+        ReplicaOutputs, SeenSources,
+    },
     tasks::impact::fetch_live_side,
 };
-use actions::{declare::register_names, prelude::*};
+use actions::prelude::*;
 use aurora::replay::{Moments, ReplayError, ReplayReport};
 use text::table;
 
@@ -97,13 +101,16 @@ impl Spec for RecoveryPlans {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        let mut names = register_names(
-            &self.backups,
-            &[&self.frameworks, &self.rebuilt, &self.newest, &self.chosen],
-        );
-        names.push(&self.replicas);
-        names
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<BackupList>([&self.backups]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+            read_as::<RebuiltOutputs>(&self.rebuilt),
+            read_as::<NewestOutputs>(&self.newest),
+            read_as::<ChosenOutputs>(&self.chosen),
+            read_as::<ReplicaOutputs>([&self.replicas]),
+        ]
+        .concat()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {

@@ -266,9 +266,9 @@ impl Spec for Aurora {
         format!("{} {call}", api_url(url))
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         match self {
-            Self::Ready { staged, .. } => staged.as_deref().into_iter().collect(),
+            Self::Ready { staged, .. } => read_as::<StagedTasks>(staged),
             _ => Vec::new(),
         }
     }

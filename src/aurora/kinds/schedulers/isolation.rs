@@ -127,9 +127,9 @@ impl Spec for Isolation {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         match self {
-            Self::Tried(register) => vec![register],
+            Self::Tried(register) => read_as::<Trial>([register]),
             _ => Vec::new(),
         }
     }

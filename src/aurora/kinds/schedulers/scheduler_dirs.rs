@@ -69,8 +69,8 @@ impl Spec for SchedulerDirs {
         OutputType::of::<DirsOutputs>()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        Vec::from_iter(self.dirs().listed.as_deref())
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<BackupList>(&self.dirs().listed)
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::outputs::BackupList;
+use crate::outputs::{BackupList, LogLinesOutputs, ReplicaOutputs};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
     log::earlier_outputs::{elections_in, own_stops, replica_summary},
     tasks::master::fetch_shared,
 };
-use actions::{Environment, declare::register_names, prelude::*};
+use actions::{Environment, prelude::*};
 use aurora::mesos::state::{ClusterIdentity, FrameworkStatus, MasterState, MesosFramework};
 use logs::logscan::LeaderEnd;
 use text::words::{count, duration, utc_time};
@@ -48,7 +48,7 @@ fields! {
 }
 
 output_words! {
-    enum Orphaned {
+    pub(crate) enum Orphaned {
         None = "none",
         Few = "few",
         Many = "many",
@@ -57,7 +57,7 @@ output_words! {
 }
 
 outputs! {
-    struct Outputs {
+    pub(crate) struct FrameworksOutputs {
         orphans: Option<u64> as OrUnknown,
         orphaned: Option<Orphaned> as OrUnknown,
         warning: Option<String>,
@@ -207,7 +207,7 @@ impl ClusterFrameworks {
     pub fn recorded(context: &Context<'_>) -> Self {
         context
             .all_results()
-            .find_map(|outputs: Outputs| outputs.cluster_frameworks)
+            .find_map(|outputs: FrameworksOutputs| outputs.cluster_frameworks)
             .unwrap_or_default()
     }
 
@@ -267,7 +267,7 @@ pub async fn assign_frameworks(
 
 impl Spec for Frameworks {
     fn outputs(&self) -> OutputType {
-        OutputType::of::<Outputs>()
+        OutputType::of::<FrameworksOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -281,8 +281,14 @@ impl Spec for Frameworks {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        register_names(&self.replicas, &[&self.backups, &self.logs, &self.earlier])
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<BackupList>(&self.backups),
+            read_as::<LogLinesOutputs>(&self.logs),
+            read_as::<FrameworksOutputs>(&self.earlier),
+        ]
+        .concat()
     }
 
     fn facts(&self) -> KindFacts<'_> {
@@ -436,7 +442,7 @@ impl Frameworks {
             .flat_map(MasterState::aurora_frameworks)
             .map(|one| (one.id.clone(), one.has_scheduler()))
             .collect();
-        let outputs = Outputs {
+        let outputs = FrameworksOutputs {
             orphans: number,
             orphaned: share,
             warning: orphans.as_ref().map(Orphans::describe),

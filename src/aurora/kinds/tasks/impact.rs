@@ -13,6 +13,7 @@ use std::{
 
 use crate::{
     backup_files::backup_cache::{self, Proof},
+    frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
     log::earlier_outputs::own_stops,
     losses::TaskLoss,
@@ -101,12 +102,12 @@ impl Spec for Impact {
         OutputType::of::<ImpactOutputs>()
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        self.plans
-            .iter()
-            .chain(&self.frameworks)
-            .map(String::as_str)
-            .collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<PlansOutputs>(&self.plans),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+        ]
+        .concat()
     }
 
     fn first_fields(&self) -> &'static [&'static str] {

@@ -14,6 +14,7 @@ use tokio::{sync::OnceCell, time::timeout};
 
 use crate::{
     client::mesos::{fetch_first_state, has_no_active_framework},
+    frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
     leaders::registration::{Registrations, leaving_time},
     log::earlier_outputs::own_stops,
@@ -119,12 +120,12 @@ impl Spec for Master {
         }
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        self.since
-            .iter()
-            .chain(&self.frameworks)
-            .map(String::as_str)
-            .collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<MasterOutputs>(&self.since),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+        ]
+        .concat()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {

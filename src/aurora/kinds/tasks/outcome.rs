@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::{
+    frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
     losses::TaskLoss,
     outputs::{CountedJob, CountedTasks, ImpactOutputs, LossTotals, OutcomeOutputs, Restarts},
@@ -64,12 +65,12 @@ impl Spec for Outcome {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        [&self.prediction]
-            .into_iter()
-            .chain(&self.frameworks)
-            .map(String::as_str)
-            .collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ImpactOutputs>([&self.prediction]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+        ]
+        .concat()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {

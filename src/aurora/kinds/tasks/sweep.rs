@@ -9,6 +9,7 @@
 use std::time::Duration;
 
 use crate::{
+    frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
     schedulers::vars::{self, base_url},
     tasks::impact,
@@ -44,8 +45,8 @@ outputs! {
 }
 
 impl Spec for Sweep {
-    fn needed_registers(&self) -> Vec<&str> {
-        Vec::from_iter(self.frameworks.as_deref())
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        read_as::<FrameworksOutputs>(&self.frameworks)
     }
 
     fn outputs(&self) -> OutputType {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::{
     flags::flags_in_file,
+    frameworks::FrameworksOutputs,
     leaders::roster::required_var,
     log::progress::read_replica,
     losses::TaskLoss,
@@ -78,12 +79,12 @@ impl Spec for UnknownTasks {
         )
     }
 
-    fn needed_registers(&self) -> Vec<&str> {
-        [&self.replicas]
-            .into_iter()
-            .chain(&self.frameworks)
-            .map(String::as_str)
-            .collect()
+    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+        [
+            read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<FrameworksOutputs>(&self.frameworks),
+        ]
+        .concat()
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
