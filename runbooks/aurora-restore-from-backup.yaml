@@ -1,29 +1,25 @@
-# Recovers the Aurora schedulers in four phases: prepare, assess log damage, restore, clean up.
+# Recovers the Aurora schedulers, in four phases and on one of three routes.
 #
-#      judge ─▶ decide ─── stop here, or simulate ────────────────────────────────────────────────┐
-#                 ▼                                                                               │
-#          stop-schedulers ─▶ judge-stopped ─▶ bring-back (if can_recover_log)                    │
-#                 ┌─────────────────────┬──────────┴───────────┐                                  │
-#        keeps_recovered_log    takes_direct_route         otherwise                              │
-#                 ▼                     ▼                      ▼                                  │
-#             stage-log ◀────────── build-log              set-flags ─▶ initialize                │
-#                 ▼                                                         ▼                     │
-#             copy-log               keep-other ◀─ someone_restored ─── leader ─▶ stage ─▶ commit │
-#                 ▼                       ▼                                                  ▼    │
-#   an abort ─▶ put-back ◀────────────────┴──────────────────────────────────────────────────┘    │
-#                 ├─ start_is_unsafe ─▶ keep-stopped ─────────────────────────────────────────────┤
-#                 ▼                                                                               │
-#            start-normal ─ start_has_failed ─▶ old-logs-back ────────────────────────────────────┤
-#                 ▼                                                                               ▼
-#            reconciled, compare (if runs_to_the_end) ───────────────────────────────────▶ the last checks
+#             official               direct               recovered-log
+#             (Aurora's own page)    (no API, one start)  (no backup)
+# ------------------------------------------------------------------------------
+# 1 Prepare   look at the cluster, choose how to recover, stop the schedulers
+# ------------------------------------------------------------------------------
+# 2 Assess    check every replica. After that, the route is known.
+#   log       isolate from Mesos
+#   damage    reinitialize the log
+# ------------------------------------------------------------------------------
+# 3 Restore   elect a leader
+#             prepare the backup     prepare the backup
+#             stage it               write the new log    write the new log
+#             COMMIT it              ALLOW the start      check the copies
+# ------------------------------------------------------------------------------
+# 4 Clean up  undo temporary changes, start the schedulers, check the result
 #
-# The diagram has the ids of steps, and with `_` the names of `conditions`.
-# Each `include` stands for the steps of one file. What the steps share comes after the phases.
-#   firstlight plan --outline                        the procedure on one page
-#   firstlight runbooks aurora-restore-from-backup   all files as one
-#
-# Names in double braces come from the inventory (cluster, host), from the engineer's answers (inputs), and from results of
-# earlier steps (outputs).
+# The files below run from top to bottom. One without `route` is on every route.
+# A first reading can skip the folder `rare`.
+# `firstlight manual procedure` compares the steps with Aurora's page, and
+# explains their keys.
 format: 1
 id: aurora-restore-from-backup
 title: Recover the Aurora schedulers
@@ -31,41 +27,175 @@ summary: >-
   Diagnoses the replicated log, recovers it or restores a backup, and restarts the schedulers. Nothing is changed until
   you confirm it.
 
-# These ids and titles are for programs. People see the four phases of `outline`.
+# A session takes the first route that applies. Both conditions stand below the phases.
+routes:
+  - { id: recovered-log, when: keeps_recovered_log }
+  - { id: direct, when: chose_direct_route }
+  - { id: official }
+
+# A file's first digit is its phase in the table above. The six ids and titles here are only for programs.
 phases:
   - id: look
     title: Diagnose
     steps:
-      - include: aurora-restore-from-backup/1-prepare-diagnose.yaml
-      - include: aurora-restore-from-backup/1-prepare-choose.yaml
+      - include: aurora-restore-from-backup/1.1-look-at-the-cluster.yaml
+      - include: aurora-restore-from-backup/1.2-choose-how-to-recover.yaml
       - include: common/configuration-management.yaml
   - id: prepare
     title: Stop
     steps:
-      - include: aurora-restore-from-backup/1-prepare-stop.yaml
-      - include: aurora-restore-from-backup/2-assess-damaged-log.yaml
+      - include: aurora-restore-from-backup/1.3-stop-the-schedulers.yaml
+      - include: aurora-restore-from-backup/2.1-check-every-replica.yaml
+      - include: aurora-restore-from-backup/rare/the-log-is-given-up.yaml
+        route: [official, direct]
   - id: assess
     title: New log
     steps:
-      - include: aurora-restore-from-backup/2-assess-new-log.yaml
-      - include: aurora-restore-from-backup/3-restore-start-isolated.yaml
+      - include: aurora-restore-from-backup/official/2.2-isolate-from-mesos.yaml
+        route: official
+      - include: aurora-restore-from-backup/official/2.3-rename-the-old-logs.yaml
+        route: official
+        when: replaces_log
+      - include: aurora-restore-from-backup/2.4-find-the-first-position.yaml
+        route: [official, direct]
+        when: replaces_log
+      - include: aurora-restore-from-backup/official/2.5-reinitialize-the-log.yaml
+        route: official
   - id: restore
     title: Restore
     steps:
-      - include: aurora-restore-from-backup/3-restore-the-backup.yaml
-      - include: aurora-restore-from-backup/3-restore-write-log.yaml
+      - include: aurora-restore-from-backup/official/3.1-elect-a-leader.yaml
+        route: official
+      - include: aurora-restore-from-backup/3.2-prepare-the-backup.yaml
+        route: [official, direct]
+      - include: aurora-restore-from-backup/official/3.3-stage-and-commit.yaml
+        route: official
+      - include: aurora-restore-from-backup/direct/3.4-build-the-new-log.yaml
+        route: direct
+      - include: aurora-restore-from-backup/3.5-write-the-new-log.yaml
+        route: [direct, recovered-log]
+      - include: aurora-restore-from-backup/recovered-log/3.6-check-the-copies.yaml
+        route: recovered-log
+      - include: aurora-restore-from-backup/direct/3.7-allow-the-start.yaml
+        route: direct
   - id: cleanup
     title: Clean up
     always: true
     steps:
-      - include: aurora-restore-from-backup/4-clean-up-and-start.yaml
-      - include: aurora-restore-from-backup/4-clean-up-failed-start.yaml
-      - include: aurora-restore-from-backup/4-clean-up-after-start.yaml
+      - include: aurora-restore-from-backup/4.1-undo-temporary-changes.yaml
+        when: has_stopped
+      - include: aurora-restore-from-backup/4.2-start-the-schedulers.yaml
+      - include: aurora-restore-from-backup/4.3-check-the-result.yaml
   - id: end
     title: Check
     serves: true
     steps:
-      - include: aurora-restore-from-backup/4-clean-up-check.yaml
+      - include: aurora-restore-from-backup/4.4-is-the-cluster-up.yaml
+
+# Conditions that several files use. Names in double braces come from the inventory (cluster, host), from the engineer's
+# answers (inputs), and from the `register` of an earlier step (outputs).
+conditions:
+  # `survivor` is asked in the step `bring-back`, and `route` in `decide`.
+  writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
+  copied_by_hand: { say: you have copied the log by hand, text: "{{ inputs.survivor }}", is: [copied] }
+  keeps_recovered_log:
+    say: the log is recovered
+    any:
+      - writes_recovered_log
+      - { all: [copied_by_hand, { text: "{{ outputs.by_hand.decision }}", is: [healthy, not_the_log, one_replica] }] }
+  chose_direct_route: { say: you chose the direct route, text: "{{ inputs.route }}", is: [direct] }
+  has_zookeeper: { say: the cluster uses ZooKeeper, not: { text: "{{ cluster.zookeeper }}", is: [none] } }
+  has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
+  never_reconciles:
+    say: Aurora is older than 0.9
+    text: "{{ cluster.version }}"
+    is: ["0.5.0", "0.5.1", "0.6.0", "0.6.1", "0.7.0", "0.7.1", "0.8.0", "0.8.1"]
+  blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
+  has_good_quorum: { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
+  seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }
+  # Always true, except in a training that keeps its healthy log.
+  replaces_log: { say: the log is being replaced, text: "{{ inputs.keep_log }}", is: ["no"] }
+  stays_blocked:
+    say: starts stay blocked while the schedulers run
+    all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["yes"] }]
+  lifts_block: { say: starts cannot stay blocked, all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["no"] }] }
+  can_recover_log: { say: the stopped log can be recovered, all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
+  wants_earlier_state:
+    say: you recover although a quorum is good
+    all: [{ mode: recovery }, has_good_quorum]
+  trains_on_healthy_log: { all: [{ mode: training }, { say: the log is healthy, text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
+  log_is_first: { text: "{{ outputs.plans.first.way }}", is: [log] }
+  a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
+  wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup, before the kills] }
+  # For an answers file, `restore` alone names no plan: its `survivor` and `backup` do.
+  names_a_plan: { any: [{ not: { text: "{{ inputs.course }}", is: [restore] } }, { text: "{{ inputs.pause_updates }}", is: ["yes"] }] }
+  kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
+  leaves_orphans:
+    say: the backup orphans tasks
+    all: [{ text: "{{ outputs.doomed.orphans_text }}", known: true }, { not: { text: "{{ outputs.doomed.orphans_text }}", is: [""] } }]
+  chose_log:
+    say: you chose the log
+    all:
+      - seems_recoverable
+      - { text: "{{ outputs.plans.first.way }}", known: true }
+      - any: [{ text: "{{ inputs.course }}", is: [log] }, { all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first] }]
+  # An answers file with `restore` chooses between the log and a backup only after the stop.
+  may_keep_log: { say: your plan could recover the log, all: [seems_recoverable, { text: "{{ inputs.course }}", is: [restore, log] }] }
+  installs_log:
+    say: a whole log was built for the hosts
+    any: [writes_recovered_log, { all: [chose_direct_route, { not: { text: "{{ inputs.backup.path }}", is: [""] } }] }]
+  has_log_file: { say: the scheduler has a log file, not: { text: "{{ host.log_file }}", is: [none] } }
+  has_local_backups: { say: you named a file with --backup, text: "{{ session.local_backups }}", is: ["yes"] }
+  start_has_failed: { say: the direct restore does not start, text: "{{ outputs.started.registered }}", is: ["no"] }
+  ends_recovered:
+    say: the cluster was recovered without a commit
+    all:
+      - { text: "{{ session.ending }}", is: [early] }
+      - { any: [keeps_recovered_log, { text: "{{ inputs.other_restore }}", is: [keep it] }] }
+  # The backup before a training is the only change before the stop, and needs no clean-up.
+  has_stopped: { say: this session has stopped the schedulers, text: "{{ session.stopped }}", is: ["yes"] }
+  runs_to_the_end: { say: the procedure has not ended early, text: "{{ session.ending }}", is: [none] }
+  quorum_has_state: { say: a quorum has the right state, text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
+  logs_conflict: { text: "{{ outputs.meant.contrary }}", is: [several] }
+  starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
+  has_committed: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
+  starts_direct_log: { say: the backup was written directly, all: [chose_direct_route, has_committed] }
+  # Only for `outline`.
+  plans_with_log:
+    say: your plan recovers the log
+    any:
+      - keeps_recovered_log
+      - all: [chose_log, { not: { text: "{{ outputs.final.decision }}", known: true } }]
+      - all: [chose_log, can_recover_log, { not: { text: "{{ inputs.survivor }}", known: true } }]
+  plans_whole_log: { say: a whole log is written, any: [plans_with_log, chose_direct_route] }
+
+# Gates that several files use.
+checks:
+  scheduler_is_stopped:
+    - process: { absent: scheduler }
+      say: the scheduler's process is gone
+      every: 250ms
+      stable_for: 2s
+    - service: { stopped: scheduler }
+      say: its service manager will not restart it
+      every: 250ms
+      stable_for: 2s
+    - port: { closed: "{{ host.http_at }}" }
+      say: its HTTP port refuses connections
+  start_is_blocked:
+    - service: { held: {} }
+      say: a file next to its log says not to start it
+  start_is_free:
+    - service: { free: {} }
+      say: its start is not blocked
+  no_old_data_is_left:
+    # Puppet or Chef may initialize a blank log there at once.
+    - replica: { blank: true }
+      say: no old data is left in the log's directory
+  uses_the_right_log:
+    - log_path: {}
+      say: it uses no other log than the inventory's
+      within: 120s
 
 consequences:
   - id: whole
@@ -119,120 +249,6 @@ inputs:
     default: "yes"
 
 time_factor: "{{ outputs.newest.size_factor }}"
-
-conditions:
-  has_zookeeper: { say: the cluster uses ZooKeeper, not: { text: "{{ cluster.zookeeper }}", is: [none] } }
-  has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
-  never_reconciles: { say: Aurora is older than 0.9, text: "{{ cluster.version }}", is: ["0.5.0", "0.5.1", "0.6.0", "0.6.1", "0.7.0", "0.7.1", "0.8.0", "0.8.1"] }
-  blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
-  has_good_quorum: { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
-  master_may_refuse: { say: the master may refuse every backup, text: "{{ outputs.accepted.problem }}", known: true }
-  is_practice: { text: "{{ session.practice }}", is: ["yes"] }
-  simulates: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
-  no_host_is_back: { text: "{{ session.back }}", is: [none] }
-  seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }
-  seems_lost: { say: the log is lost, text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
-  replaces_log: { say: the log is being replaced, text: "{{ inputs.keep_log }}", is: ["no"] }
-  stays_blocked:
-    say: starts stay blocked while the schedulers run
-    all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["yes"] }]
-  lifts_block: { say: starts cannot stay blocked, all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["no"] }] }
-  can_recover_log: { say: the stopped log can be recovered, all: [replaces_log, { text: "{{ outputs.final.decision }}", is: [survivor] }] }
-  log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
-  wants_earlier_state:
-    say: you recover although a quorum is good
-    all: [{ mode: recovery }, has_good_quorum]
-  trains_on_healthy_log: { all: [{ mode: training }, { text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
-  many_are_orphaned: { text: "{{ outputs.frameworks.orphaned }}", is: [many, most] }
-  plan_saves_orphans:
-    all:
-      - { text: "{{ outputs.frameworks.orphaned }}", is: [most] }
-      - { text: "{{ outputs.plans.first.orphans }}", less_than: "{{ outputs.frameworks.orphans }}" }
-  has_several_frameworks: { say: the master has several frameworks of Aurora, text: "{{ outputs.frameworks.several }}", is: ["yes"] }
-  log_is_first: { text: "{{ outputs.plans.first.way }}", is: [log] }
-  backup_is_first: { text: "{{ outputs.plans.first.way }}", is: [backup] }
-  has_replay: { any: [{ text: "{{ outputs.plans.replay.costs }}", known: true }, { text: "{{ outputs.plans.first.way }}", is: [replay] }] }
-  has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
-  a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
-  wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup, before the kills] }
-  most_were_killed: { text: "{{ outputs.plans.damage }}", known: true }
-  undoes_mistake: { say: you chose to undo a mistake, text: "{{ inputs.course }}", is: [undo a mistake] }
-  # For an answers file, `restore` alone names no plan: its `survivor` and `backup` do.
-  names_a_plan: { any: [{ not: { text: "{{ inputs.course }}", is: [restore] } }, { text: "{{ inputs.pause_updates }}", is: ["yes"] }] }
-  plan_loses_nothing: { say: the plan loses nothing, text: "{{ outputs.plan.plan.loses_nothing }}", is: ["yes"] }
-  updates_go_on: { say: the plan has rolling updates, not: { text: "{{ outputs.plan.plan.updates }}", is: [""] } }
-  writes_backup_first: { say: you chose to write a backup first, text: "{{ inputs.new_backup }}", is: ["yes"] }
-  log_is_not_best: { all: [{ text: "{{ outputs.repaired.best }}", known: true }, { not: { text: "{{ outputs.repaired.best }}", is: [log] } }] }
-  all_logs_were_read: { text: "{{ outputs.rebuilt.newer }}", is: ["no"] }
-  repairs_log: { text: "{{ inputs.survivor }}", is: [repair] }
-  log_is_lost: { say: the stopped log is lost, text: "{{ outputs.final.decision }}", is: [reinitialize] }
-  kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
-  leaves_orphans:
-    say: the backup orphans tasks
-    all: [{ text: "{{ outputs.doomed.orphans_text }}", known: true }, { not: { text: "{{ outputs.doomed.orphans_text }}", is: [""] } }]
-  writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
-  chose_log:
-    say: you chose the log
-    all:
-      - seems_recoverable
-      - { text: "{{ outputs.plans.first.way }}", known: true }
-      - any: [{ text: "{{ inputs.course }}", is: [log] }, { all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first] }]
-  # An answers file with `restore` chooses between the log and a backup only after the stop.
-  may_keep_log: { say: your plan could recover the log, all: [seems_recoverable, { text: "{{ inputs.course }}", is: [restore, log] }] }
-  copied_by_hand: { say: you have copied the log by hand, text: "{{ inputs.survivor }}", is: [copied] }
-  keeps_recovered_log:
-    say: the log is recovered
-    any: [writes_recovered_log, { all: [copied_by_hand, { text: "{{ outputs.by_hand.decision }}", is: [healthy, not_the_log, one_replica] }] }]
-  plans_with_log:
-    say: your plan recovers the log
-    any:
-      - keeps_recovered_log
-      - all: [chose_log, { not: { text: "{{ outputs.final.decision }}", known: true } }]
-      - all: [chose_log, can_recover_log, { not: { text: "{{ inputs.survivor }}", known: true } }]
-  takes_direct_route: { say: you chose the direct route, text: "{{ inputs.route }}", is: [direct] }
-  chose_official_route: { say: you chose a backup and the official route, not: { any: [takes_direct_route, chose_log] } }
-  writes_whole_log: { say: "the log is recovered, or you chose the direct route", any: [takes_direct_route, keeps_recovered_log] }
-  plans_whole_log: { say: a whole log is written, any: [plans_with_log, takes_direct_route] }
-  installs_log:
-    say: a whole log was built for the hosts
-    any: [writes_recovered_log, { all: [takes_direct_route, { not: { text: "{{ inputs.backup.path }}", is: [""] } }] }]
-  direct_is_recommended: { all: [{ mode: recovery }, { text: "{{ outputs.routes.recommended }}", known: true }] }
-  inventory_differs: { say: the flags contradict the inventory, text: "{{ outputs.routes.inventory_differs }}", known: true }
-  has_run_before: { say: the host is not new, not: { text: "{{ outputs.dirs.never_ran }}", known: true } }
-  has_log_file: { say: the scheduler has a log file, not: { text: "{{ host.log_file }}", is: [none] } }
-  has_new_hosts: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }
-  has_local_backups: { say: you named a file with --backup, text: "{{ session.local_backups }}", is: ["yes"] }
-  waits_for_gc: { say: a GC executor has tasks to kill, all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }] }
-  cannot_back_up:
-    say: Firstlight cannot have a backup written
-    any:
-      - all: [writes_whole_log, { text: "{{ outputs.routes.no_login }}", known: true }]
-      - { text: "{{ outputs.routes.unwritable }}", known: true }
-  memory_is_short: { say: the memory may not be enough, text: "{{ outputs.memory.warning }}", known: true }
-  start_has_failed: { say: the direct restore does not start, all: [takes_direct_route, { text: "{{ outputs.started.registered }}", is: ["no"] }] }
-  none_has_registered: { say: no scheduler can have registered, all: [takes_direct_route, { text: "{{ outputs.failed.never }}", is: ["yes"] }] }
-  ends_recovered:
-    say: the cluster was recovered without a commit
-    all: [{ text: "{{ session.ending }}", is: [early] }, { any: [keeps_recovered_log, { text: "{{ inputs.other_restore }}", is: [keep it] }] }]
-  copies_are_good: { say: every copy is good, text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }
-  one_copy_is_bad: { say: only a quorum of the copies is good, text: "{{ outputs.copied.decision }}", is: [one_replica] }
-  log_begins_at_start: { say: every old log was renamed, text: "{{ outputs.begin.at }}", is: [none] }
-  someone_restored: { say: someone else has restored a backup, text: "{{ outputs.other.found }}", is: ["yes"] }
-  # The backup before a training is the only change before the stop, and needs no clean-up.
-  has_changed: { say: this session has stopped the schedulers, text: "{{ session.stopped }}", is: ["yes"] }
-  runs_to_the_end: { say: the procedure has not ended early, text: "{{ session.ending }}", is: [none] }
-  quorum_has_state: { say: a quorum has the right state, text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
-  logs_conflict: { text: "{{ outputs.meant.contrary }}", is: [several] }
-  start_is_unsafe: { say: the logs make a start unsafe, any: [{ not: quorum_has_state }, logs_conflict] }
-  starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
-  log_needs_copy:
-    say: the log is not empty
-    any: [{ text: "{{ outputs.last.start_loses }}", is: ["yes"] }, { not: { text: "{{ outputs.last.status }}", is: [EMPTY] } }]
-  has_committed: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
-  starts_direct_log: { say: the backup was written directly, all: [takes_direct_route, has_committed] }
-  can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
-  has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
-  has_leader: { say: a scheduler leads, text: "{{ outputs.leads.name }}", known: true }
 
 # Every action and check of a kind has these keys. `firstlight plan` shows each one in full.
 defaults:
@@ -315,6 +331,7 @@ clocks:
 abandon: >-
   {{ cluster.name }} {{ outputs.verdict.if_left }}.
 
+# The wizard's checklist. It decides nothing, and follows the engineer's plan until the route is known.
 outline:
   - title: Prepare
     items:
@@ -348,7 +365,7 @@ outline:
         without: You could throw away the last good copy of the log.
       - title: Give up the log
         from: copies-fail
-        when: { text: "{{ inputs.survivor }}", is: [restore] }
+        when: { say: you prefer a backup to the recovered log, text: "{{ inputs.survivor }}", is: [restore] }
         why: A backup is older than a log that can still be read.
         without: Nobody would notice that a better state is given up.
       - title: Isolate from Mesos
@@ -412,7 +429,7 @@ outline:
         without: A bad copy would show only after the start.
       - title: Allow the start
         from: start-kills
-        when: takes_direct_route
+        when: chose_direct_route
         unless: plans_with_log
         main: [allow-start]
         why: Once a scheduler registers, Aurora acts on the new log. The undo ends here.
@@ -438,40 +455,6 @@ outline:
           Tasks that started after the restored state die at the first implicit reconciliation. Only then can the loss
           be counted.
         without: You would report success before the tasks are killed, and have no backup of the new state.
-
-# Words for the conditions without a name, for `firstlight plan`.
-branches:
-  - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
-  - { when: { text: "{{ outputs.early_log.kills }}", is: [unknown] }, say: the master may refuse the log }
-  - { when: { not: never_reconciles }, say: Aurora is 0.9 or newer }
-  - { when: { not: runs_to_the_end }, say: the procedure has ended early }
-  - { when: { not: logs_conflict }, say: at most one log conflicts with it }
-  - { when: { text: "{{ inputs.survivor }}", is: [restore] }, say: you prefer a backup to the recovered log }
-  - { when: { not: { text: "{{ inputs.survivor }}", is: [stop here] } }, say: you did not stop before recovering the log }
-  - { when: { not: { text: "{{ inputs.delete_tasks }}", is: [""] } }, say: you chose tasks to remove }
-  - { when: { text: "{{ inputs.backup.host }}", is: ["{{ outputs.leader.name }}"] }, say: the backup is on the leader }
-  - { when: { text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }, say: the evidence contradicts an answer }
-  - { when: { text: "{{ outputs.verdict.decision }}", is: [healthy] }, say: the log is healthy }
-  - { when: { text: "{{ outputs.verdict.decision }}", is: [one_replica] }, say: a quorum is good }
-  - { when: { text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }, say: this host has the bad replica }
-  - { when: { text: "{{ outputs.before.registered }}", is: ["yes"] }, say: the cluster is up }
-  - { when: { text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] }, say: the diagnosis is unchanged }
-  - { when: { not: log_is_lost }, say: the stopped log is not lost }
-  - { when: { text: "{{ inputs.course }}", is: [restore] }, say: you chose the first plan }
-  - { when: { text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }, say: you chose a listed plan }
-  - { when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }, say: a scheduler leads }
-  - { when: { not: repairs_log }, say: you did not choose to repair it }
-  - { when: { text: "{{ outputs.rebuilt.begin }}", is: [none] }, say: the recovered log keeps its positions }
-  - { when: { text: "{{ outputs.begin.sure }}", is: ["no"] }, say: the end of an old log is unknown }
-  - { when: { not: { text: "{{ cluster.outside }}", is: [none] } }, say: the inventory names a machine outside }
-  - { when: { not: { text: "{{ outputs.replayed.file }}", is: [none] } }, say: the replay has made a backup }
-  - { when: { text: "{{ outputs.chosen.stale }}", is: ["yes"] }, say: the backup is older than your limit }
-  - { when: { text: "{{ outputs.doomed.kills }}", is: ["0"] }, say: no task is killed }
-  - { when: { text: "{{ outputs.meant.decision }}", is: [one_replica] }, say: a replica outside the quorum is bad }
-  - { when: { text: "{{ outputs.meant.contrary }}", is: [one] }, say: one log conflicts with the others }
-  - { when: { text: "{{ outputs.last.start_loses }}", is: ["yes"] }, say: a start would delete data }
-  - { when: { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }, say: Aurora has reconciled }
-  - { when: { text: "{{ outputs.unknown.kills }}", known: true }, say: the kills were predicted }
 
 host_columns:
   - title: log

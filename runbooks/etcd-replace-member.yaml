@@ -69,7 +69,6 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
-  - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
   - when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
     say: the hosts have API servers of Kubernetes
   - { when: list-elsewhere, say: Firstlight cannot edit the list of members }

@@ -145,7 +145,6 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
-  - { when: { text: "{{ outputs.management.found }}", is: ["yes"] }, say: configuration management is active }
   - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
   - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
   - { when: { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }, say: the revision goes back }

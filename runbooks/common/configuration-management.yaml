@@ -22,7 +22,7 @@
   why: It would revert the changes of this session, and could start a service whose data is incomplete.
   expect: Firstlight looks again. The page of the stop names every tool that is still active.
   by_hand: Pause it on every host, and switch it on again after the last step.
-  when: { text: "{{ outputs.management.found }}", is: ["yes"] }
+  when: { say: configuration management is active, text: "{{ outputs.management.found }}", is: ["yes"] }
   decision:
     headline: Pause {{ outputs.management.active }}
     warns: true

@@ -1,7 +1,11 @@
-# Prepare: find out what is wrong.
+# Prepare: look at the cluster.
 #
 # These steps only read. A problem of a later step is only noted here, so that it cannot hide the diagnosis.
 
+conditions:
+  has_run_before: { say: the host is not new, not: { text: "{{ outputs.dirs.never_ran }}", known: true } }
+
+steps:
 - id: running-tasks
   title: Count the running tasks
   why: >-
@@ -153,7 +157,7 @@
       register: frameworks
     # The first count may be that of another cluster.
     - master: { frameworks: frameworks }
-      when: has_several_frameworks
+      when: { say: the master has several frameworks of Aurora, text: "{{ outputs.frameworks.several }}", is: ["yes"] }
       register: before
 
 - id: quorum
@@ -211,28 +215,8 @@
         damaged: "{{ inputs.damaged }}"
       register: verdict
 
-- id: challenged
-  title: Check your answers again
-  why: >-
-    The evidence contradicts your answer: {{ outputs.verdict.challenge }}. The verdict uses the evidence:
-    {{ outputs.verdict.headline }}.
-  expect: >-
-    Either you missed something, or you know something that the evidence does not show. Write down which it is. To
-    answer again, go back.
-  by_hand: compare your answers with the lines and findings of the steps before
-  when: { text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }
-  decision:
-    headline: The evidence contradicts your answer
-    means: "Check this: {{ outputs.verdict.challenge }}. Firstlight follows the evidence. To correct your answer, go back (b)."
-    table: { from: verdict, list: replicas, show: [host, log, holds] }
-    evidence:
-      - { step: watch-leader, as: leader }
-      - { step: logs, as: logs }
-  danger: reads
-  checklist:
-    - id: looked-again
-      text: I checked the evidence again, and my answer still differs from it.
-  confirm: key
+- include: rare/an-answer-is-contradicted.yaml
+  when: { say: the evidence contradicts an answer, text: "{{ outputs.verdict.contradicted }}", is: ["yes"] }
 
 - id: try-routes
   title: Try both routes
@@ -312,42 +296,8 @@
         service: scheduler
       register: routes
 
-- id: inventory-fits
-  title: Compare the inventory with the flags
-  why: They differ. With a wrong directory or quorum, the diagnosis would be wrong.
-  expect: The same cluster, directories and quorum.
-  by_hand: firstlight doctor {{ cluster.name }}
-  on: schedulers
-  when: inventory_differs
-  stands_for: [way-is-open]
-  danger: reads
-  gates:
-    - flags:
-        running:
-          version: "{{ cluster.version }}"
-          where_given:
-            cluster_name: "{{ cluster.name }}"
-            http_port: "{{ host.http_at }}"
-            native_log_file_path: "{{ host.log_dir }}"
-            native_log_quorum_size: "{{ cluster.quorum }}"
-            native_log_zk_group_path: "{{ cluster.log_group_path }}"
-            serverset_path: "{{ cluster.serverset_path }}"
-            backup_dir: "{{ host.backup_dir }}"
-      say: the inventory matches the running scheduler
-      needs_repair: inventory
-      every: 5s
-      within: 30s
-    - flags:
-        file:
-          where_given:
-            cluster_name: "{{ cluster.name }}"
-            native_log_file_path: "{{ host.log_dir }}"
-            native_log_quorum_size: "{{ cluster.quorum }}"
-            backup_dir: "{{ host.backup_dir }}"
-      say: the flags file matches the inventory
-      needs_repair: inventory
-      every: 5s
-      within: 30s
+- include: rare/the-inventory-is-wrong.yaml
+  when: { say: the flags contradict the inventory, text: "{{ outputs.routes.inventory_differs }}", known: true }
 
 - id: backup-age
   title: Compare the newest backup with your limit
@@ -370,17 +320,37 @@
   do:
     - { recovery_memory: { backups: early, replicas: replicas }, register: memory }
 
-- id: little-memory
-  title: Continue with little memory?
-  why: If the memory runs out during the outage, Firstlight ends, and the cluster stays down until you resume.
-  expect: You have freed some memory, or accept that risk.
-  by_hand: End other programs, raise the limit, or use another machine.
-  when: memory_is_short
-  decision:
-    headline: This machine may run out of memory
-    warns: true
-    means: >-
-      {{ outputs.memory.warning }}. It could end during the outage. Nothing has been changed yet: free some memory, or
-      leave (q), raise the limit, and run `firstlight resume`. For another machine, abort (A) and start there.
+- include: rare/memory-is-short.yaml
+  when: { say: the memory may not be enough, text: "{{ outputs.memory.warning }}", known: true }
+
+- id: early-replay
+  title: Compare the ways to recover
+  why: >-
+    A damaged log usually still has changes from after the backup. Firstlight builds every state that the files allow, and
+    compares it with the running tasks.
+  expect: Each plan with the tasks that it kills, and the jobs, releases, quotas and cron jobs that it loses.
+  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  when: { not: wants_earlier_state }
   danger: reads
-  confirm: key
+  may_skip: true
+  timeout: 30min
+  do:
+    - rebuilt_log: { replicas: replicas, around: "{{ outputs.verdict.host }}", begin: none, master: "{{ cluster.master_url }}", logs: logs }
+      when: seems_recoverable
+      register: early_log
+    - recovery_plans: { backups: early, replicas: replicas, newest: newest, rebuilt: early_log }
+      register: plans
+  watch: { no_new_facts: { since: plans }, when: { text: "{{ outputs.plans.master_lists }}", is: ["no"] }, until: decide }
+
+- id: recent-changes
+  title: List the recent changes
+  why: The log is good, so only a mistake calls for a restore. Firstlight saves the entries before Aurora truncates them.
+  expect: The changes that can be undone, and what the newest backup would lose.
+  by_hand: firstlight log dump DIRECTORY
+  when: wants_earlier_state
+  danger: reads
+  may_skip: true
+  timeout: 30min
+  do:
+    - recovery_plans: { backups: early, replicas: replicas, newest: newest, undo: true }
+      register: plans

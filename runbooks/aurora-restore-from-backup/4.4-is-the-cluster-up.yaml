@@ -3,6 +3,10 @@
 # These steps run however the session ends, and change nothing. The last page, the report and the exit code begin with
 # their result.
 
+conditions:
+  has_leader: { say: a scheduler leads, text: "{{ outputs.leads.name }}", known: true }
+
+steps:
 - id: all-run
   title: Check that every scheduler runs
   why: The last page, the report and the exit code say first whether {{ cluster.name }} is up.
@@ -70,8 +74,8 @@
   on: { host: "{{ outputs.leads.name }}" }
   when:
     all:
-      - { not: runs_to_the_end }
-      - { any: [has_committed, { text: "{{ outputs.unknown.kills }}", known: true }] }
+      - { say: the procedure has ended early, not: runs_to_the_end }
+      - { any: [has_committed, { say: the kills were predicted, text: "{{ outputs.unknown.kills }}", known: true }] }
       - has_leader
   danger: reads
   may_skip: true

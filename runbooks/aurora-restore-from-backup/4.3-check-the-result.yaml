@@ -1,45 +1,18 @@
-# Clean up: wait for the first reconciliation, count what was lost, and write new backups.
+# Clean up: check the result. Wait for the first reconciliation, count what was lost, and write new backups.
 
-- id: registered
-  title: Wait until the cluster is up
-  why: Users and clients need one leader that is advertised and registered with the Mesos master.
-  expect: >-
-    The metrics, the logs and ZooKeeper name the same host, and the master knows it. If nobody leads, the
-    schedulers may have given up because they found no master. Run this step again. Firstlight then finds those
-    with a closed port, and offers to start them again.
-  by_hand: aurora_admin get_scheduler {{ cluster.name }}
-  when: runs_to_the_end
-  danger: reads
-  # Another scheduler may become leader during the wait for the first implicit reconciliation.
-  holds_until: second-backup
-  reminder: "{{ outputs.plan.stays_dead }} If that was a mistake, too, deploy it again, or go back further."
-  gates:
-    - leader: {}
-      register: last_leader
-      say: one scheduler leads
-      within: 240s
-      stable_for: 3s
-    - master: { registered: true, frameworks: frameworks }
-      say: it is registered with the master
-      within: 240s
+conditions:
+  waits_for_gc:
+    say: a GC executor has tasks to kill
+    all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }]
+  cannot_back_up:
+    say: Firstlight cannot have a backup written
+    any:
+      - all: [{ any: [chose_direct_route, keeps_recovered_log] }, { text: "{{ outputs.routes.no_login }}", known: true }]
+      - { text: "{{ outputs.routes.unwritable }}", known: true }
+  can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
+  has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
 
-- id: verify-snapshot
-  title: Check that the leader has loaded the backup
-  why: The state of the leader counts, not what was written to its log.
-  expect: It continues the new log. Its log file, if it has one, has the time of the backup.
-  by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
-  on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [runs_to_the_end, starts_direct_log] }
-  outcome: "{{ inputs.backup.replayed }}"
-  danger: reads
-  may_skip: true
-  gates:
-    - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
-      say: its log file says that it applied the backup's snapshot
-      when: has_log_file
-    - log_path: { continues: last }
-      say: it continues the restored log
-
+steps:
 - id: sweep-time
   title: Find out when Aurora kills unknown tasks
   why: Aurora does that some time after it has registered. The top line counts down to it.
@@ -48,7 +21,7 @@
     # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
     # reconciliation_initial_delay and reconciliation_schedule_spread.
   on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [runs_to_the_end, { not: never_reconciles }] }
+  when: { all: [runs_to_the_end, { say: Aurora is 0.9 or newer, not: never_reconciles }] }
   danger: reads
   may_skip: true
   do:
@@ -60,7 +33,8 @@
   why: The newest backup is from before this recovery. The next one should not have to go back to it.
   expect: One scheduler is active. If none is, the last page says what to do.
   by_hand: aurora_admin get_scheduler {{ cluster.name }}
-  when: { all: [{ any: [ends_recovered, has_committed] }, quorum_has_state, { not: logs_conflict }] }
+  when:
+    all: [{ any: [ends_recovered, has_committed] }, quorum_has_state, { say: at most one log conflicts with it, not: logs_conflict }]
   unless: { any: [start_has_failed, cannot_back_up] }
   danger: reads
   may_skip: true
@@ -115,7 +89,7 @@
     aurora: { pause_updates: { updates: "{{ outputs.doomed.updates }}" } }
     when: { not: { text: "{{ outputs.doomed.updates }}", is: [""] } }
   on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [runs_to_the_end, { not: never_reconciles }] }
+  when: { all: [runs_to_the_end, { say: Aurora is 0.9 or newer, not: never_reconciles }] }
   danger: reads
   may_skip: true
   gates:
@@ -153,7 +127,9 @@
   when:
     all:
       - runs_to_the_end
-      - { any: [never_reconciles, { not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }] }
+      - any:
+          - never_reconciles
+          - { say: Aurora has reconciled, not: { text: "{{ outputs.swept.reconciliation_implicit_runs }}", is: ["0"] } }
   unless: waits_for_gc
   danger: reads
   may_skip: true

@@ -1,24 +1,11 @@
-# Clean up: on the direct route, the start is the first time that Aurora reads the backup.
+# On the direct route, the start is the first time that Aurora reads the backup.
 #
 # If no scheduler registers, all are stopped. The old logs come back only if none can have registered.
 
-- id: first-leader
-  title: Wait until a scheduler registers
-  why: A leader that cannot load the new log ends before it registers, and kills nothing. Its process may stay.
-  expect: One registers. If the leaders fail instead, Firstlight stops every scheduler, and shows the error.
-  by_hand: |-
-    # On each scheduler:
-    grep -e 'Registered with ID' -e Exception LOG_FILE
-  when: { all: [runs_to_the_end, starts_direct_log] }
-  danger: reads
-  may_skip: true
-  gates:
-    - first_start: { since: before_start }
-      register: started
-      say: a scheduler has registered, or the start has failed
-      every: 500ms
-      within: 240s
+conditions:
+  none_has_registered: { say: no scheduler can have registered, text: "{{ outputs.failed.never }}", is: ["yes"] }
 
+steps:
 - id: stop-unregistered
   title: Stop the schedulers after the failed start
   why: "No scheduler has registered: {{ outputs.started.error }}"
@@ -27,7 +14,6 @@
     {{ service.scheduler.stop }}
     {{ service.scheduler.hold }}
   on: schedulers
-  when: start_has_failed
   danger: changes
   confirm: key
   with: start-normal
@@ -55,7 +41,6 @@
   by_hand: |-
     # On each scheduler:
     grep 'Registered with ID' LOG_FILE
-  when: start_has_failed
   danger: reads
   do:
     - { first_start: { since: before_start, stopped: true }, register: failed }
@@ -104,7 +89,6 @@
   why: A scheduler may have registered for a moment, so the old logs must not come back.
   expect: The next session diagnoses the new log, and offers the official route and the other plans.
   by_hand: firstlight start --cluster {{ cluster.name }}
-  when: start_has_failed
   unless: none_has_registered
   decision:
     headline: The start with the new log has failed

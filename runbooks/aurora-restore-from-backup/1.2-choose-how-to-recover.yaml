@@ -1,40 +1,26 @@
-# Prepare: compare the ways to recover, and choose one.
+# Prepare: choose how to recover, and check that the plan can work.
 #
 # The engineer chooses once, here. After the stop, Firstlight compares again, and asks only if the result differs.
-# A simulated training ends in this file.
 
-- id: early-replay
-  title: Compare the ways to recover
-  why: >-
-    A damaged log usually still has changes from after the backup. Firstlight builds every state that the files allow, and
-    compares it with the running tasks.
-  expect: Each plan with the tasks that it kills, and the jobs, releases, quotas and cron jobs that it loses.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
-  when: { not: wants_earlier_state }
-  danger: reads
-  may_skip: true
-  timeout: 30min
-  do:
-    - rebuilt_log: { replicas: replicas, around: "{{ outputs.verdict.host }}", begin: none, master: "{{ cluster.master_url }}", logs: logs }
-      when: seems_recoverable
-      register: early_log
-    - recovery_plans: { backups: early, replicas: replicas, newest: newest, rebuilt: early_log }
-      register: plans
-  watch: { no_new_facts: { since: plans }, when: { text: "{{ outputs.plans.master_lists }}", is: ["no"] }, until: decide }
+conditions:
+  is_practice: { text: "{{ session.practice }}", is: ["yes"] }
+  no_host_is_back: { text: "{{ session.back }}", is: [none] }
+  seems_lost: { say: the log is lost, text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
+  many_are_orphaned: { text: "{{ outputs.frameworks.orphaned }}", is: [many, most] }
+  plan_saves_orphans:
+    all:
+      - { text: "{{ outputs.frameworks.orphaned }}", is: [most] }
+      - { text: "{{ outputs.plans.first.orphans }}", less_than: "{{ outputs.frameworks.orphans }}" }
+  backup_is_first: { text: "{{ outputs.plans.first.way }}", is: [backup] }
+  has_replay: { any: [{ text: "{{ outputs.plans.replay.costs }}", known: true }, { text: "{{ outputs.plans.first.way }}", is: [replay] }] }
+  has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
+  most_were_killed: { text: "{{ outputs.plans.damage }}", known: true }
+  plan_loses_nothing: { say: the plan loses nothing, text: "{{ outputs.plan.plan.loses_nothing }}", is: ["yes"] }
+  updates_go_on: { say: the plan has rolling updates, not: { text: "{{ outputs.plan.plan.updates }}", is: [""] } }
+  chose_official_route: { say: you chose a backup and the official route, not: { any: [chose_direct_route, chose_log] } }
+  direct_is_recommended: { all: [{ mode: recovery }, { text: "{{ outputs.routes.recommended }}", known: true }] }
 
-- id: recent-changes
-  title: List the recent changes
-  why: The log is good, so only a mistake calls for a restore. Firstlight saves the entries before Aurora truncates them.
-  expect: The changes that can be undone, and what the newest backup would lose.
-  by_hand: firstlight log dump DIRECTORY
-  when: wants_earlier_state
-  danger: reads
-  may_skip: true
-  timeout: 30min
-  do:
-    - recovery_plans: { backups: early, replicas: replicas, newest: newest, undo: true }
-      register: plans
-
+steps:
 - id: decide
   title: Choose what to do
   why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
@@ -49,8 +35,8 @@
     {{ service.scheduler.start }}
   by_hand_when:
     all:
-      - { text: "{{ outputs.verdict.decision }}", is: [one_replica] }
-      - { text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }
+      - { say: a quorum is good, text: "{{ outputs.verdict.decision }}", is: [one_replica] }
+      - { say: this host has the bad replica, text: "{{ host.name }}", is: ["{{ outputs.verdict.host }}"] }
   on: schedulers
   decision:
     headline: "{{ outputs.verdict.diagnosis }}: {{ outputs.verdict.because }}"
@@ -158,58 +144,8 @@
     when: { text: "{{ inputs.course }}", is: [do not restore] }
     outcome: stopped by you after the diagnosis ({{ outputs.verdict.decision }}); nothing was changed
 
-- id: simulated-backup
-  title: Choose a backup for the simulation
-  why: >-
-    Suppose that the log is lost now, and no replica has a copy. The cluster would go back to a backup. This step
-    only reads the file.
-  expect: The backup can be read to its last byte, and has about as many tasks as its neighbours.
-  by_hand: firstlight backup list --cluster {{ cluster.name }}
-  on: { host: "{{ inputs.simulated.host }}" }
-  when: simulates
-  decision:
-    headline: "SIMULATION: the log is lost, and no replica has a copy"
-    means: >-
-      You would now stop the schedulers, isolate them from Mesos, start them with a new log, and commit a backup.
-      Firstlight does none of this.
-  danger: reads
-  confirm: key
-  timeout: 300s
-  inputs:
-    - id: simulated
-      title: Which backup would you restore?
-      type: pick
-      from: early
-      list: backups
-      value: path
-      show: [age, host, fit, impact, name]
-      default: first
-      agreed: { answer: "{{ outputs.plans.best_backup }}", sha256: "{{ outputs.plans.base_file.sha256 }}" }
-  do:
-    - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
-      register: simulated_file
-    - impact:
-        backup: "{{ inputs.simulated.path }}"
-        sha256: "{{ inputs.simulated.sha256 }}"
-        schedulers: "{{ hosts.schedulers.api_url }}"
-      register: simulated_loss
-
-- id: simulated-commit
-  title: End the simulation
-  why: A real restore shows the same list before the commit, so that you can tell the owners.
-  expect: You know whom you would tell, and how you would reach them.
-  by_hand: firstlight backup impact {{ inputs.simulated.path }} --cluster {{ cluster.name }}
-  when: simulates
-  decision:
-    headline: "SIMULATION: {{ outputs.simulated_loss.kills_text }}"
-    means: >-
-      This is the cost of committing {{ inputs.simulated.name }}. Whom would you tell, and how? b: try another backup.
-    table: { from: simulated_loss, list: killed_jobs, show: [kills, job, after, owners] }
-  danger: reads
-  confirm: key
-  ends:
-    when: { text: "{{ inputs.course }}", is: [simulate] }
-    outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
+- include: rare/a-simulation.yaml
+  when: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
 
 - id: backup-accepted
   title: Check that the master accepts a backup
@@ -220,103 +156,29 @@
     The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
     step if you will bring a backup from somewhere else.
   by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
-  when: master_may_refuse
+  when: { say: the master may refuse every backup, text: "{{ outputs.accepted.problem }}", known: true }
   # The kills of a log are counted only if the master accepts its framework.
-  unless: { all: [chose_log, { not: { text: "{{ outputs.early_log.kills }}", is: [unknown] } }] }
+  unless: { all: [chose_log, { not: { say: the master may refuse the log, text: "{{ outputs.early_log.kills }}", is: [unknown] } }] }
   danger: reads
   may_skip: true
   timeout: 120s
   do:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
 
-- id: other-backup
-  title: Choose another backup
-  why: The cluster goes back to this backup as it is, without the log's later changes.
-  expect: It is usable, and has about as many tasks as its neighbours. You see its costs before the stop.
-  by_hand: firstlight backup list --cluster {{ cluster.name }}
-  when: wants_other_backup
-  decision:
-    headline: The cluster goes back to a backup, without the log's later changes
-    means: Aurora kills running tasks that are not in it, and restarts tasks that have ended since.
-  danger: reads
-  confirm: key
-  inputs:
-    - id: other_backup
-      title: Which backup?
-      type: pick
-      from: early
-      list: backups
-      value: path
-      show: [age, host, fit, impact, name]
-      only_fit: true
-      agreed:
-        answer: "{{ outputs.plans.before_kills.path }}"
-        sha256: "{{ outputs.plans.before_kills.sha256 }}"
-        unattended: { text: "{{ inputs.course }}", is: [before the kills] }
-  timeout: 30min
-  do:
-    - { chosen_plan: { backup: "{{ inputs.other_backup.sha256 }}" }, register: plan }
-
-- id: choose-moment
-  title: Choose the change to undo
-  why: The log has every change since its last snapshot. The cluster goes back to just before the one that you choose.
-  expect: The changes that people have made, newest first. All later ones are undone, too.
-  by_hand: |-
-    firstlight log dump DIRECTORY
-    firstlight backup replay FILE --log DIRECTORY --until POSITION --to NEW   # the position before the change
-  when: undoes_mistake
-  decision:
-    headline: Undo a change, and all later ones
-    means: >-
-      The list reaches back to {{ outputs.plans.reach }}. For an earlier state, go back (b) and choose a backup. You see the
-      costs before the stop.
-  danger: reads
-  confirm: key
-  inputs:
-    - id: moment
-      title: Go back to just before which change?
-      type: pick
-      from: plans
-      list: moments
-      value: position
-      show: [time, change, series]
-      agreed: { answer: "{{ outputs.plans.mistake.position }}" }
-  timeout: 30min
-  do:
-    - { chosen_plan: { moment: "{{ inputs.moment }}" }, register: plan }
+- include: rare/an-earlier-state.yaml
 
 - id: plan
   title: Record the chosen plan
   why: After the stop, Firstlight asks again only if this plan costs more, or is no longer the best.
   expect: The plan and its costs.
   by_hand: Write down the plan and its costs.
-  when: { text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }
+  when: { say: you chose a listed plan, text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }
   danger: reads
   do:
     - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
 
-- id: create-dirs
-  title: Create the missing directories
-  why: Aurora creates them at its first start, so a new host does not have them. The new log and the backup need them.
-  expect: They are empty, and belong to {{ cluster.scheduler_user }}. Directories that exist stay as they are.
-  by_hand: sudo install -d -o {{ cluster.scheduler_user }} {{ host.log_dir }} {{ host.backup_dir }}
-  on: schedulers
-  when: has_new_hosts
-  decision:
-    headline: Create the scheduler's directories on {{ outputs.routes.new_hosts }}
-    means: >-
-      They are missing, as on a new host, and will belong to {{ cluster.scheduler_user }}. If a disk with the old log is
-      only not mounted, mount it instead, and go back to the diagnosis.
-    table: { from: routes, list: new_dirs, show: [host, missing] }
-  danger: changes
-  confirm: key
-  idempotent: true
-  undo: { unneeded: "Aurora creates the same directories at its first start" }
-  do:
-    - scheduler_dirs: { create: {} }
-  gates:
-    - files: { exists: { path: "{{ host.log_dir }}" } }
-      say: the log has a directory
+- include: rare/a-new-host.yaml
+  when: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }
 
 - id: way-is-open
   title: Check that the later steps can run
@@ -383,13 +245,13 @@
       within: 30s
     - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
       say: each host has what the direct route needs
-      when: takes_direct_route
+      when: chose_direct_route
       needs_repair: host
       every: 5s
       within: 30s
     - possible: { steps: [stop-schedulers, hold, stage-log, set-lost-aside, copy-log] }
       say: each host has what a recovered log needs
-      when: { all: [chose_log, { not: takes_direct_route }] }
+      when: { all: [chose_log, { not: chose_direct_route }] }
       needs_repair: host
       every: 5s
       within: 30s
@@ -400,7 +262,7 @@
       within: 30s
     - scheduler_dirs: { readable: { listed: early } }
       say: nothing is known to keep it from its backups
-      when: { not: { any: [takes_direct_route, may_keep_log] } }
+      when: { not: { any: [chose_direct_route, may_keep_log] } }
       needs_repair: host
       every: 5s
       within: 30s
@@ -440,7 +302,7 @@
     A reason to interrupt a cluster that works, such as a state that was overwritten. A slow scheduler, a lost leadership
     or curiosity are not reasons.
   by_hand: Ask who wants the restore and why, and write down the reason.
-  when: { all: [{ mode: recovery }, { text: "{{ outputs.before.registered }}", is: ["yes"] }] }
+  when: { all: [{ mode: recovery }, { say: the cluster is up, text: "{{ outputs.before.registered }}", is: ["yes"] }] }
   decision:
     headline: "{{ cluster.name }} is still up"
     means: >-
@@ -455,77 +317,15 @@
       text: The cluster is up, and I know why it has to be restored anyway.
   confirm: key
 
-- id: keep-or-anew
-  title: Keep the replicated log?
-  why: >-
-    The log is healthy. Keeping it is quicker; with a new one you practise the whole procedure. Either way, Firstlight
-    adds the log's later changes to the newest backup.
-  expect: The old log stays where it is, or is renamed and kept.
-  by_hand: Decide.
+- include: rare/a-training.yaml
   when: trains_on_healthy_log
-  unless: takes_direct_route
-  decision:
-    headline: The log is healthy. Keep it, or practise with a new one?
-    means: Either way, the first plan has the leader write a new backup now, and adds the changes up to the stop.
-  danger: reads
-  confirm: key
-  inputs:
-    - id: keep_log
-      title: Keep the replicated log as it is?
-      type: choice
-      choices:
-        - { choice: "yes", means: restores the backup into this log, advised: { mode: training } }
-        - { choice: "no", means: "renames and keeps it, and initializes a new one, as after a loss" }
-      default: "no"
-
-# An answers file has to ask for it, because a new backup would change which one it restores.
-- id: training-leader
-  title: Find the leader for a new backup
-  why: With a new backup, a training loses nothing even if the log's later changes cannot be added.
-  expect: One scheduler is active.
-  by_hand: aurora_admin get_scheduler {{ cluster.name }}
-  when: { all: [trains_on_healthy_log, { text: "{{ inputs.course }}", is: [restore] }] }
-  danger: reads
-  confirm: key
-  with: [keep-or-anew, decide]
-  may_skip: true
-  timeout: 20s
-  inputs:
-    - id: new_backup
-      title: Have the leader write a new backup?
-      type: choice
-      choices: ["yes", "no"]
-      default: "no"
-      agreed: { answer: "yes" }
-  do:
-    - { serving_leader: {}, when: writes_backup_first, register: serving }
-
-- id: training-backup
-  title: Write a backup for the training
-  why: The training restores this backup, with the changes up to the stop.
-  expect: The counter of successful backups goes up.
-  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  on: { host: "{{ outputs.serving.name }}" }
-  when: { not: { text: "{{ outputs.serving.name }}", is: [""] } }
-  danger: changes
-  confirm: key
-  with: training-leader
-  may_skip: true
-  idempotent: true
-  timeout: 300s
-  undo: { unneeded: "another backup does no harm" }
-  do:
-    - aurora: { backup: {} }
-  gates:
-    - serving_leader: { more_backups_than: "{{ outputs.serving.backups }}" }
-      say: a backup was written
 
 - id: write-risks
   title: Look for risks of writing the log
   why: A scheduler that starts among old and new logs can kill every task.
   expect: The service manager can block starts. Otherwise the page of the stop warns you.
   by_hand: Tell your colleagues to start no scheduler.
-  when: { any: [takes_direct_route, chose_log] }
+  when: { any: [chose_direct_route, chose_log] }
   danger: reads
   warning: "{{ outputs.risks.warning }}"
   do:

@@ -2,6 +2,20 @@
 #
 # The outage begins here. A running scheduler writes to its log, so the log can only be judged and replaced after this.
 
+checks:
+  left_the_cluster:
+    - serverset:
+        connect: "{{ cluster.zookeeper }}"
+        path: "{{ cluster.serverset_path }}"
+        member: "{{ host.http_at }}"
+        is: absent
+      say: it is not advertised in ZooKeeper
+      when: has_zookeeper
+      within: 120s
+    - replica: { unlocked: true }
+      say: the log's lock is free
+
+steps:
 - id: stop-schedulers
   title: Stop every scheduler
   why: >-
@@ -52,27 +66,7 @@
     - files: { save_deleted: { path: "{{ host.log_dir }}" } }
       register: deleted
     - service: { stop_unwatched: scheduler }
-  gates:
-    - process: { absent: scheduler }
-      say: the scheduler's process is gone
-      every: 250ms
-      stable_for: 2s
-    - service: { stopped: scheduler }
-      say: its service manager will not restart it
-      every: 250ms
-      stable_for: 2s
-    - port: { closed: "{{ host.http_at }}" }
-      say: its HTTP port refuses connections
-    - serverset:
-        connect: "{{ cluster.zookeeper }}"
-        path: "{{ cluster.serverset_path }}"
-        member: "{{ host.http_at }}"
-        is: absent
-      say: it is not advertised in ZooKeeper
-      when: has_zookeeper
-      within: 120s
-    - replica: { unlocked: true }
-      say: the log's lock is free
+  checks: [scheduler_is_stopped, left_the_cluster]
 
 - id: hold
   title: Forbid starts
@@ -101,6 +95,4 @@
           because: >-
             Firstlight is replacing its replicated log to restore a backup. If it started now, it would vote with
             an incomplete log.
-  gates:
-    - service: { held: {} }
-      say: a file next to its log says not to start it
+  checks: [start_is_blocked]
