@@ -23,6 +23,7 @@ const GUIDES: &[Document] = documents! {
     "sessions": "Recover, interrupt, resume, abort",
     "unattended": "Recover without a terminal",
     "training": "An exercise on your real cluster",
+    "procedure": "Aurora's own procedure, and where ours differs",
     "direct": "Restore a backup with one start, and without changed flags",
     "readiness": "What losing the log now would cost, and alerts",
 };

@@ -33,7 +33,10 @@ async fn only_checks_with_results_switch_the_route() {
             ("official", official),
             ("login", login),
             ("direct", direct),
-            ("tools", &json!({ "found": "no" })),
+            (
+                "tools",
+                &actions::kinds::ConfigManagement::report(&[]).outputs,
+            ),
         ]);
         let kind = json!({ "restore_routes": { "official": "official", "direct": "direct", "login": "login", "dirs": "dirs",
             "shared": [], "inventory": [], "management": "tools", "backups": "early", "service": "scheduler" } });
@@ -132,7 +135,7 @@ async fn without_a_log_file_a_failed_start_keeps_the_new_log() {
     let report = run_check(
         &world(&hosts),
         kind,
-        &on_s1([("note", &json!({ "at_ms": 1 }))]),
+        &on_s1([("note", &json!({ "at_ms": 1, "is_read": "no" }))]),
     )
     .await;
     assert_eq!(report.finding, Finding::Holds, "{}", report.seen);

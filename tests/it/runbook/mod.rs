@@ -7,6 +7,8 @@ pub mod outputs;
 mod own_procedures;
 pub mod own_scripts;
 mod pages;
+mod registers;
+mod routes;
 pub mod safety_table;
 pub mod short_runbooks;
 pub mod templates;

@@ -233,6 +233,13 @@ fn a_dry_run_takes_the_branches_of_the_run_or_says_that_a_step_may_run() {
         let (found, said) = shop.run_steps(&[(first, keys), (&action, NONE)], &["--dry-run"]);
         assert_eq!(found, Some(code), "{first}, {keys}, {action}\n{said}");
     }
+    let unless = &*format!("{NONE}, unless: {{ text: '{{{{ session.stopped }}}}', is: yes }}");
+    let may_stop = "{ command: { argv: [echo, a], capture: text }, register: r }, \
+        { when: { text: '{{ outputs.r.text }}', is: a }, service: { stop: search } }";
+    for (first, code) in [(read, 22), (stop, 0), (may_stop, 16)] {
+        let (found, said) = shop.run_steps(&[(first, NONE), (FAILS, unless)], &["--dry-run"]);
+        assert_eq!(found, Some(code), "{said}");
+    }
     // It fails only if the action before it does not run.
     let creates =
         "{ when: { text: '{{ outputs.r.text }}', is: a }, command: { shell: 'date > DIR/none' } }";
