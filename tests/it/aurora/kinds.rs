@@ -1070,8 +1070,12 @@ async fn newest_backup_is_compared_with_the_age_limit() {
             "No scheduler host has a usable backup",
         ),
     ] {
-        let found = [("s1", first), ("s2", second)]
-            .map(|(host, list)| (HostName::from(host), json!({ "backups": list })));
+        let found = [("s1", first), ("s2", second)].map(|(host, list)| {
+            (
+                HostName::from(host),
+                completed::<aurora_kinds::outputs::BackupList>(&json!({ "backups": list })),
+            )
+        });
         let known = EarlierOutputs::from([(Register::from("early"), BTreeMap::from(found))]);
         let seen = run_check(
             &world,
@@ -1423,7 +1427,11 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
     let group = |most: &str| json!({ "log_group": { "connect": connect, "path": "/counted/replicated-log", "at_most": most } });
     let known = EarlierOutputs::from([(
         Register::from("replicas"),
-        [(HostName::from("s1"), json!({}))].into(),
+        [(
+            HostName::from("s1"),
+            aurora_kinds::outputs::ReplicaOutputs::default().into(),
+        )]
+        .into(),
     )]);
     let quorum = |connect: &str| json!({ "quorum": { "replicas": "replicas", "quorum": "2", "connect": connect, "log_group": "/counted/replicated-log" } });
     let lasting =
@@ -1511,4 +1519,9 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
             .finding,
         Finding::Unknown
     );
+}
+
+/// Adds the members of an output that do not matter to a test.
+pub fn completed<T: runbook::output::Output + Default>(partial: &Value) -> Value {
+    T::read(partial).to_json()
 }

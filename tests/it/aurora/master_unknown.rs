@@ -127,7 +127,13 @@ async fn backups_of_a_removed_framework_are_refused_without_reading_them() {
         let entry =
             |id: &&str| json!({ "name": "b", "host": "s1", "fit": "yes", "framework_id": id });
         let entries: Vec<Value> = ids.iter().map(entry).collect();
-        let known = register("early", "s1", json!({ "backups": entries }));
+        let known = register(
+            "early",
+            "s1",
+            super::kinds::completed::<aurora_kinds::outputs::BackupList>(
+                &json!({ "backups": entries }),
+            ),
+        );
         let fields = json!({ "backups": "early", "max_age": "2h" });
         site.check("newest_backup", fields, &known).await
     };
@@ -200,7 +206,11 @@ async fn the_time_of_the_first_reconciliation_comes_from_the_flags_file() {
         ),
     ] {
         std::fs::write(&file, flags).unwrap();
-        let known = register("last", "s1", json!({}));
+        let known = register(
+            "last",
+            "s1",
+            aurora_kinds::outputs::ReplicaOutputs::default().into(),
+        );
         let report = run_check(&world, json!({ "unknown_tasks": check }), &known).await;
         let when = report.outputs["when_text"].as_str().unwrap();
         assert!(when.contains(words), "{flags}: {when}");

@@ -157,7 +157,9 @@ async fn the_replay_beats_a_log_with_holes_also_without_the_master() {
             "rebuilt".into(),
             [(
                 "local".into(),
-                json!({ "fit": "yes", "whole": whole, "end": 1000 }),
+                super::kinds::completed::<aurora_kinds::outputs::RebuiltOutputs>(
+                    &json!({ "fit": "yes", "whole": whole, "end": 1000 }),
+                ),
             )]
             .into(),
         );
