@@ -12,12 +12,12 @@
 # 3 Restore   elect a leader
 #             prepare the backup     prepare the backup
 #             stage it               write the new log    write the new log
-#             COMMIT it              ALLOW the start      check the copies
+#             COMMIT it              ALLOW the start      KEEP the copies
 # ------------------------------------------------------------------------------
 # 4 Clean up  undo temporary changes, start the schedulers, check the result
 #
 # The files below run from top to bottom. One without `route` is on every route.
-# A first reading can skip the folder `rare`.
+# A first reading can skip the folder `rare`. In CAPITALS: the undo ends there.
 # `firstlight manual procedure` compares the steps with Aurora's page, and
 # explains their keys.
 format: 1
@@ -46,20 +46,25 @@ phases:
     steps:
       - include: aurora-restore-from-backup/1.3-stop-the-schedulers.yaml
       - include: aurora-restore-from-backup/2.1-check-every-replica.yaml
+      - include: aurora-restore-from-backup/2.2-recover-the-log-or-not.yaml
+        when: can_recover_log
+      - include: aurora-restore-from-backup/rare/the-log-was-copied-by-hand.yaml
+        when: copied_by_hand
+      # From here on, the route is known.
       - include: aurora-restore-from-backup/rare/the-log-is-given-up.yaml
         route: [official, direct]
   - id: assess
     title: New log
     steps:
-      - include: aurora-restore-from-backup/official/2.2-isolate-from-mesos.yaml
+      - include: aurora-restore-from-backup/official/2.3-isolate-from-mesos.yaml
         route: official
-      - include: aurora-restore-from-backup/official/2.3-rename-the-old-logs.yaml
+      - include: aurora-restore-from-backup/official/2.4-rename-the-old-logs.yaml
         route: official
         when: replaces_log
-      - include: aurora-restore-from-backup/2.4-find-the-first-position.yaml
+      - include: aurora-restore-from-backup/2.5-find-the-first-position.yaml
         route: [official, direct]
         when: replaces_log
-      - include: aurora-restore-from-backup/official/2.5-reinitialize-the-log.yaml
+      - include: aurora-restore-from-backup/official/2.6-reinitialize-the-log.yaml
         route: official
   - id: restore
     title: Restore
@@ -113,8 +118,9 @@ conditions:
   blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
   has_good_quorum: { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
   seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }
-  # Always true, except in a training that keeps its healthy log.
+  # Only a training asks for `keep_log`. In every other session it has its default, "no".
   replaces_log: { say: the log is being replaced, text: "{{ inputs.keep_log }}", is: ["no"] }
+  # `runs_held`: the service manager lets Firstlight run a scheduler that nobody else can start, as systemd does.
   stays_blocked:
     say: starts stay blocked while the schedulers run
     all: [replaces_log, { text: "{{ service.scheduler.runs_held }}", is: ["yes"] }]
@@ -158,8 +164,8 @@ conditions:
   quorum_has_state: { say: a quorum has the right state, text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
   logs_conflict: { text: "{{ outputs.meant.contrary }}", is: [several] }
   starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
-  has_committed: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
-  starts_direct_log: { say: the backup was written directly, all: [chose_direct_route, has_committed] }
+  has_restored: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
+  starts_direct_log: { say: the backup was written directly, all: [chose_direct_route, has_restored] }
   # Only for `outline`.
   plans_with_log:
     say: your plan recovers the log

@@ -1,6 +1,4 @@
 # Assess log damage: check every replica, now that nothing writes to it.
-#
-# At the end of this file, the route is known.
 
 - id: replicas-stopped
   title: Check each replica again, stopped
@@ -78,9 +76,3 @@
   ends:
     when: { text: "{{ inputs.course_at_rest }}", is: [do not restore] }
     outcome: stopped by you after the stopped log was diagnosed ({{ outputs.final.decision }}); no log was changed
-
-- include: recovered-log/2.1-build-and-choose.yaml
-  when: can_recover_log
-
-- include: rare/the-log-was-copied-by-hand.yaml
-  when: copied_by_hand

@@ -1,6 +1,7 @@
 # Clean up: start the schedulers.
 #
-# They start only if a quorum has the right state, because a start with a blank log would orphan every task.
+# A start with a blank log would orphan every task. So a quorum must have the right state, unless the engineer has
+# insisted in rare/a-start-is-unsafe.yaml.
 
 - id: start-normal
   title: Start every scheduler normally
@@ -72,7 +73,7 @@
     # On each scheduler:
     grep -e 'Registered with ID' -e Exception LOG_FILE
   route: direct
-  when: { all: [runs_to_the_end, has_committed] }
+  when: { all: [runs_to_the_end, has_restored] }
   danger: reads
   may_skip: true
   gates:
@@ -116,7 +117,7 @@
   by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
   on: { host: "{{ outputs.last_leader.name }}" }
   route: direct
-  when: { all: [runs_to_the_end, has_committed] }
+  when: { all: [runs_to_the_end, has_restored] }
   outcome: "{{ inputs.backup.replayed }}"
   danger: reads
   may_skip: true

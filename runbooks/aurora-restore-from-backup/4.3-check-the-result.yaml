@@ -34,7 +34,7 @@ steps:
   expect: One scheduler is active. If none is, the last page says what to do.
   by_hand: aurora_admin get_scheduler {{ cluster.name }}
   when:
-    all: [{ any: [ends_recovered, has_committed] }, quorum_has_state, { say: at most one log conflicts with it, not: logs_conflict }]
+    all: [{ any: [ends_recovered, has_restored] }, quorum_has_state, { say: at most one log conflicts with it, not: logs_conflict }]
   unless: { any: [start_has_failed, cannot_back_up] }
   danger: reads
   may_skip: true
@@ -47,7 +47,7 @@ steps:
   why: Firstlight lacks a login, or a scheduler cannot write backups. The newest backup is from before this recovery.
   expect: The last page reminds you.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  when: { all: [cannot_back_up, { any: [ends_recovered, has_committed] }, quorum_has_state] }
+  when: { all: [cannot_back_up, { any: [ends_recovered, has_restored] }, quorum_has_state] }
   unless: start_has_failed
   danger: reads
   may_skip: true
@@ -61,7 +61,7 @@ steps:
   expect: The counter of successful backups goes up.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
   on: { host: "{{ outputs.recovered.name }}" }
-  when: { all: [has_committed, can_write_backup] }
+  when: { all: [has_restored, can_write_backup] }
   danger: changes
   confirm: key
   with: start-normal
@@ -200,6 +200,7 @@ steps:
     - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
       say: a backup was written
 
+# The route `recovered-log` ends early, so it always keeps the old logs.
 - id: purge
   title: Remove the old logs
   why: They use disk space, and you chose not to keep them.

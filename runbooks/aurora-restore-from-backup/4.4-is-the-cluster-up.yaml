@@ -53,7 +53,7 @@ steps:
   expect: It has locked the log that was checked before the start, and that log has the same framework.
   by_hand: sudo fuser {{ host.log_dir }}/LOCK
   on: { host: "{{ outputs.leads.name }}" }
-  when: { all: [has_leader, { any: [has_committed, ends_recovered] }] }
+  when: { all: [has_leader, { any: [has_restored, ends_recovered] }] }
   danger: reads
   may_skip: true
   degrades: true
@@ -75,7 +75,7 @@ steps:
   when:
     all:
       - { say: the procedure has ended early, not: runs_to_the_end }
-      - { any: [has_committed, { say: the kills were predicted, text: "{{ outputs.unknown.kills }}", known: true }] }
+      - { any: [has_restored, { say: the kills were predicted, text: "{{ outputs.unknown.kills }}", known: true }] }
       - has_leader
   danger: reads
   may_skip: true

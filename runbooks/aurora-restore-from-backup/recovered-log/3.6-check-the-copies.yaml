@@ -1,6 +1,7 @@
 # Restore: check the copies of the recovered log.
 #
 # Each result ends the procedure early. The clean-up still runs, and starts the schedulers if the copies are good.
+# Good copies also end the undo: the phrase of `set-lost-aside` has confirmed that.
 
 conditions:
   copies_are_good: { say: every copy is good, text: "{{ outputs.copied.decision }}", is: [healthy, not_the_log] }

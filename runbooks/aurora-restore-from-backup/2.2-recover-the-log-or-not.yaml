@@ -1,6 +1,6 @@
 # Assess log damage: the replicas still have the data. Build one log from them, and choose between it and a backup.
 #
-# No host is changed. The answer `survivor` decides whether the session takes this route.
+# No host is changed. The answer `survivor` decides whether the session takes the route `recovered-log`.
 
 conditions:
   log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }

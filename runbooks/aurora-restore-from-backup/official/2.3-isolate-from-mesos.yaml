@@ -1,8 +1,8 @@
 # Assess log damage: isolate the schedulers from Mesos.
 #
 # Aurora's page, "Preparation": block the users, and change the flags. A scheduler with an empty log kills every task as
-# soon as it reaches the Mesos master. The page then starts the schedulers; here they stay stopped, because a start can
-# delete what is left of a damaged log.
+# soon as it reaches the Mesos master. The page then starts the schedulers; here they never run with the old log,
+# because a start can delete what is left of it.
 
 - id: block-traffic
   title: Block traffic from outside
