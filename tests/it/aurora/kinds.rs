@@ -1014,13 +1014,31 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
                 Register::from(EXCLUDED_HOSTS_REGISTER),
                 found(out, &json!("its disk died")),
             ),
-            (Register::from("stopped"), found(&two, &json!({}))),
+            (
+                Register::from("stopped"),
+                found(
+                    &two,
+                    &aurora_kinds::outputs::ReplicaOutputs::default().into(),
+                ),
+            ),
             (
                 Register::from("aside"),
                 found(aside, &json!({ "to": "/aside" })),
             ),
-            (Register::from("logs"), found(&two, &logs)),
-            (Register::from("quorum"), found(&[LOCAL], &quorum)),
+            (
+                Register::from("logs"),
+                found(
+                    &two,
+                    &completed::<aurora_kinds::outputs::LogLinesOutputs>(&logs),
+                ),
+            ),
+            (
+                Register::from("quorum"),
+                found(
+                    &[LOCAL],
+                    &completed::<aurora_kinds::outputs::QuorumOutputs>(&quorum),
+                ),
+            ),
         ]);
         let asked = json!({ "log_begin": { "replicas": "stopped", "aside": "aside", "logs": "logs", "quorum": "quorum" } });
         let seen = run_check(&world, asked, &known).await;

@@ -43,10 +43,11 @@ fn a_dry_run_changes_nothing() {
         .out
         .split(" / Commit the backup [")
         .nth(1)
-        .and_then(|rest| rest.lines().nth(1))
+        .and_then(|rest| rest.split("\n\n").next())
         .unwrap_or_default();
     assert!(
-        commit.contains("<outputs.leader.name>: would do this: ")
+        commit.contains("may run: `inputs.survivor`")
+            && commit.contains("<outputs.leader.name>: would do this: ")
             && commit.contains("commitRecovery()"),
         "{commit}"
     );

@@ -26,7 +26,7 @@ fields! {
 }
 
 output_words! {
-    pub(crate) enum GroupState {
+    pub enum GroupState {
         Strangers = "strangers",
         Whole = "whole",
         Part = "part",
@@ -43,7 +43,7 @@ outputs! {
 
 outputs! {
     /// The part of the outputs of `quorum` that comes from ZooKeeper.
-    pub(crate) struct GroupOutputs {
+    pub struct GroupOutputs {
         group: Option<GroupState> as OrUnknown,
         registered: Option<Vec<String>> as OrNull,
     }

@@ -35,7 +35,7 @@ fields! {
 }
 
 outputs! {
-    pub(crate) struct QuorumOutputs {
+    pub struct QuorumOutputs {
         voting: usize,
         unknown: usize,
         replicas: usize,

@@ -438,7 +438,7 @@ fn the_leadership_watch_detects_a_flapping_leader() {
             "logs".into(),
             [(
                 "s1".into(),
-                json!({ "elections": [], "recent_elections": 0 }),
+                aurora_kinds::outputs::LogLinesOutputs::default().into(),
             )]
             .into(),
         )];
