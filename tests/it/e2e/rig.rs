@@ -243,13 +243,7 @@ impl Rig {
     /// A healthy cluster that writes no hourly backup. On a slow machine, one would change what a restore kills.
     pub fn without_hourly_backups() -> Self {
         let rig = Self::created(Scenario::Healthy, 3);
-        let mut plan = rig.cluster().plan().clone();
-        plan.slow_snapshots = true;
-        std::fs::write(
-            rig.cluster().layout().plan(),
-            serde_json::to_vec(&plan).unwrap(),
-        )
-        .unwrap();
+        stop_hourly_backups(rig.cluster());
         rig.started()
     }
 
@@ -505,4 +499,11 @@ pub fn get(at: &str, path: &str) -> Option<(u16, Vec<u8>)> {
     let split = answer.windows(4).position(|window| window == b"\r\n\r\n")?;
     let code = std::str::from_utf8(answer.get(9..12)?).ok()?.parse().ok()?;
     Some((code, answer.split_off(split + 4)))
+}
+
+/// Before the start: keeps the real interval of snapshots and backups, so that none comes during a test.
+pub fn stop_hourly_backups(cluster: &Cluster) {
+    let mut plan = cluster.plan().clone();
+    plan.slow_snapshots = true;
+    std::fs::write(cluster.layout().plan(), serde_json::to_vec(&plan).unwrap()).unwrap();
 }
