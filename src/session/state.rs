@@ -77,6 +77,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// Whether any action has found the cluster serving; `None` until one has looked.
+    pub(crate) was_seen_serving: Option<bool>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,
     /// Only the copy of a state that a prediction works on has this.
     pub foresight: Option<Box<crate::Foresight>>,

@@ -96,6 +96,10 @@ outputs! {
 }
 
 impl Spec for EtcdDiagnosis {
+    fn finds_serving(&self, outputs: &Value) -> Option<bool> {
+        Some(DiagnosisOutputs::from_json(outputs)?.quorum)
+    }
+
     fn outputs(&self) -> OutputType {
         OutputType::of::<DiagnosisOutputs>()
     }

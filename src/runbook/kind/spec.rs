@@ -141,6 +141,11 @@ pub trait Spec: Fields + ErasedSpec {
         false
     }
 
+    /// Whether these outputs say that the cluster serves its users, if they say anything about that.
+    fn finds_serving(&self, _outputs: &Value) -> Option<bool> {
+        None
+    }
+
     /// Returns the role of its outputs in the report.
     fn report_role(&self) -> Option<ReportRole> {
         None

@@ -197,6 +197,9 @@ impl State {
             self.unenforced_blocks
                 .push((attempt.host.clone(), attempt.step.clone()));
         }
+        if let Some(serves) = attempt.kind.finds_serving(&report.outputs) {
+            *self.was_seen_serving.get_or_insert(false) |= serves;
+        }
         self.note_stop_result(&attempt.host, &attempt.kind, true);
         let service_change = ServiceChange::from_action(
             &attempt.kind,

@@ -158,12 +158,29 @@ impl State {
         since.map(|since| (since, all_stopped || self.has_prepared_flags()))
     }
 
+    /// The beginning of the outage, as far as the journal knows it. If the diagnosis has found the cluster down, the
+    /// outage is at least as old as the session.
+    pub fn down_since(&self) -> Option<Stamp> {
+        if self.was_seen_serving == Some(false) {
+            return Some(self.session.opened_at);
+        }
+        self.downtime().map(|(since, _)| since)
+    }
+
+    /// True while this session keeps the cluster down.
+    pub fn keeps_down(&self) -> bool {
+        !self.is_over()
+            && self
+                .downtime()
+                .is_some_and(|(_, is_still_down)| is_still_down)
+    }
+
     /// Says since when the cluster is down, while this session keeps it down.
     pub fn describe_downtime(&self) -> Option<String> {
-        let (since, _) = self
-            .downtime()
-            .filter(|(_, is_still_down)| *is_still_down && !self.is_over())?;
-        // An earlier session, or somebody else, had stopped it.
+        if !self.keeps_down() {
+            return None;
+        }
+        let since = self.down_since()?;
         let (before, after) = if since == self.session.opened_at {
             ("before ", "")
         } else {

@@ -76,16 +76,20 @@ fn service(
     let seen = leader
         .filter(|leader| !is_stale(leader, now))
         .and_then(|leader| leader.serving);
-    let downtime = state.downtime().filter(|_| !state.is_over());
-    let (is_up, since, began_earlier) = match (seen, downtime) {
+    let recorded = if state.is_over() {
+        None
+    } else {
+        state.down_since()
+    };
+    let (is_up, since, began_earlier) = match (seen, recorded) {
         // The record knows the time before this process began to watch.
-        (Some(seen), Some((stop, _)))
-            if !seen.is_up && seen.began_earlier && stop.utc_ms < seen.since.utc_ms =>
+        (Some(seen), Some(since))
+            if !seen.is_up && seen.began_earlier && since.utc_ms < seen.since.utc_ms =>
         {
-            (false, stop, true)
+            (false, since, true)
         }
         (Some(seen), _) => (seen.is_up, seen.since, seen.began_earlier),
-        (None, Some((stop, true))) => (false, stop, true),
+        (None, Some(since)) if state.keeps_down() => (false, since, true),
         (None, _) => return (TextRole::Warn, "up or down: unknown".to_owned()),
     };
     let (role, word) = if is_up {

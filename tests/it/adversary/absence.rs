@@ -133,3 +133,13 @@ fn an_abort_removes_the_block() {
         assert_eq!(walk.blocked_schedulers(), 0);
     });
 }
+
+#[test]
+fn an_outage_that_the_diagnosis_has_found_is_as_old_as_the_session() {
+    at_the_commit(OWN_HOLD, |walk, _| {
+        walk.kill_and_resume();
+        let state = &walk.sim.state;
+        assert_ne!(state.downtime().unwrap().0, state.session.opened_at);
+        assert_eq!(state.down_since(), Some(state.session.opened_at));
+    });
+}

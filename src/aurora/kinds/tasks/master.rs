@@ -139,6 +139,12 @@ impl Spec for Master {
         MasterOutputs::from_json(outputs).is_some_and(|outputs| outputs.tasks.is_none())
     }
 
+    fn finds_serving(&self, outputs: &Value) -> Option<bool> {
+        let outputs = MasterOutputs::from_json(outputs)?;
+        // Without a count, the master may not have answered.
+        (outputs.registered || outputs.tasks.is_some()).then_some(outputs.registered)
+    }
+
     fn report_role(&self) -> Option<ReportRole> {
         Some(ReportRole::Workload)
     }
