@@ -257,6 +257,16 @@ impl State {
         [tasks, unblocking].concat()
     }
 
+    /// The titles of the steps whose changes the other hosts have, and this one lacks.
+    pub fn missed_changes(&self, host: &HostName) -> Vec<String> {
+        let missed = self
+            .all_steps()
+            .filter(|step| self.was_done_without(step, host));
+        missed
+            .map(|step| self.step_title(&step.id).to_owned())
+            .collect()
+    }
+
     /// True if a step ran on the other hosts and was not undone there.
     fn was_done_without(&self, step: &StepState, host: &HostName) -> bool {
         let mut changed = self

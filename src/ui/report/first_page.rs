@@ -407,8 +407,19 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
                 "{} was excluded, and repaired: {how}",
                 excluded.host
             )));
+        } else if excluded.todo.is_empty() && excluded.missed.is_empty() {
+            page.text(
+                when.plain(": it has missed no lasting change. The runbook names no work for it."),
+            );
         } else if excluded.todo.is_empty() {
-            page.text(when.plain(": nothing has to be done there."));
+            page.notice(Tone::Bad, when.plain(": the runbook does not say what it needs. Before it joins the others, check the changes that it has missed:"));
+            page.push(ReportBlock::Ordered(
+                excluded
+                    .missed
+                    .iter()
+                    .map(|title| task_line(title))
+                    .collect(),
+            ));
         } else {
             page.notice(Tone::Bad, when.plain(", do this, in this order:"));
             page.push(ReportBlock::Ordered(

@@ -400,6 +400,7 @@ impl Leftovers {
                     .unwrap_or_default(),
                 seen_to: excluded.repair_note.clone(),
                 when: state.when_to_repair(&excluded.host),
+                missed: state.missed_changes(&excluded.host),
             }
         });
         let aside = session::aside_paths(state).into_iter();
@@ -439,6 +440,9 @@ pub struct ExcludedHost {
     pub seen_to: Option<String>,
     #[serde(skip)]
     pub when: String,
+    /// The titles of the changes that it lacks.
+    #[serde(skip)]
+    pub missed: Vec<String>,
 }
 
 /// A change by this session.

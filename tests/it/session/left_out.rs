@@ -647,3 +647,22 @@ fn a_block_that_was_tried_again_counts_once() {
         (4, 3)
     );
 }
+
+#[test]
+fn the_missed_changes_are_known_without_instructions_for_the_return() {
+    let silent = RUNBOOK.replace("on_return: \"move {{ host.log_dir }} aside\"", "");
+    let mut sim = Sim::new(&silent, Mode::Recovery, super::sim::Healthy);
+    sim.begin();
+    sim.settle(20);
+    let host = HostName::from("s3");
+    sim.send(&Command::ExcludeHost {
+        host: host.clone(),
+        reason: "no power".to_owned(),
+    })
+    .unwrap();
+    assert_eq!(sim.state.missed_changes(&host), [""; 0]);
+    sim.run().unwrap();
+    sim.settle(20);
+    assert_eq!(sim.state.follow_ups(), []);
+    assert_eq!(sim.state.missed_changes(&host), ["Hold"]);
+}
