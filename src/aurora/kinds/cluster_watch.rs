@@ -13,6 +13,7 @@ use futures_util::future::join_all;
 use tokio::{sync::Notify, time::timeout};
 
 use actions::{Environment, prelude::*};
+use hosts::PortState;
 
 /// Host variable with the address of a scheduler's port.
 const PORT_VAR: &str = "http_at";
@@ -70,21 +71,18 @@ impl ClusterWatch {
     }
 
     async fn status(&self) -> (String, BTreeMap<String, bool>) {
-        let checks = self
-            .ports
+        let probes = self.ports.iter().map(async |(host, port)| {
+            (
+                host.as_str(),
+                hosts::network::probe(port, ANSWER_TIMEOUT).await,
+            )
+        });
+        let (ports, tasks) = tokio::join!(join_all(probes), self.task_count_text());
+        let open_ports = ports
             .iter()
-            .map(|(host, port)| host_if_down(host, port));
-        let (down, tasks) = tokio::join!(join_all(checks), self.task_count_text());
-        let down: Vec<&str> = down.into_iter().flatten().collect();
-        // If most schedulers are down, their names are not useful.
-        let names = (!down.is_empty() && self.ports.len() > 2 * down.len())
-            .then(|| format!("{} down", down.join(", ")));
-        let open_ports = self
-            .ports
-            .iter()
-            .map(|(host, _)| (host.clone(), !down.contains(&host.as_str())));
+            .map(|(host, port)| ((*host).to_owned(), *port == PortState::Open));
         (
-            tasks.into_iter().chain(names).joined(", "),
+            tasks.into_iter().chain(describe_ports(&ports)).joined(", "),
             open_ports.collect(),
         )
     }
@@ -97,7 +95,7 @@ impl ClusterWatch {
                 rendered_var(env, host, PORT_VAR).zip(rendered_var(env, host, URL_VAR))
             })
             .map(async |(port, url)| {
-                if hosts::network::probe(&port, ANSWER_TIMEOUT).await == hosts::PortState::Refused {
+                if hosts::network::probe(&port, ANSWER_TIMEOUT).await == PortState::Refused {
                     return Some(false);
                 }
                 let client = SchedulerClient::new(
@@ -125,8 +123,45 @@ impl ClusterWatch {
     }
 }
 
-/// Returns the host unless its port accepts a connection in time.
-async fn host_if_down<'a>(host: &'a str, port: &str) -> Option<&'a str> {
-    let is_up = hosts::network::probe(port, ANSWER_TIMEOUT).await == hosts::PortState::Open;
-    (!is_up).then_some(host)
+/// A closed port shows that the host is alive. It is no news if most ports are closed, as after the stop.
+fn describe_ports(ports: &[(&str, PortState)]) -> Vec<String> {
+    let mut closed = Vec::new();
+    let mut silent = Vec::new();
+    for (host, port) in ports {
+        if *port == PortState::Refused {
+            closed.push(*host);
+        } else if matches!(port, PortState::NoResponse(_)) {
+            silent.push(*host);
+        }
+    }
+    let mut parts = Vec::new();
+    if !silent.is_empty() {
+        parts.push(format!("no answer from {}", silent.join(", ")));
+    }
+    if !closed.is_empty() && 2 * closed.len() < ports.len() {
+        parts.push(format!("port closed on {}", closed.join(", ")));
+    }
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_closed_port_is_no_silent_host() {
+        use PortState::{Open, Refused};
+        assert_eq!(
+            describe_ports(&[("s1", Open), ("s2", Open), ("s3", Refused)]),
+            ["port closed on s3"]
+        );
+        assert_eq!(
+            describe_ports(&[
+                ("s1", Refused),
+                ("s2", Refused),
+                ("s3", PortState::NoResponse(String::new()))
+            ]),
+            ["no answer from s3"]
+        );
+    }
 }
