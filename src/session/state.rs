@@ -77,6 +77,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// The hosts whose service was stopped before leaving, until the session starts it again.
+    pub(crate) stopped_at_leave: BTreeSet<HostName>,
     /// Whether any action has found the cluster serving; `None` until one has looked.
     pub(crate) was_seen_serving: Option<bool>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,

@@ -208,6 +208,9 @@ impl State {
             attempt.started_at,
             at,
         );
+        if attempt.kind.starts_service() {
+            self.stopped_at_leave.remove(&attempt.host);
+        }
         let changed_nothing = attempt.kind.changed_nothing(&report.outputs);
         Arc::make_mut(&mut self.service_changes).extend(service_change.map(|service_change| {
             ServiceChange {

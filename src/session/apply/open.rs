@@ -82,6 +82,7 @@ impl State {
             lessons: None,
             repassed_at: Arc::default(),
             side_actions: Vec::new(),
+            stopped_at_leave: BTreeSet::new(),
             was_seen_serving: None,
             watch_stops: Vec::new(),
             foresight: None,

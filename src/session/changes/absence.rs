@@ -127,6 +127,20 @@ impl State {
         })
     }
 
+    /// Explains why the current step has to start a service again, if the stop before leaving is all that is known.
+    pub fn own_stop(&self) -> Option<String> {
+        let step = self.current_step()?;
+        let Guarded { service, hosts, .. } = self.guarded()?;
+        let is_own = step.reopen_reason.is_some()
+            && self.runbook_step(&step.id)?.starts_service()
+            && hosts
+                .iter()
+                .all(|host| self.stopped_at_leave.contains(host))
+            && self.watch_stop_notice().is_none()
+            && self.watch_warnings().is_empty();
+        is_own.then(|| format!("you stopped every {service} when you left"))
+    }
+
     /// An attempt to unblock may work although nobody sees its result.
     pub(crate) fn block_may_end(&mut self, host: &HostName, kind: &Kind) {
         if let Some(Role::Blocks {

@@ -24,6 +24,8 @@ pub struct SideAction {
     /// The current step at its start.
     pub step: Option<StepId>,
     pub kind: Kind,
+    /// True for the stop before leaving. No other side action comes right after a block.
+    follows_block: bool,
     /// Its report, or why it has failed; `None` while it runs.
     pub result: Option<Result<String, String>>,
 }
@@ -103,12 +105,17 @@ impl State {
             self.count_answer(step, Some(Failure::ServiceRuns(host.clone())));
         }
         self.absence_block_started(host, kind);
+        let follows_block = self
+            .side_actions
+            .iter()
+            .any(|action| &action.host == host && action.kind.blocks_start());
         self.side_actions.retain(|action| &action.host != host);
         self.side_actions.push(SideAction {
             attempt,
             host: host.clone(),
             step,
             kind: kind.clone(),
+            follows_block,
             result: None,
         });
         Ok(())
@@ -125,6 +132,9 @@ impl State {
                 succeeded && offer.is_some_and(|offer| offer.kind.name() == action.kind.name());
             self.blocked_hosts
                 .extend((succeeded && action.kind.blocks_start()).then(|| host.clone()));
+            if succeeded && action.follows_block {
+                self.stopped_at_leave.insert(host.clone());
+            }
             let seen = seen.to_owned();
             action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
             let kind = action.kind.clone();

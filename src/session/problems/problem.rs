@@ -11,6 +11,8 @@ use text::words::duration;
 pub struct Problem {
     pub step: StepId,
     pub kind: ProblemKind,
+    /// True if it only follows from what the engineer has asked for. It is then no bad news.
+    pub is_expected: bool,
     /// The cause, in one sentence.
     pub headline: String,
     /// The host's or the check's own message.
@@ -137,6 +139,7 @@ impl State {
         }
         Problem {
             step: step.id.clone(),
+            is_expected: false,
             headline: self.headline(model, &kind),
             kind,
             detail,
@@ -189,7 +192,13 @@ impl State {
             );
         }
         let found = (ProblemKind::Outdated, detail);
-        Some(self.with_remedies(step, model, found, now))
+        let mut problem = self.with_remedies(step, model, found, now);
+        if let Some(own) = self.own_stop() {
+            problem.is_expected = true;
+            problem.headline = text::words::capitalized(&own);
+            problem.detail.clear();
+        }
+        Some(problem)
     }
 
     fn find_problem(

@@ -3,6 +3,8 @@
 //! This is the only place for that decision. `DecisionDraft::redo_outdated` turns its answer into events. Apart from
 //! that, only a person's command sends the session back.
 
+use std::collections::BTreeSet;
+
 use crate::{
     Finding, RecordedAnswer, RenderContext, ServiceChange, State, StepState, StepStatus,
     hosts::inventory_change::first_step_to_repeat, values::shared_outputs::EntryName,
@@ -13,6 +15,7 @@ use runbook::{
     model::{ConfirmedWith, Danger, HostName, Input, InputId, InputKind, Step, StepId, Target},
     template,
 };
+use text::compose::JoinExt;
 
 /// Something that has happened, and that may make results invalid.
 #[derive(Debug, Clone, Copy)]
@@ -110,24 +113,13 @@ impl State {
     /// Returns the first step whose checks fail now. A later step that was already started continues afterwards.
     fn step_with_failed_recheck(&self) -> Option<OutdatedStep> {
         let step = &self.first_invalidated_step()?.id;
-        let (mut reasons, mut hosts) = (Vec::new(), Vec::new());
-        for drift in &self.drift {
-            if &drift.step != step || drift.finding != Finding::Fails {
-                continue;
-            }
-            if hosts.last() == Some(&drift.host) {
-                reasons.push(drift.message.clone());
-                continue;
-            }
-            let (host, found) = (&drift.host, &drift.message);
-            reasons.push(match &drift.before_rerun {
-                Some(rerun) => format!("its result on {host} had changed, too. Before “{}” ran again, a check had found: {found}", self.step_title(rerun)),
-                None => format!("this step's result on {host} has changed: {found}"),
-            });
+        let mut hosts = Vec::new();
+        for drift in self.failed_rechecks(step) {
             if !hosts.contains(&drift.host) {
                 hosts.push(drift.host.clone());
             }
         }
+        let mut reasons = self.describe_failed_rechecks(step, &hosts);
         if hosts
             .iter()
             .all(|host| self.has_started_after_stop(step, host))
@@ -143,6 +135,45 @@ impl State {
             hosts.clear();
         }
         Some(RedoScope::StepAndFindings(hosts).for_step(step, reasons.join("; ")))
+    }
+
+    fn failed_rechecks<'a>(
+        &'a self,
+        step: &'a StepId,
+    ) -> impl Iterator<Item = &'a crate::state::DriftedGate> {
+        self.drift
+            .iter()
+            .filter(move |drift| &drift.step == step && drift.finding == Finding::Fails)
+    }
+
+    /// Hosts on which the same checks fail share one reason, with the findings of the first.
+    fn describe_failed_rechecks(&self, step: &StepId, hosts: &[HostName]) -> Vec<String> {
+        let on = |host| {
+            self.failed_rechecks(step)
+                .filter(move |drift| &drift.host == host)
+        };
+        let gates = |host| on(host).map(|drift| drift.gate).collect::<BTreeSet<_>>();
+        let findings = |host| on(host).map(|drift| &drift.message).joined("; ");
+        let mut reasons = Vec::new();
+        for host in hosts {
+            let alike: Vec<_> = hosts
+                .iter()
+                .filter(|other| gates(*other) == gates(host))
+                .collect();
+            if alike.first() != Some(&host) {
+                continue;
+            }
+            let mut found = findings(host);
+            if alike.iter().any(|other| findings(*other) != found) {
+                found = format!("for example on {host}, {found}");
+            }
+            let names = BTreeSet::from_iter(alike).iter().joined(", ");
+            reasons.push(match on(host).find_map(|drift| drift.before_rerun.as_ref()) {
+                Some(rerun) => format!("its result on {names} had changed, too. Before “{}” ran again, a check had found: {found}", self.step_title(rerun)),
+                None => format!("this step's result on {names} has changed: {found}"),
+            });
+        }
+        reasons
     }
 
     fn has_started_after_stop(&self, step: &StepId, host: &HostName) -> bool {

@@ -47,6 +47,7 @@ pub fn resumed(state: &State) -> String {
         .current_step()
         .is_some_and(|step| step.reopen_reason.is_some());
     let since = match state.relevant_drift().next() {
+        _ if state.own_stop().is_some() => "",
         _ if is_reopened => ": the cluster has changed since",
         Some(_) => ": not all earlier results could be confirmed",
         None if state.relies_on_any_gate() => ": the results of earlier steps are unchanged",

@@ -246,7 +246,12 @@ impl DialogContent for ProblemPage {
                 self.has_selection
                     .then_some(PageItem::ListEntry(self.selected)),
             );
-            page.text(TextRole::Bad, &self.problem.headline);
+            let role = if self.problem.is_expected {
+                TextRole::Strong
+            } else {
+                TextRole::Bad
+            };
+            page.text(role, &self.problem.headline);
             write_problem(&self.problem, &mut page, detail_lines);
             page
         };

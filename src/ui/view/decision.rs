@@ -245,7 +245,9 @@ fn write_situation(state: &State, pending: PendingDecision<'_>, doc: &mut Doc, e
     } else {
         write_continuation(state, pending, doc);
     }
-    if let Some(why) = &step.reopen_reason {
+    if let Some(own) = state.own_stop() {
+        doc.fact("again, because ", &own);
+    } else if let Some(why) = &step.reopen_reason {
         doc.warning("again, because ", why);
         doc.optional_fact("cause  ", &state.revert_cause().unwrap_or_default());
     } else if let Some(why) = state.why_revisited(model) {

@@ -233,6 +233,7 @@ fn draw_banner(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) -> Rect {
 /// The tab that adds most to a page.
 fn usual_tab(scene: Scene<'_>, page: PageKind<'_>) -> Tab {
     match page {
+        _ if scene.state().own_stop().is_some() && scene.problem_page().is_some() => Tab::Why,
         _ if scene.problem_page().is_some() => Tab::Checks,
         PageKind::Decision(_) if space::has_answer_details(scene) => Tab::Affected,
         PageKind::Decision(pending) if pending.runs_step() && pending.decision.table.is_some() => {
@@ -297,6 +298,7 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
 
 fn page_title(scene: Scene<'_>, page: PageKind<'_>) -> &'static str {
     match page {
+        _ if scene.state().own_stop().is_some() && scene.problem_page().is_some() => "Decision",
         _ if scene.problem_page().is_some() => "Problem",
         PageKind::Plan => "Before you start",
         PageKind::Decision(_) => "Decision",

@@ -288,7 +288,11 @@ fn write_remarks(state: &State, doc: &mut Doc, step: &StepState) {
         }
         _ => {}
     }
-    if let Some(why) = &step.reopen_reason {
+    if state.is_current(&step.id)
+        && let Some(own) = state.own_stop()
+    {
+        doc.fact("again, because ", &own);
+    } else if let Some(why) = &step.reopen_reason {
         doc.warning("again   ", why);
         doc.optional_fact("cause   ", &state.revert_cause().unwrap_or_default());
     }

@@ -143,3 +143,23 @@ fn an_outage_that_the_diagnosis_has_found_is_as_old_as_the_session() {
         assert_eq!(state.down_since(), Some(state.session.opened_at));
     });
 }
+
+#[test]
+fn the_stop_before_leaving_is_no_problem_after_a_resume() {
+    at_the_commit(OWN_HOLD, |walk, text| {
+        walk.secure();
+        walk.kill_and_resume();
+        let page = walk.wait_for(
+            &mut ScriptedWizard::resumed(),
+            "You stopped every scheduler when you left",
+        );
+        assert!(!page.contains("has changed"), "{page}");
+        // The same stop does not explain a later failure.
+        walk.reach(text, "commit");
+        for machine in &mut walk.sim.world.machines {
+            machine.process = None;
+        }
+        walk.kill_and_resume();
+        walk.wait_for(&mut ScriptedWizard::resumed(), "on s1, s2, s3 has changed");
+    });
+}

@@ -715,10 +715,7 @@ fn assert_ends_after_rerun(mut sim: Sim<Scripted>, again: bool) {
         .reopen_reason
         .clone()
         .unwrap();
-    assert_eq!(
-        why,
-        "this step's result on s1 has changed: it is open; this step's result on s3 has changed: it is open"
-    );
+    assert_eq!(why, "this step's result on s1, s3 has changed: it is open");
     let (condition, reasons) = seen(&sim, "change");
     assert_eq!(condition, StepDisplayStatus::Blocked);
     assert_eq!(
