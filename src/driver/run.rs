@@ -439,7 +439,13 @@ async fn run_engine(
         };
         running.handle.send(resume).await?;
     }
-    if is_driver && LEARNS.load(Ordering::Relaxed) && !running.state().is_over() {
+    let goes_on_learning = running.state().has_lessons()
+        && !stops_here
+        && !matches!(frontend, Frontend::Headless { .. });
+    if is_driver
+        && (LEARNS.load(Ordering::Relaxed) || goes_on_learning)
+        && !running.state().is_over()
+    {
         running.handle.send(Command::Learn).await?;
     }
     let report = is_driver.then(|| ReportWriter::new(sessions, &id, &running.dir, hooks));

@@ -120,7 +120,7 @@ pub struct State {
     /// The release that has written all events; `None` if there were several.
     pub(crate) only_release: Option<Arc<str>>,
     pub is_paused: bool,
-    /// `None` unless the engineer has asked for them since the last resume.
+    /// `None` unless the engineer has asked for them.
     pub(crate) lessons: Option<crate::progress::lessons::Lessons>,
     /// The time of the last resume.
     pub resumed_at: Option<Stamp>,

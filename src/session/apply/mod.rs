@@ -381,7 +381,7 @@ impl State {
                     lessons.is_open = false;
                 }
             }
-            Event::Learning => self.lessons = Some(crate::progress::lessons::Lessons::default()),
+            Event::Learning => self.lessons.get_or_insert_default().is_on = true,
             Event::Left { why: _ } => {}
             Event::Resumed {
                 operator,
@@ -394,7 +394,11 @@ impl State {
                 }
                 self.has_old_writer = crate::protocol::old_journals::is_old(version);
                 self.driver = format!("{operator} on {machine}");
-                (self.is_paused, self.lessons) = (false, None);
+                self.is_paused = false;
+                if let Some(lessons) = &mut self.lessons {
+                    lessons.is_on = false;
+                    lessons.is_open = false;
+                }
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
                 self.attempts.values_mut().for_each(|attempt| {

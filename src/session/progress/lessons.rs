@@ -8,9 +8,16 @@ pub(crate) struct Lessons {
     /// The first steps of the items that had their pause.
     given: Vec<StepId>,
     pub is_open: bool,
+    /// A resume turns them off, because an answers file may drive the session from there.
+    pub is_on: bool,
 }
 
 impl State {
+    /// True if the engineer has asked for lessons at any time.
+    pub fn has_lessons(&self) -> bool {
+        self.lessons.is_some()
+    }
+
     /// The item before which the session has paused.
     pub fn lesson(&self) -> Option<ItemSteps<'_>> {
         let lessons = self
@@ -22,7 +29,7 @@ impl State {
 
     /// Pauses if this step, which has become ready, begins an item on the session's route.
     pub(crate) fn begin_lesson(&mut self, step: &StepId) -> Option<()> {
-        self.lessons.as_ref()?;
+        self.lessons.as_ref().filter(|lessons| lessons.is_on)?;
         let item = self.runbook().item_of(step)?;
         let applies = |condition: &Option<_>| {
             RenderContext::local(self).applies_if_known(Some(condition.as_ref()?))

@@ -4,9 +4,14 @@ use crate::{
     content::model,
     drawing::{doc::Doc, theme::TextRole},
 };
-use runbook::model::{LOCAL, Step, StepId};
-use runbook::overview::OutlineItem;
+use runbook::{
+    model::{LOCAL, Step, StepId},
+    overview::OutlineItem,
+    template::{self, TemplatePart},
+    text::Text,
+};
 use session::{RenderContext, State};
+use text::compose::JoinExt;
 
 /// The reason for the item that has this step. Without one, that of the step.
 pub fn reason_of(state: &State, id: &StepId) -> String {
@@ -69,7 +74,7 @@ pub fn write_page(state: &State, doc: &mut Doc) {
     doc.gap();
     doc.text(
         TextRole::Dim,
-        "Type nothing now. By hand, you would fill in each <value> and run:",
+        "Type nothing now. By hand, with your own value for each $NAME:",
     );
     for step in item
         .main_steps()
@@ -79,24 +84,64 @@ pub fn write_page(state: &State, doc: &mut Doc) {
         let Some((commands, hosts)) = groups.first() else {
             continue;
         };
-        let place = match (model::host_list(hosts), groups.len()) {
-            (hosts, _) if hosts == LOCAL || hosts.starts_with('<') => String::new(),
-            (hosts, 1) => format!(", on {hosts}"),
-            (hosts, _) => format!(", on {hosts} and likewise on the others"),
+        let all: Vec<_> = groups.iter().flat_map(|(_, hosts)| hosts).collect();
+        let place = match model::host_list(&all) {
+            hosts if hosts == LOCAL || hosts.starts_with('<') => String::new(),
+            hosts => format!(", on {hosts}"),
         };
         doc.text(TextRole::Strong, &format!("{}{place}", step.title));
         if step.instructions.is_some() {
             super::markdown::write(doc, commands);
-        } else {
-            // A reader without a session has none of its files.
-            let on_paper = step
-                .on_paper
-                .as_ref()
-                .zip(hosts.first())
-                .map(|(text, host)| RenderContext::new(state, host).render_commands(text));
-            doc.code(2, on_paper.as_ref().unwrap_or(commands).trim_end());
+            continue;
+        }
+        // A reader without a session has none of its files.
+        let written = step.on_paper.as_ref().unwrap_or(&step.by_hand);
+        match hosts.first() {
+            Some(host) if !written.0.is_empty() => {
+                let context = RenderContext::new(state, host);
+                doc.code(
+                    2,
+                    context
+                        .render_commands(&with_short_names(written, context))
+                        .trim_end(),
+                );
+            }
+            _ => doc.code(2, commands.trim_end()),
         }
     }
+}
+
+/// Writes `$LOG_DIR` for `{{ host.log_dir }}`. Only the cluster's own values stay, unless they have a path: all others
+/// differ from one host or session to the next, and would hide the idea.
+fn with_short_names(commands: &Text, context: RenderContext<'_>) -> Text {
+    let mut text = String::new();
+    for part in template::parse(&commands.0).unwrap_or_default() {
+        text += &match part {
+            TemplatePart::Literal(literal) => literal.replace("{{", "\\{{"),
+            TemplatePart::Placeholder(name) => {
+                let placeholder = Text(format!("{{{{ {name} }}}}"));
+                let is_short = context.render(&placeholder).is_ok_and(|value| {
+                    !value
+                        .split([' ', '\'', '='])
+                        .any(|word| word.starts_with('/'))
+                });
+                match *name.parts() {
+                    ["cluster" | "service", ..] if is_short => placeholder.0,
+                    ["host", "name"] => "$HOST".to_owned(),
+                    ref parts => format!(
+                        "${}",
+                        parts
+                            .iter()
+                            .skip(1)
+                            .joined("_")
+                            .replace('-', "_")
+                            .to_uppercase()
+                    ),
+                }
+            }
+        };
+    }
+    Text(text)
 }
 
 /// The same for line mode.

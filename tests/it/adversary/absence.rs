@@ -148,7 +148,7 @@ fn an_outage_that_the_diagnosis_has_found_is_as_old_as_the_session() {
 fn the_stop_before_leaving_is_no_problem_after_a_resume() {
     at_the_commit(OWN_HOLD, |walk, text| {
         walk.secure();
-        walk.kill_and_resume();
+        walk.resume();
         let page = walk.wait_for(
             &mut ScriptedWizard::resumed(),
             "You stopped every scheduler when you left",
@@ -159,7 +159,26 @@ fn the_stop_before_leaving_is_no_problem_after_a_resume() {
         for machine in &mut walk.sim.world.machines {
             machine.process = None;
         }
-        walk.kill_and_resume();
+        walk.resume();
         walk.wait_for(&mut ScriptedWizard::resumed(), "on s1, s2, s3 has changed");
     });
+}
+
+#[test]
+fn lessons_go_on_after_a_resume_only_if_the_driver_asks_again() {
+    use crate::session::sim::{Healthy, Sim};
+    let yaml = "format: 1\nid: a\ntitle: A\nphases: [{ title: A, steps: [{ title: One }, { title: Two }] }]";
+    for asks in [true, false] {
+        let mut first = Sim::new(yaml, runbook::Mode::Recovery, Healthy);
+        let opened = first.state.clone();
+        first.send(&Command::Learn).unwrap();
+        first.begin();
+        let mut sim = first.resumed_after_crash(&opened, first.events.len(), Healthy);
+        assert!(sim.state.has_lessons());
+        if asks {
+            sim.send(&Command::Learn).unwrap();
+        }
+        sim.run().unwrap();
+        assert_eq!(sim.state.lesson().is_some(), asks);
+    }
 }

@@ -245,6 +245,10 @@ fn a_learner_gets_each_item_of_the_route_before_it_runs() {
         !said.contains("local:/") && !said.contains("firstlight-*"),
         "{said}"
     );
+    assert!(
+        said.contains("mv $LOG_DIR $LOG_DIR.aside") && !said.contains("<inputs."),
+        "{said}"
+    );
     let (_, lesson) = said.split_once("Next: Commit it").unwrap();
     assert!(
         lesson
