@@ -336,7 +336,7 @@ phases:
           warns: true
           means: >-
             {{ outputs.unlisted.seen }} Go on only if they are off, and stay off. If they are only cut off, they still serve
-            clients: abort (A), and add their hosts to the inventory.
+            clients: abort, and add their hosts to the inventory.
         danger: reads
         confirm: { type: "exclude {{ outputs.unlisted.names }}" }
         excludes: "{{ outputs.unlisted.names }}"

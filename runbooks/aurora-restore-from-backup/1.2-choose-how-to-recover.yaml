@@ -129,7 +129,7 @@ steps:
           takes_in: true
       default: restore
     - id: route
-      title: a backup's route
+      title: the route
       help: How a backup is restored. A recovered log is always written directly.
       type: choice
       switch: true

@@ -15,7 +15,7 @@
   on: schedulers
   decision:
     headline: Reinitialize the replicated log
-    means: The old logs are renamed and kept.
+    means: This renames the old logs, and keeps them.
     costs: "{{ session.unread }} IS BACK. Before the commit, Firstlight reads its log, and offers the changes that it has."
   danger: destroys
   confirm: { type: "move the log of {{ cluster.name }} aside" }
@@ -64,7 +64,7 @@
     # This must show {{ cluster.prepared_master_address }}:
     pgrep -af aurora | grep -o -e '-mesos_master_address=[^ ]*'
     {{ service.scheduler.stop }}
-    sudo find {{ host.log_dir }} -maxdepth 1 -type f -delete
+    sudo find "{{ host.log_dir }}" -maxdepth 1 -type f -delete
   on: schedulers
   danger: changes
   confirm: key
@@ -80,7 +80,7 @@
     - isolation: { clear: {} }
   gates:
     - isolation: { tried: trial }
-      say: it runs isolated from Mesos
+      say: its trial start was isolated
       may_override: false
       within: 1s
 

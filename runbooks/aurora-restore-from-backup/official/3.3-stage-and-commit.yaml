@@ -166,7 +166,7 @@
       {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
     costs: >-
       {{ session.unread }} IS BACK, and nothing from its log is in this backup. If that log may be good,
-      abort (A): another session checks all logs.
+      abort: another session checks all logs.
     table: { from: doomed, list: killed_jobs, show: [kills, job, after, owners] }
   checklist:
     - id: list-sent

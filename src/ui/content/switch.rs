@@ -57,7 +57,7 @@ impl Switch<'_> {
             .map(|means| format!(": {}", means.trim()))
             .unwrap_or_default();
         format!(
-            "now {} is {}{}{means}",
+            "{} is {}{}{means}",
             self.input.title,
             self.now.label,
             only_if(self.now.is_recommended, " (recommended)")

@@ -116,7 +116,7 @@ pub fn write_page(state: &State, doc: &mut Doc) {
 fn with_short_names(commands: &Text, context: RenderContext<'_>) -> Text {
     let mut text = String::new();
     for part in template::parse(&commands.0).unwrap_or_default() {
-        text += &match part {
+        let piece = match part {
             TemplatePart::Literal(literal) => literal.replace("{{", "\\{{"),
             TemplatePart::Placeholder(name) => {
                 let placeholder = Text(format!("{{{{ {name} }}}}"));
@@ -140,6 +140,7 @@ fn with_short_names(commands: &Text, context: RenderContext<'_>) -> Text {
                 }
             }
         };
+        text.push_str(&piece);
     }
     Text(text)
 }

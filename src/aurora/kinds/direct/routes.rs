@@ -282,7 +282,7 @@ impl RouteFacts {
             official: if official_fails.is_some() {
                 "it FAILS its checks"
             } else {
-                "stages and commits"
+                "Aurora's own procedure"
             }
             .to_owned(),
             direct: direct.to_owned()
