@@ -28,7 +28,7 @@ impl ScriptedSession for Sim<Healthy> {
 }
 
 impl Simulation<'_> {
-    fn resume(&mut self) {
+    pub(super) fn resume(&mut self) {
         self.try_command(&Command::Resume {
             operator: "bob".into(),
             machine: "m".into(),
