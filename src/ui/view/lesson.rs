@@ -84,10 +84,10 @@ pub fn write_page(state: &State, doc: &mut Doc) {
         let Some((commands, hosts)) = groups.first() else {
             continue;
         };
-        let all: Vec<_> = groups.iter().flat_map(|(_, hosts)| hosts).collect();
-        let place = match model::host_list(&all) {
-            hosts if hosts == LOCAL || hosts.starts_with('<') => String::new(),
-            hosts => format!(", on {hosts}"),
+        let place = match (model::host_list(hosts), groups.len()) {
+            (hosts, _) if hosts == LOCAL || hosts.starts_with('<') => String::new(),
+            (hosts, 1) => format!(", on {hosts}"),
+            (hosts, _) => format!(", on {hosts} and likewise on the others"),
         };
         doc.text(TextRole::Strong, &format!("{}{place}", step.title));
         if step.instructions.is_some() {
