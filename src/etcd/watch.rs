@@ -42,7 +42,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                 });
             };
             let watch = async {
-                if state.describe_downtime().is_some() {
+                if state.keeps_down() {
                     show("in recovery");
                     board.set_serving(Some(false), system_clock());
                     return std::future::pending().await;

@@ -178,7 +178,7 @@ impl SessionSummary {
             continued_in: None,
             reminders: if over { state.reminders() } else { Vec::new() },
             problem_at_abort: state.problem_at_abort.clone(),
-            is_kept_down: state.describe_downtime().is_some(),
+            is_kept_down: state.keeps_down(),
             service,
             no_way_back: past_return.map(|model| model.title.clone()),
             undecided: state

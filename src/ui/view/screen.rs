@@ -153,7 +153,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> FrameLayout {
     top_line::draw(scene, area, &mut canvas);
     let mut rest = below(area, 1);
     if area.height >= STATUS_HEIGHT_MIN
-        && (scene.situation.leader.is_some() || scene.state().describe_downtime().is_some())
+        && (scene.situation.leader.is_some() || scene.state().keeps_down())
     {
         status_line::draw(scene, rest, &mut canvas);
         rest = below(rest, 1);
