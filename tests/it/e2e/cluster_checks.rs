@@ -248,7 +248,9 @@ fn assert_none_isolated(rig: &Rig) {
         !is_powered_off(&cluster.layout().home(&scheduler.name).log_dir())
     };
     for scheduler in cluster.plan().schedulers.iter().filter(answers) {
-        let (_, vars) = get(&scheduler.http_address(), "/vars").unwrap();
+        let (_, vars) = wait_for("the scheduler answers", SHORT, || {
+            get(&scheduler.http_address(), "/vars")
+        });
         let vars = String::from_utf8(vars).unwrap();
         let line = vars
             .lines()

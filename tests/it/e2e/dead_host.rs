@@ -70,9 +70,12 @@ pub fn force_election(rig: &Rig) {
     rig.cluster()
         .service(&led.name, PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
+    // A scheduler with an old log can win the election, and then ends. It still answers for a moment before its restart.
     for scheduler in &rig.cluster().plan().schedulers {
-        wait_for("every scheduler answers", SHORT, || {
-            get(&scheduler.http_address(), "/vars")
+        wait_for("every scheduler answers, and is not ending", SHORT, || {
+            let (_, vars) = get(&scheduler.http_address(), "/vars")?;
+            let is_ending = String::from_utf8_lossy(&vars).contains("scheduler_lifecycle_DEAD 1");
+            (!is_ending).then_some(())
         });
     }
 }
