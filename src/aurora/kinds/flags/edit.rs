@@ -371,12 +371,15 @@ async fn why_file_is_unused(
     {
         return Ok(None);
     }
+    if at_start.is_empty() {
+        return Err(format!("{source} shows no -{MASTER_FLAG}"));
+    }
     Ok(Some(format!(
         "the scheduler does not seem to read {path}: the file sets the master to {}, but {source} shows {}. Set \
          flags_file to the file that it reads. If this file was changed after the scheduler started, continue and \
          give that as the reason",
         in_file.iter().joined_or(" and ", "none"),
-        at_start.iter().joined_or(" and ", "none"),
+        at_start.join(" and "),
         path = store.path,
     )))
 }

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use crate::schedulers::log_source;
+use actions::kinds::service::signs::REREAD_DELAY;
 use aurora::flags::{Flag, Flags};
 use hosts::Host;
 use logs::logscan::{LogClock, unwrap_line};
@@ -25,7 +26,12 @@ pub(super) async fn flags_of_newest_start(
     timeout: Duration,
 ) -> Result<Flags, String> {
     let tail = log_source::read_tail(host, path, TAIL_BYTES, timeout).await?;
-    let flags = parse(&String::from_utf8_lossy(&tail));
+    let mut flags = parse(&String::from_utf8_lossy(&tail));
+    if is_half_logged(&flags) {
+        tokio::time::sleep(REREAD_DELAY.min(timeout / 2)).await;
+        let tail = log_source::read_tail(host, path, TAIL_BYTES, timeout / 2).await?;
+        flags = parse(&String::from_utf8_lossy(&tail));
+    }
     if flags.is_empty() {
         return Err(format!("{path} contains no start with its flags"));
     }
@@ -39,6 +45,11 @@ pub(super) async fn flags_of_newest_start(
             })
             .collect(),
     })
+}
+
+/// No scheduler starts without a master. If that flag is missing, the start is still being written.
+fn is_half_logged(flags: &[(String, String)]) -> bool {
+    !flags.is_empty() && flags.iter().all(|(name, _)| name != super::MASTER_FLAG)
 }
 
 /// Returns the flags of the newest start, without defaults of `null`.
@@ -83,6 +94,20 @@ fn to_flag_value(value: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_start_without_its_master_is_half_logged() {
+        let begun = "\
+I1122 16:04:37.689 [main, CommandLine] Parameters: \n\
+I1122 16:04:37.690 [main, CommandLine] -cluster_name: west \n";
+        let rest = "I1122 16:04:37.693 [main, CommandLine] -mesos_master_address: m:5050 \n";
+        assert!(super::is_half_logged(&super::parse(
+            &[begun, rest, begun].concat()
+        )));
+        assert!(!super::is_half_logged(&super::parse(
+            &[begun, rest].concat()
+        )));
+    }
+
     #[test]
     fn flags_come_from_the_newest_start() {
         let text = "\
