@@ -7,6 +7,7 @@
 
 pub mod checker;
 pub mod compare;
+mod decision;
 pub mod describe;
 mod groups;
 mod hidden_failure;
