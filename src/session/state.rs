@@ -79,6 +79,8 @@ pub struct State {
     pub side_actions: Vec<SideAction>,
     /// The hosts whose service was stopped before leaving, until the session starts it again.
     pub(crate) stopped_at_leave: BTreeSet<HostName>,
+    /// The step that starts what was stopped before leaving, from its confirmation to the next question.
+    pub(crate) restart_after_leave: Option<StepId>,
     /// Whether any action has found the cluster serving; `None` until one has looked.
     pub(crate) was_seen_serving: Option<bool>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,

@@ -91,6 +91,7 @@ impl State {
         if self.is_over() && !event.is_allowed_after_end() {
             return Err(ApplyError::Over);
         }
+        self.follow_restart_after_leave(event);
         self.dispatch(at, event)?;
         if matches!(event, Event::AttemptFinished { .. }) {
             self.note_failed_entry();

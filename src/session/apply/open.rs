@@ -83,6 +83,7 @@ impl State {
             repassed_at: Arc::default(),
             side_actions: Vec::new(),
             stopped_at_leave: BTreeSet::new(),
+            restart_after_leave: None,
             was_seen_serving: None,
             watch_stops: Vec::new(),
             foresight: None,

@@ -43,7 +43,26 @@ impl Confirmations {
             matches!(self.0.last(), Some(with @ ConfirmedWith::Step(last))
             if is_complete(state, with) && state.repeats_with(last, model))
         };
-        (step.reopen_reason.is_none() || is_renewed()) && self.covers(state, model)
+        (step.reopen_reason.is_none()
+            || is_renewed()
+            || self.restart_after_leave(state, model).is_some())
+            && self.covers(state, model)
+    }
+
+    /// Starting the services that were stopped before leaving also confirms the work that this stop has undone.
+    fn restart_after_leave(&self, state: &State, model: &Step) -> Option<&ConfirmedWith> {
+        let id = state.restart_after_leave.as_ref()?;
+        let restart = ConfirmedWith::Step(id.clone());
+        let follows = state.step(&model.id)?.reopen_reason.is_some()
+            && state.position(id) < state.position(&model.id);
+        if !follows
+            || !is_safe_to_repeat(model)
+            || model.starts_service()
+            || !is_complete(state, &restart)
+        {
+            return None;
+        }
+        self.0.iter().find(|confirmed| **confirmed == restart)
     }
 
     fn covering_confirmation<'m>(
@@ -67,6 +86,7 @@ impl Confirmations {
                     && (self.0.contains(with) || self.covers_series(state, with))
             })
             .or_else(|| self.same_phrase(state, model))
+            .or_else(|| self.restart_after_leave(state, model))
             .filter(|_| !state.must_ask_again(model))
     }
 
@@ -129,13 +149,12 @@ impl Confirmations {
 impl State {
     /// True if both steps are one piece of work on one host, such as the leader, and the later one can safely run twice.
     pub(crate) fn repeats_with(&self, earlier: &StepId, later: &Step) -> bool {
-        later.idempotent
-            && later.danger <= Danger::Changes
+        is_safe_to_repeat(later)
             && matches!(later.on, Target::Host(_))
             && self.position(earlier) < self.position(&later.id)
-            && self.runbook_step(earlier).is_some_and(|earlier| {
-                earlier.on == later.on && !later.with.is_empty() && earlier.with == later.with
-            })
+            && self
+                .runbook_step(earlier)
+                .is_some_and(|earlier| earlier.on == later.on && earlier.with == later.with)
     }
 }
 
@@ -167,6 +186,11 @@ pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
         })
         .map(|later| &*later.title)
         .collect()
+}
+
+/// True for a step that destroys nothing, can run twice, and has no confirmation of its own.
+fn is_safe_to_repeat(step: &Step) -> bool {
+    step.idempotent && step.danger <= Danger::Changes && !step.with.is_empty()
 }
 
 fn is_complete(state: &State, with: &ConfirmedWith) -> bool {
