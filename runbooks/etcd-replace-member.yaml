@@ -175,8 +175,8 @@ phases:
         decision:
           headline: Replace {{ inputs.lost }}
           means: >-
-            Firstlight stops it if it runs, removes it from the cluster, and adds it again. It copies all data from the others.
-            {{ outputs.management.hint }}
+            Firstlight stops it if it runs. In the end, it copies all data from the others.
+          facts: [{ as: First, text: "{{ outputs.management.hint }}" }]
           evidence: [{ step: pause-management, as: tools }]
         if_reverted: "{{ outputs.management.if_reverted }}"
         danger: changes

@@ -261,6 +261,16 @@ phases:
             title: What now?
             type: choice
             choices:
+              - choice: wait
+                shown: wait for {{ session.left_out }}
+                means: it may have newer data
+                when: { all: [a-host-is-excluded, { not: a-host-is-back }, { text: "{{ outputs.diagnosis.course }}", is: restore }] }
+                waits: true
+              - choice: look again
+                means: "{{ session.back }} is back: include it, and check all members again"
+                when: a-host-is-back
+                advised: a-host-is-back
+                takes_in: true
               - choice: restore
                 shown: stop and restore
                 means: first shows what each file would lose
@@ -277,11 +287,6 @@ phases:
                 means: with etcd-replace-member; no outage
                 when: { text: "{{ outputs.diagnosis.course }}", is: replace }
                 advised: { not: a-host-is-back }
-              - choice: look again
-                means: "{{ session.back }} is back: include it, and check all members again"
-                when: a-host-is-back
-                advised: a-host-is-back
-                takes_in: true
             default: restore
         ends:
           when: { text: "{{ inputs.course }}", is: leave it }
@@ -332,7 +337,7 @@ phases:
         by_hand: check each of these machines, for example on its console
         when: unlisted-could-serve
         decision:
-          headline: The members outside the inventory could form a SECOND CLUSTER
+          headline: The members outside the inventory could form a second cluster
           warns: true
           means: >-
             {{ outputs.unlisted.seen }} Go on only if they are off, and stay off. If they are only cut off, they still serve
@@ -351,7 +356,7 @@ phases:
         when: can-choose
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: Counts of objects or keys compare each file with the members' data, or else with the newest snapshot. Nothing is changed yet.
+          means: The numbers are objects or keys that differ from the newest data. Nothing is changed yet.
         danger: reads
         confirm: key
         inputs:
@@ -439,7 +444,11 @@ phases:
         on: members
         decision:
           headline: Stop every member of {{ cluster.name }}
-          means: Until the restore is finished, nobody can read or write. The old data is renamed and kept. {{ outputs.management.hint }}
+          means: Until the restore is finished, nobody can read or write. Firstlight will rename the old data, and keep it.
+          facts: [{ as: First, text: "{{ outputs.management.hint }}" }]
+          proof:
+            - { step: programs, as: Can restore and start }
+            - { step: can-start, as: Can restore and start }
           costs: |-
             {{ outputs.diagnosis.warning }}
             {{ outputs.diagnosis.owners }}
@@ -561,7 +570,7 @@ phases:
         by_hand: use the newest file that has what you need
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
-          means: Counts of objects or keys compare each file with the members' data, or else with the newest snapshot. The old data will be renamed and kept.
+          means: The numbers are objects or keys that differ from the newest data. The old data will be renamed and kept.
           costs: "{{ outputs.found.differs }}"
         danger: reads
         confirm: key
@@ -760,15 +769,20 @@ phases:
         decision:
           headline: Start {{ cluster.name }} from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}
           means: >-
-            {{ inputs.source.restore.note }} The undo ENDS as soon as the members pass their checks. If they fail, you can
-            still abort, and lose what clients write from now on.
-          costs: You lose {{ inputs.source.loss }}. {{ outputs.founders.shrinks }}
+            Once the members are healthy, there is no undo. Until then, an abort loses only new writes.
+          facts:
+            - { as: Loses, text: "{{ inputs.source.loss }}" }
+            - { as: Note, text: "{{ inputs.source.restore.note }}" }
+          costs: "{{ outputs.founders.shrinks }}"
+          proof:
+            - { step: aside, as: The old data is kept }
+            - { step: restore, as: Has the restored data }
         danger: changes
         confirm: { type: "start {{ cluster.name }}" }
         idempotent: true
         timeout: 10min
         abandon: >-
-          Firstlight puts the old data back, and starts the members that were running before. You LOSE every write to
+          Firstlight puts the old data back, and starts the members that were running before. You lose every write to
           {{ cluster.name }} since the restore.
         on_return: >-
           The new cluster has {{ outputs.founders.members }} of the members. On {{ host.name }}, etcd must not start as it is. Add the member:

@@ -23,7 +23,7 @@ conditions:
 steps:
 - id: decide
   title: Choose what to do
-  why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}"
+  why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}. Seen: {{ outputs.verdict.seen }}."
   expect: >-
     “stop here” ends the session and changes nothing. For each plan, Firstlight stops the schedulers, and
     nobody can change a job until Aurora is up again. It then compares the plans again, and asks if yours costs more or is no longer the best.
@@ -41,8 +41,11 @@ steps:
   decision:
     headline: "{{ outputs.verdict.diagnosis }}: {{ outputs.verdict.because }}"
     alert: "{{ outputs.plans.damage }}. {{ outputs.verdict.diagnosis }}. Ask whether the kills were intended."
-    means: "Seen: {{ outputs.verdict.seen }}. {{ outputs.verdict.elsewhere }}"
+    means: "{{ outputs.verdict.elsewhere }}"
+    facts: [{ as: Backup, text: "{{ outputs.plans.backup_age }}" }]
+    timeline: plans
     costs: |-
+      {{ outputs.verdict.orphans }}
       {{ outputs.routes.other_log }}
       {{ outputs.plans.beyond_reach }}
       {{ outputs.plans.warning }}
@@ -62,12 +65,23 @@ steps:
       title: What do you want to do?
       help: If an excluded host comes back while this question is open, Firstlight offers “look again”.
       type: choice
-      columns: [backup, kills, also]
+      columns: [kills, also]
       choices:
+        - choice: wait
+          shown: wait for {{ session.left_out }}
+          means: may save every task, if you can bring it back
+          when: { all: [a_host_is_excluded, no_host_is_back, { not: { text: "{{ outputs.verdict.elsewhere }}", is: [""] } }] }
+          waits: true
+        - choice: look again
+          means: "{{ session.back }} is back: include it, and check all logs again"
+          when: { not: no_host_is_back }
+          advised: { not: no_host_is_back }
+          takes_in: true
         - choice: restore
-          shown: "{{ outputs.plans.first.name }}"
+          shown: "{{ outputs.plans.first.title }}"
+          because: "{{ outputs.plans.why_best }}"
           means: "{{ outputs.plans.first.what }}: {{ outputs.plans.first.costs }}"
-          cells: ["{{ outputs.plans.first.row.backup }}", "{{ outputs.plans.first.row.kills }}", "{{ outputs.plans.first.row.also }}"]
+          cells: ["{{ outputs.plans.first.row.kills }}", "{{ outputs.plans.first.row.also }}"]
           details: "{{ outputs.plans.first.details }}"
           # A dead host may still have what the others lost: only the engineer can weigh that.
           advised:
@@ -82,30 +96,34 @@ steps:
                   - seems_lost
                   - all: [trains_on_healthy_log, is_practice, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
         - choice: adopt
-          shown: restore and adopt
+          shown: "{{ outputs.plans.adopt.title }}"
           means: "{{ outputs.plans.adopt.costs }}; risk: guesses the config of new tasks"
-          cells: ["{{ outputs.plans.adopt.row.backup }}", "{{ outputs.plans.adopt.row.kills }}", "{{ outputs.plans.adopt.row.also }}"]
+          cells: ["{{ outputs.plans.adopt.row.kills }}", "{{ outputs.plans.adopt.row.also }}"]
           details: "{{ outputs.plans.adopt.details }}"
           when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
         - choice: log
           shown: the log as it is
           means: "{{ outputs.plans.log.costs }}"
-          cells: ["{{ outputs.plans.log.row.backup }}", "{{ outputs.plans.log.row.kills }}", "{{ outputs.plans.log.row.also }}"]
+          cells: ["{{ outputs.plans.log.row.kills }}", "{{ outputs.plans.log.row.also }}"]
           details: "{{ outputs.plans.log.details }}"
           when: { any: [{ text: "{{ outputs.plans.log.costs }}", known: true }, log_is_first] }
           hidden: log_is_first
         - choice: backup
           shown: the backup alone
           means: "{{ outputs.plans.backup.costs }}"
-          cells: ["{{ outputs.plans.backup.row.backup }}", "{{ outputs.plans.backup.row.kills }}", "{{ outputs.plans.backup.row.also }}"]
+          cells: ["{{ outputs.plans.backup.row.kills }}", "{{ outputs.plans.backup.row.also }}"]
           details: "{{ outputs.plans.backup.details }}"
           when: { any: [{ text: "{{ outputs.plans.backup.costs }}", known: true }, backup_is_first] }
           hidden: backup_is_first
         - choice: undo a mistake
           means: "{{ outputs.plans.offer }}"
+          cells: ["{{ outputs.plans.undo.row.kills }}", "{{ outputs.plans.undo.row.also }}; undoes “{{ outputs.plans.mistake.change }}”"]
+          details: "{{ outputs.plans.undo.details }}"
           when: { text: "{{ outputs.plans.offer }}", known: true }
         - choice: before the kills
           means: "{{ outputs.plans.before_kills.what }}; no later changes"
+          cells: ["{{ outputs.plans.earlier.row.kills }}", "{{ outputs.plans.earlier.row.also }}; {{ outputs.plans.before_kills.what }}"]
+          details: "{{ outputs.plans.earlier.details }}"
           when: { text: "{{ outputs.plans.before_kills.path }}", known: true }
         - choice: another backup
           means: shows the list; no later changes
@@ -113,6 +131,7 @@ steps:
         - choice: do not restore
           shown: stop here
           means: changes nothing
+          because: "{{ outputs.verdict.advice }}"
           advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }, { not: most_were_killed }] }
         - choice: simulate
           shown: simulate a lost log
@@ -121,15 +140,9 @@ steps:
           advised: { all: [has_good_quorum, { not: is_practice }, no_host_is_back] }
         # For a person it is the first plan, or one that the log itself makes needless.
         - { choice: replay, shown: the backup with later changes, when: has_replay, hidden: has_replay }
-        # It comes last, so that the other answers keep their numbers when a host returns.
-        - choice: look again
-          means: "{{ session.back }} is back: include it, and check all logs again"
-          when: { not: no_host_is_back }
-          advised: { not: no_host_is_back }
-          takes_in: true
       default: restore
     - id: route
-      title: the route
+      title: backup route
       help: How a backup is restored. A recovered log is always written directly.
       type: choice
       switch: true

@@ -34,7 +34,10 @@ steps:
   on: schedulers
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
-    means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again. {{ outputs.management.hint }}"
+    means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again."
+    facts: [{ as: First, text: "{{ outputs.management.hint }}" }]
+    proof:
+      - { step: way-is-open, as: Ready for the later steps }
     costs: |-
       {{ outputs.unlisted.warning }}
       {{ outputs.plan.also_lost }}

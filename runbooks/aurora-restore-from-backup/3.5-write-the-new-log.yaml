@@ -44,7 +44,12 @@
   stands_for: [copies-fail, move-aside]
   decision:
     headline: Write the recovered log to the hosts
-    means: "The old logs are renamed and kept; once the copies are checked, an abort no longer puts them back. The new one loses {{ outputs.rebuilt.loses }}. {{ outputs.rebuilt.spares }}"
+    means: This renames the old logs, and keeps them. If the new ones pass their checks, there is no undo. {{ outputs.rebuilt.spares }}
+    facts: [{ as: Loses, text: "{{ outputs.rebuilt.loses }}" }]
+    proof:
+      - { step: stop-schedulers, as: Stopped }
+      - { step: hold, as: Stopped }
+      - { step: stage-log, as: The new log is staged }
     costs: "{{ outputs.rebuilt.costs }}."
     evidence: [{ step: replicas-stopped, as: log }]
   danger: destroys
@@ -82,13 +87,24 @@
   route: direct
   stands_for: [move-aside, commit]
   decision:
-    headline: Replace the logs. {{ outputs.doomed.kills_text }}.
-    means: >-
-      Backup: {{ inputs.backup.name }}.
-      {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.orphans_text }}
-      {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }} You can abort until the start.
+    headline: Replace the logs
+    means: You can abort until the start.
+    facts:
+      - { as: Restores, text: "{{ outputs.doomed.rows.restores }}" }
+      - { as: Guesses, text: "{{ outputs.doomed.rows.guesses }}" }
+      - { as: Kills, text: "{{ outputs.doomed.rows.kills }}" }
+      - { as: Loses, text: "{{ outputs.doomed.rows.loses }}" }
+      - { as: Orphans, text: "{{ outputs.doomed.rows.orphans }}" }
+      - { as: Resumes, text: "{{ outputs.doomed.rows.resumes }}" }
+      - { as: Pauses, text: "{{ outputs.doomed.rows.pauses }}" }
+      - { as: Unknown, text: "{{ outputs.doomed.unknown_text }}" }
+      - { as: Tell, text: "{{ outputs.doomed.rows.tell }}" }
+    proof:
+      - { step: stop-schedulers, as: Stopped }
+      - { step: hold, as: Stopped }
+      - { step: stage-log, as: The new log is staged }
     costs: >-
-      {{ session.unread }} IS BACK, and nothing from its log is in this backup. If that log may be good,
+      {{ session.unread }} is back, and nothing from its log is in this backup. If that log may be good,
       abort: another session checks all logs.
     table: { from: doomed, list: killed_jobs, show: [kills, job, after, owners] }
   checklist:

@@ -18,6 +18,8 @@
     headline: Start {{ cluster.name }} normally
     means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }}"
     costs: "{{ outputs.unknown.costs }}."
+    proof:
+      - { step: flags-are-back, as: The usual flags are back }
     table: { from: unknown, list: killed_jobs, show: [kills, job] }
     evidence: [{ step: logs-at-rest, as: log }, { step: copy-damaged-logs, as: copy }]
   danger: changes

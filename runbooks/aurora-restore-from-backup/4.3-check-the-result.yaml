@@ -211,7 +211,7 @@ steps:
   when: { all: [runs_to_the_end, { text: "{{ inputs.keep_old_log }}", is: ["no"] }, replaces_log] }
   decision:
     headline: Delete the old logs on every host
-    means: They are gone for good. To keep them, skip this step (s).
+    means: They are gone for good. To keep them, skip this step.
   danger: destroys
   confirm: { type: "remove the old logs of {{ cluster.name }}" }
   may_skip: true

@@ -31,8 +31,7 @@ const WARNING: &str = "\
 Is your cluster down? Do not start a scheduler or an etcd member, and do not
 delete or initialize any log. Running tasks continue. Then run:";
 const FIRST_COMMANDS: &str = "
-  firstlight discover NAME          writes the cluster's inventory
-  firstlight start --cluster NAME   diagnoses, and asks before it stops anything";
+  firstlight start --host HOST   diagnoses, and asks before it stops anything";
 
 /// The command line, as programs and people see it.
 pub fn command() -> Command {

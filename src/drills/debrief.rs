@@ -731,7 +731,7 @@ mod tests {
                 5,
                 None,
                 false,
-                "against no recommendation. In hindsight, 2 tasks could have been saved.",
+                "against a recommendation. In hindsight, 2 tasks could have been saved.",
             ),
         ] {
             let mut debrief = Debrief {

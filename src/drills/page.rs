@@ -206,7 +206,7 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
         (_, Some((more, unit))) if against == 0 => (
             TextRole::Good,
             format!(
-                "RECOVERED, and you decided against no recommendation. In hindsight, {} could have been saved{guessing}.",
+                "RECOVERED. You never went against a recommendation. In hindsight, {} could have been saved{guessing}.",
                 count(more, unit)
             ),
         ),

@@ -25,6 +25,16 @@ pub struct DecisionScreen {
     pub means: Option<Text>,
     /// The costs of continuing. Hidden while one of its values is unknown.
     pub costs: Option<Text>,
+    /// The costs as rows with labels.
+    #[serde(default)]
+    pub facts: Vec<DecisionFact>,
+    /// The rows of the grid of checks. Steps with the same `as` share a row. With it, the wizard leaves the `table`, the
+    /// `evidence` of single hosts and the titles of the following steps to the pane.
+    #[serde(default, deserialize_with = "raw::evidence")]
+    #[schemars(with = "Vec<raw::Evidence>")]
+    pub proof: Vec<(String, StepId)>,
+    /// A register with the output `timeline`. The wizard draws it if there is room.
+    pub timeline: Option<Register>,
     /// Earlier steps whose results are shown below it, with one line for each host.
     #[serde(default, deserialize_with = "raw::evidence")]
     #[schemars(with = "Vec<raw::Evidence>")]
@@ -44,4 +54,15 @@ pub struct DecisionTable {
     pub list: String,
     /// The members of each entry to show.
     pub show: Vec<String>,
+}
+
+/// One row of a decision's costs.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DecisionFact {
+    /// One word, such as `Kills`.
+    #[serde(rename = "as")]
+    pub label: String,
+    /// Hidden while it is empty, or one of its values is unknown.
+    pub text: Text,
 }

@@ -20,7 +20,7 @@ use super::{
     text::Text,
 };
 
-pub use super::decision::{DecisionScreen, DecisionTable};
+pub use super::decision::{DecisionFact, DecisionScreen, DecisionTable};
 pub use super::ids::{GroupName, HostName, InputId, ItemId, PhaseId, Register, RouteId, StepId};
 pub use super::watch::{Watch, WatchReaction};
 
@@ -725,6 +725,11 @@ pub struct Choice {
     /// Recommended if this is true. The first recommended answer is selected, and used if the engineer continues.
     /// Without a terminal, only `default` counts.
     pub advised: Option<Condition>,
+    /// Why it is recommended.
+    pub because: Option<Text>,
+    /// True if choosing it leaves the question open, for example until a host is back. No answers file can name it.
+    #[serde(default)]
+    pub waits: bool,
     /// True if this answer brings excluded hosts that are back into the session again. The session then continues at
     /// the first step that they missed.
     #[serde(default)]
@@ -744,7 +749,11 @@ impl InputKind {
     /// Returns every answer of a choice. Empty for other inputs.
     pub fn choice_values(&self) -> Vec<&str> {
         match self {
-            Self::Choice(choices) => choices.iter().map(|choice| choice.value.as_str()).collect(),
+            Self::Choice(choices) => choices
+                .iter()
+                .filter(|choice| !choice.waits)
+                .map(|choice| choice.value.as_str())
+                .collect(),
             Self::YesNoUnsure => vec!["yes", "no", "unsure"],
             _ => Vec::new(),
         }

@@ -23,7 +23,7 @@ const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_h
                              checklist/*/text gates/*/say guard/*/say meanwhile offer/say undo/none undo/unneeded \
                              watch/on_leave/risk warning reminder if_reverted";
 /// The same for a question.
-const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means choices/*/details columns choices/*/cells";
+const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means choices/*/details columns choices/*/cells choices/*/because";
 
 /// Returns the digest of a runbook, in lower-case hex. `runbook` was loaded from `source`.
 pub fn plan_digest(

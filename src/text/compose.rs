@@ -35,6 +35,15 @@ pub trait JoinExt: Iterator<Item: Display> + Sized {
         self.joined_or(separator, "")
     }
 
+    /// Joins the first items with commas, and counts the others.
+    fn first_few(mut self, max: usize) -> String {
+        let first = self.by_ref().take(max).joined(", ");
+        match self.count() {
+            0 => first,
+            more => format!("{first} and {more} more"),
+        }
+    }
+
     /// Returns `empty` if there are no items.
     fn joined_or(self, separator: &str, empty: &str) -> String {
         let items: Vec<String> = self.map(|item| item.to_string()).collect();

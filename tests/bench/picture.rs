@@ -1,4 +1,4 @@
-//! Records `assets/screen.svg`: the screens of a real drill, as an animation. Run it with `cargo bench picture`.
+//! Records `assets/screen.svg`: the screens of the default practice, as an animation. Run it with `cargo bench picture`.
 
 use std::path::PathBuf;
 
@@ -13,22 +13,19 @@ use crate::pty::{Pty, Result};
 use ui::snapshot_svg;
 
 const PICTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/assets/screen.svg");
-const SIZE: (u16, u16) = (120, 30);
-const TITLE: &str =
-    "A drill: the diagnosis, a host that dies, the commit, the wait, and the debrief";
-/// A text to wait for, the keys to type, and whether the screen is a frame. Enter follows each.
-const SCRIPT: [(&str, &str, bool); 11] = [
-    ("and starts the session", "", true),
+const SIZE: (u16, u16) = (112, 30);
+const TITLE: &str = "A recovery: the plans, the stop, the commit, the start, and the result";
+/// A text to wait for, the keys to type, and whether the screen is a frame. Enter follows each but the wait.
+const SCRIPT: [(&str, &str, bool); 9] = [
+    ("and starts the session", "", false),
     ("What do you want to do?", "", true),
-    ("confirm: stop", "stop practice", false),
-    ("Continue without s3", "", true),
-    ("Exclude this host", " (switched off)", false),
+    ("confirm: stop", "stop practice", true),
     ("confirm: move", "move the log of practice aside", true),
     ("tick the box", "", false),
     ("[x]", "overwrite practice and kill 3 tasks", true),
-    ("confirm: start", "start practice", false),
+    ("confirm: start", "start practice", true),
     ("[O] a message", "", true),
-    ("DEBRIEF", "", true),
+    ("The session is over", "", true),
 ];
 /// The wizard ignores an Enter that comes before a person could have read the screen.
 const READING_TIME: std::time::Duration = std::time::Duration::from_secs(1);
@@ -42,30 +39,18 @@ fn program() -> PathBuf {
 pub fn run() -> Result<()> {
     let place = tempfile::tempdir()?;
     let mut command = CommandBuilder::new(program());
-    command.args([
-        "drill",
-        "--seed",
-        "3663",
-        "--surprises",
-        "host-dies",
-        "--names",
-        "on-call",
-    ]);
+    command.arg("practice");
     command.env("XDG_STATE_HOME", place.path());
     let mut pty = Pty::start(command, SIZE)?;
     let mut frames = Vec::new();
     for (text, keys, is_frame) in SCRIPT {
         pty.shows(text)?;
-        // The host may die in the middle of an action.
-        if pty.screen().screen().contents().contains("1  Check again") {
-            std::thread::sleep(READING_TIME);
-            pty.send("\r")?;
-            pty.shows("1  Continue without")?;
-        }
         pty.send(keys)?;
         std::thread::sleep(READING_TIME);
         frames.extend(is_frame.then(|| buffer(pty.screen().screen())));
-        pty.send("\r")?;
+        if !text.starts_with("[O]") {
+            pty.send("\r")?;
+        }
     }
     pty.send("q")?;
     // The program stops its cluster before it ends.

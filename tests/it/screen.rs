@@ -98,11 +98,43 @@ pub fn decision_hint(text: &str) -> Option<&'static str> {
 
 /// The part of a line that belongs to the page, without the checklist and the borders.
 pub fn in_page(line: &str) -> &str {
-    line.trim_end_matches([' ', '│'])
-        .rsplit('│')
-        .next()
-        .unwrap_or_default()
-        .trim()
+    let line = line.trim_end();
+    let has_frame = line.matches('│').count() > 1;
+    let line = if has_frame {
+        line.trim_end_matches('│')
+    } else {
+        line
+    };
+    line.rsplit('│').next().unwrap_or_default().trim()
+}
+
+/// The words of the page in one line, so that a sentence is found wherever it is wrapped.
+pub fn flowed(screen: &str) -> String {
+    let words = screen
+        .lines()
+        .flat_map(|line| in_page(line).split_whitespace());
+    words.collect::<Vec<_>>().join(" ")
+}
+
+/// The phrase that the screen asks for. A long one is on the next line.
+pub fn asked_phrase(screen: &str) -> Option<&str> {
+    let (_, rest) = screen.split_once("type to confirm:")?;
+    let mut lines = rest.lines();
+    let beside = lines.next()?.trim_matches([' ', '│']);
+    if beside.is_empty() {
+        lines.next().map(in_page)
+    } else {
+        Some(beside)
+    }
+}
+
+/// The number of the first answer that does not wait.
+pub fn first_plan(page: &str) -> &'static str {
+    if page.contains("1 wait for") {
+        "2"
+    } else {
+        "1"
+    }
 }
 
 impl Terminal {
@@ -162,7 +194,7 @@ impl Terminal {
             if !self.confirmed_warning && text.contains(ANYWAY) {
                 self.confirmed_warning = true;
                 self.press("\r");
-            } else if REFUSED.iter().any(|said| text.contains(said)) {
+            } else if REFUSED.iter().any(|said| flowed(&text).contains(said)) {
                 self.press("\r");
             } else {
                 std::thread::sleep(POLL_INTERVAL);
@@ -172,7 +204,9 @@ impl Terminal {
 
     #[track_caller]
     pub fn wait(&mut self, what: &str) -> String {
-        self.until(what, |text| text.contains(what))
+        self.until(what, |text| {
+            text.contains(what) || flowed(text).contains(what)
+        })
     }
 
     pub fn press(&mut self, keys: &str) {
@@ -200,7 +234,7 @@ impl Terminal {
     /// Closes the field for a phrase, so that letters are commands.
     #[track_caller]
     pub fn leave_field(&mut self) {
-        self.wait("type to confirm: ");
+        self.wait("type to confirm:");
         self.press("\u{1b}");
         self.wait("Enter, then type");
     }
@@ -225,15 +259,11 @@ impl Terminal {
                 Instant::now() < end,
                 "the walk does not end; on the screen stands\n{text}"
             );
-            let phrase = text
-                .lines()
-                .find_map(|line| line.split_once("type to confirm: "));
             if text.contains("This question is outdated") {
                 self.press("\r");
             } else if text.contains("[Enter] tick the box") {
                 self.enter_until_gone("[Enter] tick the box");
-            } else if let Some((_, phrase)) = phrase {
-                let phrase = in_page(phrase);
+            } else if let Some(phrase) = asked_phrase(&text) {
                 // Keys that arrive before the dialog is drawn are refused. So clear the input, type the phrase, and
                 // confirm once it is visible.
                 let typed = format!("> {phrase}");
@@ -252,8 +282,8 @@ impl Terminal {
             {
                 self.press("\u{1b}");
             } else if text.contains("no answer is recommended here") {
-                // The user has to choose. The first answer continues the session.
-                self.press("1");
+                // The user has to choose. The first plan continues the session.
+                self.press(first_plan(&text));
                 self.wait_until_gone("no answer is recommended here");
             } else if text.contains("PgDn shows it") {
                 self.press("\u{1b}[6~");

@@ -23,6 +23,8 @@
     headline: Start {{ cluster.name }} with the new log. There is no undo.
     means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }}"
     costs: "{{ outputs.unknown.costs }}."
+    proof:
+      - { step: copy-log, as: Has the new log }
     table: { from: unknown, list: killed_jobs, show: [kills, job] }
     evidence: [{ step: copies, as: log }]
   danger: point_of_no_return

@@ -15,8 +15,14 @@
   on: schedulers
   decision:
     headline: Reinitialize the replicated log
-    means: This renames the old logs, and keeps them.
-    costs: "{{ session.unread }} IS BACK. Before the commit, Firstlight reads its log, and offers the changes that it has."
+    means: >-
+      This renames the old logs, and starts the schedulers with empty ones, isolated from Mesos. An abort puts the old logs
+      back.
+    proof:
+      - { step: stop-schedulers, as: Stopped }
+      - { step: hold, as: Stopped }
+      - { step: set-flags, as: Flags isolate from Mesos }
+    costs: "{{ session.unread }} is back. Before the commit, Firstlight reads its log, and offers the changes that it has."
   danger: destroys
   confirm: { type: "move the log of {{ cluster.name }} aside" }
   undo: inverse

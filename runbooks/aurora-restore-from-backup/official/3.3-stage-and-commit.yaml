@@ -159,13 +159,25 @@
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_commit_recovery --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
   decision:
-    headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
-    means: >-
-      Backup: {{ inputs.backup.name }}.
-      {{ outputs.doomed.gone_text }} {{ outputs.doomed.setbacks_text }} {{ outputs.doomed.orphans_text }}
-      {{ outputs.doomed.unknown_text }} {{ outputs.doomed.goes_on }}
+    headline: Overwrite the log. There is no undo.
+    facts:
+      - { as: Restores, text: "{{ outputs.doomed.rows.restores }}" }
+      - { as: Guesses, text: "{{ outputs.doomed.rows.guesses }}" }
+      - { as: Kills, text: "{{ outputs.doomed.rows.kills }}" }
+      - { as: Loses, text: "{{ outputs.doomed.rows.loses }}" }
+      - { as: Orphans, text: "{{ outputs.doomed.rows.orphans }}" }
+      - { as: Resumes, text: "{{ outputs.doomed.rows.resumes }}" }
+      - { as: Pauses, text: "{{ outputs.doomed.rows.pauses }}" }
+      - { as: Unknown, text: "{{ outputs.doomed.unknown_text }}" }
+      - { as: Tell, text: "{{ outputs.doomed.rows.tell }}" }
+    proof:
+      - { step: set-flags, as: Isolated from Mesos }
+      - { step: start-initialized, as: Isolated from Mesos }
+      - { step: copy-backup, as: The backup is staged }
+      - { step: stage, as: The backup is staged }
+      - { step: modify, as: The backup is staged }
     costs: >-
-      {{ session.unread }} IS BACK, and nothing from its log is in this backup. If that log may be good,
+      {{ session.unread }} is back, and nothing from its log is in this backup. If that log may be good,
       abort: another session checks all logs.
     table: { from: doomed, list: killed_jobs, show: [kills, job, after, owners] }
   checklist:
@@ -290,7 +302,7 @@
     deleted ended tasks, or replaced partitioned ones.
   by_hand: grep 'Applying snapshot taken on' {{ host.log_file }}
   on: { host: "{{ outputs.committed.name }}" }
-  outcome: "{{ outputs.restored.living_jobs }} jobs are back"
+  outcome: "{{ outputs.restored.living_jobs }} jobs are back in the log"
   danger: reads
   gates:
     - aurora: { ready: { staged: staged } }

@@ -11,7 +11,7 @@ steps:
     {{ outputs.by_hand.reason }}
   decision:
     headline: "The copies are not good: {{ outputs.by_hand.headline }}"
-    means: "{{ outputs.by_hand.reason }}. To recover the log after all, go back (b)."
+    means: "{{ outputs.by_hand.reason }}. To recover the log after all, go back."
   expect: >-
     To recover the log after all, go back to “Recover the log, or restore a backup?”. It has not been given up
     yet. If you go on, you restore a backup next, and all logs that are there now are renamed and kept.

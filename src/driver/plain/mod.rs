@@ -166,8 +166,7 @@ struct Dialogue {
 
 impl Dialogue {
     fn print(&self, text: &str) {
-        // Texts name this key of the wizard, which is a command here.
-        (self.terminal.print)(&text.replace("abort (A)", "abort (:A)"));
+        (self.terminal.print)(text);
     }
 
     fn report_activity(&self, activity: Activity) {

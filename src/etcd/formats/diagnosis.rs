@@ -466,7 +466,7 @@ impl<'a> ComparedMembers<'a> {
             .collect();
         let (quorum, count) = (self.quorum(), with_data.len());
         let headline = self.headline_or(format!(
-            "No quorum. Members with their data: {count} of {}; needed: {quorum}",
+            "No quorum: data on {count} of {} members, {quorum} needed",
             self.members.len().max(self.voters())
         ));
         if count >= quorum {

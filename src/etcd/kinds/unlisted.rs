@@ -180,7 +180,7 @@ impl EtcdUnlisted {
             }
             Some(_) if self.one_cluster && !apart.is_empty() => {
                 Report::fails(clean::line(format!(
-                    "a SECOND CLUSTER runs on {}: add these hosts to the inventory, and compare both sides with etcd-restore",
+                    "a second cluster runs on {}: add these hosts to the inventory, and compare both sides with etcd-restore",
                     names(&apart).join(", ")
                 )))
             }

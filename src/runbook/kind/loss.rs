@@ -46,6 +46,18 @@ pub enum Topic {
     Amount,
     /// The whole finding in a few sentences.
     Headline,
+    /// The counted loss in a few words, if it is just what was predicted.
+    AsPredicted,
+    /// The state that was restored.
+    Restored,
+    /// What is uncertain about that state.
+    Guessed,
+    /// What is lost apart from the counted things, in a few words.
+    BesidesInShort,
+    /// Why more may be lost than was counted.
+    Doubt,
+    /// Work that goes on and can lose more, in a few words.
+    Resumed,
     /// What is lost, by name.
     Names,
     /// What is lost apart from the counted things, in sentences.

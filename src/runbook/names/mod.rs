@@ -232,6 +232,7 @@ impl<'a> NameChecker<'a, '_> {
                             self.checker.error(&path.key("cells"), why);
                         }
                         self.check_texts(&choice.means, &path.key("means"), &scope);
+                        self.check_texts(&choice.because, &path.key("because"), &scope);
                         self.check_texts(&choice.details, &path.key("details"), &scope);
                         self.check_condition_texts(&choice.when, &path.key("when"), &scope);
                         self.check_condition(&choice.hidden, &path.key("hidden"), &scope);
@@ -256,6 +257,27 @@ impl<'a> NameChecker<'a, '_> {
         self.require_output(&from.0, output, &path.key(key));
     }
 
+    fn check_decision(
+        &mut self,
+        decision: &'a crate::model::DecisionScreen,
+        path: &DocPath,
+        scope: &Scope<'a>,
+    ) {
+        self.check_texts([&decision.headline], &path.key("headline"), scope);
+        self.check_texts(&decision.alert, &path.key("alert"), scope);
+        self.check_texts(&decision.means, &path.key("means"), scope);
+        self.check_texts(&decision.costs, &path.key("costs"), scope);
+        for (path, fact) in path.list("facts", &decision.facts) {
+            self.check_texts([&fact.text], &path.key("text"), scope);
+        }
+        if let Some(register) = &decision.timeline {
+            self.require_written(&register.0, &path.key("timeline"), scope);
+        }
+        if let Some(table) = &decision.table {
+            self.check_list_source(&table.from, &table.list, "list", &path.key("table"), scope);
+        }
+    }
+
     /// Checks the texts of a step, in the order in which their values become known.
     fn check_step(&mut self, position: usize, step: &'a Step, path: &DocPath) {
         let mut scope = Scope {
@@ -266,20 +288,7 @@ impl<'a> NameChecker<'a, '_> {
         self.check_condition(&step.unless, &path.key("unless"), &scope);
         self.check_inputs(&step.inputs, path, scope.clone());
         if let Some(decision) = &step.decision {
-            let path = path.key("decision");
-            self.check_texts([&decision.headline], &path.key("headline"), &scope);
-            self.check_texts(&decision.alert, &path.key("alert"), &scope);
-            self.check_texts(&decision.means, &path.key("means"), &scope);
-            self.check_texts(&decision.costs, &path.key("costs"), &scope);
-            if let Some(table) = &decision.table {
-                self.check_list_source(
-                    &table.from,
-                    &table.list,
-                    "list",
-                    &path.key("table"),
-                    &scope,
-                );
-            }
+            self.check_decision(decision, &path.key("decision"), &scope);
         }
 
         scope.all_answered = true;
@@ -430,9 +439,12 @@ impl<'a> NameChecker<'a, '_> {
                 ));
             }
         }
-        let evidence = step.decision.iter().flat_map(|decision| &decision.evidence);
-        for (path, (_, id)) in path.key("decision").list("evidence", evidence) {
-            earlier.push((path.key("step"), id));
+        if let Some(decision) = &step.decision {
+            for (key, steps) in [("evidence", &decision.evidence), ("proof", &decision.proof)] {
+                for (path, (_, id)) in path.key("decision").list(key, steps) {
+                    earlier.push((path.key("step"), id));
+                }
+            }
         }
         for (path, id) in earlier {
             if self

@@ -85,6 +85,7 @@ impl State {
             stopped_at_leave: BTreeSet::new(),
             restart_after_leave: None,
             was_seen_serving: None,
+            gate_saw_serving_at: None,
             watch_stops: Vec::new(),
             foresight: None,
             has_taken_offer: false,

@@ -75,7 +75,7 @@ impl DecisionDraft<'_> {
             .iter()
             .any(|(model, _)| model.danger >= Danger::Destroys);
         if service_runs && !self.state.is_over() && !has_destroyed {
-            let why = "its service runs with data that nobody has checked: stop it first, or abort (A) so that another session checks it";
+            let why = "its service runs with data that nobody has checked: stop it first, or abort so that another session checks it";
             return not_yet(format!("{host}: {why}"));
         }
         self.emit(Event::HostRepaired {

@@ -102,6 +102,14 @@ impl DecisionDraft<'_> {
             );
             return not_yet(why);
         }
+        if let GivenAnswer::Text(text) = given
+            && context
+                .offered_choices(input)
+                .iter()
+                .any(|choice| choice.waits && choice.value == *text)
+        {
+            return not_yet("waiting: the answers change as soon as there is news");
+        }
         let answer = self.validate_answer(input, given);
         let answer = answer.map_err(|why| Refusal::BadAnswer {
             input: input.title.clone(),

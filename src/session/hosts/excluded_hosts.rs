@@ -296,6 +296,7 @@ impl State {
     /// The excluded hosts, as lines for the state of the cluster.
     pub(crate) fn excluded_host_checks(&self) -> impl Iterator<Item = HealthCheck> {
         self.excluded_hosts.iter().map(|excluded| HealthCheck {
+            is_count: false,
             host: Some(excluded.host.clone()),
             description: "it takes part".to_owned(),
             finding: Finding::Unknown,

@@ -41,7 +41,7 @@ impl Exclusion {
             Some(_) => ", and its service RUNS",
         };
         self.has_returned()
-            .then(|| format!("{} IS BACK{service}", self.host))
+            .then(|| format!("{} is back{service}", self.host))
     }
 }
 
@@ -82,12 +82,12 @@ impl State {
             && self.end_reason().is_none()
             && self.passed_point_of_no_return().is_none();
         let abort = if may_abort {
-            "If it may have the good log, abort (A): another session reads it. Else stop"
+            "If it may have the good log, abort: another session reads it. Else stop"
         } else {
             "Stop"
         };
         Some(format!(
-            "{host} IS BACK: it was excluded, and its service runs again ({message}). {abort} it now, and the session continues within \
+            "{host} is back: it was excluded, and its service runs again ({message}). {abort} it now, and the session continues within \
              half a minute: {stop_command}"
         ))
     }
@@ -105,14 +105,13 @@ impl State {
             && !away.is_empty()
             && self.passed_point_of_no_return().is_none();
         let (verb, pronoun) = if away.len() == 1 {
-            ("IS", "it")
+            ("is", "it")
         } else {
-            ("ARE", "them")
+            ("are", "them")
         };
         warns.then(|| {
             format!(
-                "{} {verb} EXCLUDED and not back, and may have the only good copy. To recover with {pronoun}, abort \
-                 (A), and start again when you have {pronoun} back.",
+                "{} {verb} excluded, and may have the only good copy. To wait for {pronoun}, abort.",
                 away.join(" and ")
             )
         })

@@ -6,7 +6,7 @@ use crate::{
     StepStatus,
 };
 use runbook::{
-    kind::Role,
+    kind::{ReportRole, Role},
     model::{HostName, LOCAL, Step},
 };
 
@@ -43,6 +43,8 @@ pub struct HealthCheck {
     pub finding: Finding,
     /// The finding in words.
     pub message: String,
+    /// True if it counts what runs on the cluster. A later count replaces it.
+    pub is_count: bool,
 }
 
 impl ClusterHealth {
@@ -319,6 +321,7 @@ fn missing_check(model: &Step, step: &StepState) -> HealthCheck {
         host: None,
         message: format!("“{title}” was {why}"),
         description: title,
+        is_count: false,
         finding: Finding::Unknown,
     }
 }
@@ -406,6 +409,7 @@ fn health_checks<'a>(model: &'a Step, row: &'a StepRow) -> impl Iterator<Item = 
                 description: gate_state.rendered.say.clone(),
                 finding,
                 message: seen,
+                is_count: gate.kind.report_role() == Some(ReportRole::Workload),
             }
         })
 }

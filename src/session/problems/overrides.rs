@@ -94,7 +94,7 @@ impl DecisionDraft<'_> {
         }
         if !written.allows_override() && gate_state.finding() != Some(Finding::Unknown) {
             return not_yet(
-                "the runbook allows no override of this check: remove the cause, or abort (A)",
+                "the runbook allows no override of this check: remove the cause, or abort",
             );
         }
         require_reason(reason)?;

@@ -328,7 +328,7 @@ impl State {
         let mut silent = step.rows.iter().filter_map(StepRow::silent_host);
         let host = silent
             .find(|host| self.exclusion(host).is_none() && self.inventory().host(host).is_some())?;
-        let detail = format!("“{}” waits for it.", self.step_title(&step.id));
+        let detail = format!("The step “{}” waits for it.", self.step_title(&step.id));
         Some((ProblemKind::SilentHost(host.clone()), detail))
     }
 

@@ -289,7 +289,11 @@ impl State {
             ProblemKind::SilentHost(host) => self.for_silent_host(step, host),
             ProblemKind::Outdated => vec![remedy(
                 Do::Rerun,
-                format!("{} again", model.title.trim_end_matches(" again")),
+                if self.own_stop().is_some() {
+                    "Start them again".to_owned()
+                } else {
+                    format!("Repeat “{}”", model.title)
+                },
                 self.rerun_cost(model),
             )],
             ProblemKind::ServiceRuns { host, service } => vec![
@@ -399,7 +403,7 @@ impl State {
         let risk = if unknown {
             "check it yourself; needs a reason and a phrase"
         } else {
-            "the check FAILS; needs a reason and a phrase"
+            "the check fails; needs a reason and a phrase"
         };
         let mut remedies = self.choose_again(model, cause);
         let mut typed = model
@@ -552,19 +556,25 @@ impl State {
                 self.inventory().hosts_of(group).len(),
             )
         });
-        let cost = if self.has_only_copy(host) {
-            "LOSES the only good copy".to_owned()
-        } else if self
+        let rows = self.current_step().into_iter().flat_map(|step| &step.rows);
+        let other = rows
+            .filter_map(crate::StepRow::silent_host)
+            .find(|other| *other != host && self.exclusion(other).is_none());
+        let is_unread = self
             .outputs
             .values()
-            .all(|by_host| !by_host.contains_key(host))
-        {
-            format!(
-                "{} of {all} are enough; its data is UNKNOWN",
-                left.saturating_sub(1)
-            )
+            .all(|by_host| !by_host.contains_key(host));
+        let left = left.saturating_sub(1);
+        let cost = if self.has_only_copy(host) {
+            "loses the only good copy".to_owned()
+        } else if let Some(other) = other {
+            format!("{other} does not answer either")
+        } else if is_unread && self.is_untouched() {
+            "reads the others, and changes nothing yet".to_owned()
+        } else if is_unread {
+            format!("{left} of {all} are enough; its data is unknown")
         } else {
-            format!("{} of {all} hosts are enough", left.saturating_sub(1))
+            format!("{left} of {all} hosts are enough, if it is really down")
         };
         remedy(
             RemedyAction::Exclude(host.clone()),
@@ -627,7 +637,9 @@ impl State {
             .all_steps()
             .any(|later| self.repeats_with(&model.id, later))
         {
-            "runs it now, and the steps that were confirmed with it"
+            "also repeats the steps that belong to it"
+        } else if self.own_stop().is_some() {
+            "as before, and returns to where you left"
         } else {
             "runs it now"
         }

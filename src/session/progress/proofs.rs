@@ -1,7 +1,7 @@
 //! The results of checks that stand behind a step, for a person who has to confirm it.
 
 use crate::{Finding, Stamp, State, StepState};
-use runbook::model::{HostName, StepId};
+use runbook::model::{HostName, LOCAL, StepId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProofResult {
@@ -13,6 +13,7 @@ pub enum ProofResult {
 /// One gate, on the hosts where it has the same result.
 #[derive(Debug, Clone)]
 pub struct Proof<'a> {
+    pub step: &'a StepId,
     pub say: &'a str,
     pub result: ProofResult,
     pub hosts: Vec<&'a HostName>,
@@ -31,7 +32,8 @@ impl Proof<'_> {
 }
 
 impl State {
-    /// The gates that later steps rely on, and those since the previous item of the checklist began.
+    /// The gates that later steps rely on, and those since the previous item of the checklist began, as far as their
+    /// results still stand.
     pub fn proofs_before(&self, id: &StepId) -> Vec<Proof<'_>> {
         let items = self.runbook().items();
         let previous = items
@@ -52,8 +54,35 @@ impl State {
             .enumerate();
         earlier
             .filter(|(at, step)| step.is_done() && *at >= from || self.is_relied_on(step))
-            .flat_map(|(_, step)| self.proofs_of(step))
+            .flat_map(|(_, step)| self.standing_proofs(step))
             .collect()
+    }
+
+    /// A later start or stop on a host can change whatever was seen there. Only a result that is relied on is checked
+    /// again, and so stays.
+    pub fn standing_proofs<'a>(&'a self, step: &'a StepState) -> Vec<Proof<'a>> {
+        let mut proofs = self.proofs_of(step);
+        if self.is_relied_on(step) {
+            return proofs;
+        }
+        let later: Vec<_> = self
+            .service_changes
+            .iter()
+            .filter(|change| {
+                !change.changed_nothing && self.position(&change.step) > self.position(&step.id)
+            })
+            .collect();
+        for proof in proofs.iter_mut().filter(|proof| proof.has_passed()) {
+            let seen_ms = proof.at.map(|at| at.utc_ms);
+            proof.hosts.retain(|host| {
+                !later.iter().any(|change| {
+                    Some(change.finished_at.utc_ms) >= seen_ms
+                        && (change.host == **host || host.as_str() == LOCAL)
+                })
+            });
+        }
+        proofs.retain(|proof| !proof.hosts.is_empty());
+        proofs
     }
 
     /// The gates of a step, as far as they have begun. A later result of a gate replaces the first.
@@ -98,6 +127,7 @@ impl State {
                         proof.at = proof.at.into_iter().chain(at).min_by_key(|at| at.utc_ms);
                     }
                     None => proofs.push(Proof {
+                        step: &step.id,
                         say,
                         result,
                         hosts: vec![&row.host],

@@ -19,6 +19,19 @@ outputs! {
         no_result: Option<bool>,
     }
 
+    /// For the `timeline` of a decision.
+    pub struct Timeline {
+        timeline: Vec<TimeMark>,
+    }
+
+    /// The oldest comes first.
+    pub struct TimeMark {
+        at_ms: i64,
+        name: String,
+        /// True if data may be missing from here to the next mark.
+        gap: bool,
+    }
+
     /// The result of a watch that warns.
     pub struct Warned {
         reminder: Option<String>,

@@ -98,9 +98,11 @@ pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
     });
     // An outline always shows the same phases, also one that a branch leaves out.
     let has_outline = !state.runbook().outline.is_empty();
-    listed
+    let mut sections: Vec<_> = listed
         .filter(|section| has_outline || !section.items.is_empty())
-        .collect()
+        .collect();
+    mark_end_of_undo(state, &parts, &mut sections);
+    sections
 }
 
 impl Section<'_> {
@@ -135,6 +137,26 @@ fn declared_sections(state: &State) -> Vec<(&str, Vec<Declared<'_>>)> {
         (&*section.title, items.collect())
     });
     sections.collect()
+}
+
+/// On a path without a point of no return, the undo ends where a destructive step becomes permanent.
+fn mark_end_of_undo(state: &State, parts: &[Part<'_>], sections: &mut [Section<'_>]) {
+    if sections
+        .iter()
+        .flat_map(|section| &section.items)
+        .any(|item| item.has_no_undo)
+    {
+        return;
+    }
+    let settles = |(step, (_, model)): &Part<'_>| {
+        let mut earlier = model.settles.iter().filter_map(|id| state.runbook_step(id));
+        was_needed(step) && earlier.any(|earlier| earlier.danger == Danger::Destroys)
+    };
+    for item in sections.iter_mut().flat_map(|section| &mut section.items) {
+        item.has_no_undo = parts
+            .get(item.steps.clone())
+            .is_some_and(|own| own.iter().any(settles));
+    }
 }
 
 /// An abort closes even a step that has begun as not needed.

@@ -440,6 +440,18 @@ pub fn waiting_since(state: &State, step: &StepState) -> Option<Stamp> {
         .or(Some(since))
 }
 
+/// Says when an action is stopped. A host on which the time ran out gets more.
+pub fn time_limit_text(state: &State, step: &StepState, model: &Step) -> String {
+    let limits = step
+        .rows
+        .iter()
+        .map(|row| state.time_limit_ms(model, &row.host));
+    format!(
+        "each action is stopped after {}",
+        duration(limits.max().unwrap_or(model.timeout_ms))
+    )
+}
+
 pub fn ago(now: Stamp, then: Stamp) -> String {
     format!("{} ago", duration(now.since(then)))
 }

@@ -178,6 +178,9 @@ pub fn decision_of<'a>(state: &State, model: &'a Step) -> Option<&'a DecisionScr
         warns: false,
         means: None,
         costs: None,
+        facts: Vec::new(),
+        proof: Vec::new(),
+        timeline: None,
         evidence: Vec::new(),
         table: None,
     };
@@ -265,6 +268,10 @@ pub struct Offer {
     pub cells: Vec<String>,
     /// True if it is recommended.
     pub is_recommended: bool,
+    /// Why it is, if it is.
+    pub because: Option<String>,
+    /// True if it belongs into a table of plans, also while its costs are unknown.
+    pub is_plan: bool,
 }
 
 impl Offer {
@@ -318,6 +325,8 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
                         .collect::<Result<_, _>>()
                         .unwrap_or_default(),
                     is_recommended: recommended == Some(&choice.value),
+                    because: context.render_if_known(choice.because.as_ref()),
+                    is_plan: !choice.cells.is_empty(),
                 });
             return offers.collect();
         }
@@ -350,6 +359,8 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
             meaning: None,
             cells: Vec::new(),
             is_recommended: false,
+            because: None,
+            is_plan: false,
         })
         .collect()
 }

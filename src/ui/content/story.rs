@@ -110,6 +110,7 @@ fn decision_text(state: &State, model: &Step, typed: Option<&str>) -> Option<Str
     let question = Doc::render_text(WIDTH, |doc| doc.fact("   ?  ", headline.trim_end()));
     let details = Doc::render_text(WIDTH - INDENT.len() as u16, |doc| {
         if let Some(decision) = &model.decision {
+            doc.facts(&crate::content::decision::facts(state, decision));
             if let Some(costs) = context.render_known_lines(decision.costs.as_ref()) {
                 doc.text(TextRole::Bad, costs.trim_end());
             }

@@ -1,14 +1,16 @@
 //! A second question on the page of a decision: one line that shows its answer, and changes it.
 
 use super::pending_decision::{Offer, offers, proposed_answer};
+use super::{decision::Setting, model::PageItem};
 use runbook::model::{Input, Step};
 use session::{Command, GivenAnswer, State};
-use text::compose::only_if;
+use text::compose::{only_if, phrase};
 
 pub struct Switch<'a> {
     pub input: &'a Input,
     now: Offer,
     next: Offer,
+    is_first: bool,
 }
 
 pub fn switches<'a>(state: &'a State, model: &'a Step) -> impl Iterator<Item = Switch<'a>> {
@@ -20,6 +22,7 @@ pub fn switches<'a>(state: &'a State, model: &'a Step) -> impl Iterator<Item = S
             let at = all.iter().position(|offer| offer.value == answer)?;
             Some(Switch {
                 input,
+                is_first: at == 0,
                 now: all.get(at)?.clone(),
                 next: all.get((at + 1) % all.len())?.clone(),
             })
@@ -45,22 +48,22 @@ impl Switch<'_> {
         }
     }
 
-    pub fn label(&self) -> String {
-        format!("switch to {}", self.next.label)
-    }
-
-    pub fn describe(&self) -> String {
+    pub(crate) fn setting(&self) -> Setting {
         let means = self
             .now
             .meaning
             .as_ref()
-            .map(|means| format!(": {}", means.trim()))
-            .unwrap_or_default();
-        format!(
-            "{} is {}{}{means}",
-            self.input.title,
-            self.now.label,
-            only_if(self.now.is_recommended, " (recommended)")
-        )
+            .map(|means| means.trim().trim_end_matches('.'));
+        Setting {
+            item: PageItem::Question(self.input.id.clone()),
+            label: format!("{}: {}", self.input.title, self.now.label),
+            meaning: format!(
+                "{}{}Choose it to switch to {}",
+                only_if(self.now.is_recommended, "(recommended) "),
+                phrase("", means, ". "),
+                self.next.label
+            ),
+            is_unusual: !self.is_first,
+        }
     }
 }

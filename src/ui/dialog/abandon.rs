@@ -158,7 +158,7 @@ fn show_consequences(state: &State, doc: &mut Doc) {
     }
     if let Some(model) = state.passed_point_of_no_return() {
         let text = format!(
-            "\u{201c}{}\u{201d} CANNOT BE UNDONE. An abort only ends the session early.",
+            "\u{201c}{}\u{201d} cannot be undone. An abort only ends the session early.",
             model.title
         );
         doc.text(TextRole::Bad, &text);

@@ -20,7 +20,7 @@ use crate::{
         secret, step_keys,
     },
     ui_state::UiState,
-    view::Scene,
+    view::{AnswerRow, Scene, write_answer_rows},
 };
 use session::{Problem, ProblemKind, RemedyAction};
 
@@ -175,37 +175,17 @@ fn write_problem(problem: &Problem, doc: &mut Doc, detail_lines: usize) {
     }
     doc.gap();
     doc.text(TextRole::Dim, "What do you want to do?");
-    let widest = problem
+    let rows = problem
         .remedies
         .iter()
-        .map(|remedy| remedy.label.chars().count())
-        .filter(|width| *width <= doc.text_width() / 2)
-        .max()
-        .unwrap_or(0);
-    for (index, remedy) in problem.remedies.iter().enumerate() {
-        let label = format!("{}  {:<widest$}  ", index + 1, remedy.label);
-        let recommended = if remedy.is_recommended {
-            " (recommended)"
-        } else {
-            ""
-        };
-        let text = format!("{}{recommended}", remedy.cost);
-        let (label, text) = if remedy.label.chars().count() > widest {
-            (
-                format!("{}  ", index + 1),
-                format!("{}  {text}", remedy.label),
-            )
-        } else {
-            (label, text)
-        };
-        doc.item(
-            PageItem::ListEntry(index),
-            TextRole::Strong,
-            &label,
-            TextRole::Plain,
-            &text,
-        );
-    }
+        .enumerate()
+        .map(|(index, remedy)| AnswerRow {
+            item: PageItem::ListEntry(index),
+            label: remedy.label.clone(),
+            meaning: remedy.cost.clone(),
+            is_recommended: remedy.is_recommended,
+        });
+    write_answer_rows(doc, 1, &rows.collect::<Vec<_>>());
 }
 
 /// True if the page of an earlier step has announced that this one runs again. Its own decision is then enough.
@@ -346,26 +326,24 @@ impl DialogContent for ProblemPage {
             ) | (ReasonFor::Kill(..), _)
         );
         // The reason stays in the records after the host has come back.
-        let headline = match &self.problem.kind {
-            ProblemKind::SilentHost(host) => &format!("{host} did not answer"),
-            _ => &self.problem.headline,
+        let proposed = match &self.problem.kind {
+            _ if !is_obvious => String::new(),
+            ProblemKind::SilentHost(host) => format!("{host} did not answer"),
+            ProblemKind::InDoubt(host, attempt)
+                if situation
+                    .state
+                    .attempts
+                    .get(attempt)
+                    .is_some_and(|open| open.is_host_silent) =>
+            {
+                format!(
+                    "{host} stopped answering during “{}”",
+                    model::title(situation.state, &self.problem.step)
+                )
+            }
+            _ => self.problem.headline.clone(),
         };
-        propose_reason(
-            situation,
-            ui,
-            reason,
-            match self.problem.kind {
-                _ if !is_obvious => "",
-                ProblemKind::InDoubt(..) => self
-                    .problem
-                    .detail
-                    .lines()
-                    .next()
-                    .unwrap_or_default()
-                    .trim_end_matches('.'),
-                _ => headline,
-            },
-        );
+        propose_reason(situation, ui, reason, &proposed);
         if let Some(dialog) = ui.dialog.as_mut().filter(|_| is_obvious) {
             dialog.answers_problem = Some(self.problem.kind.clone());
         }

@@ -57,7 +57,7 @@ impl DialogContent for Run {
                 .for_each(|warning| doc.warning("! ", warning));
         } else {
             write_confirmation(state, &self.step, doc);
-            crate::view::proof::write(state, scene.situation.now, doc, &self.step, usize::MAX);
+            crate::view::proof::write(state, scene.situation.now, doc, &self.step);
         }
         match state.runbook_step(&self.step) {
             Some(model) if model.is_manual() => "Have you done this step?",
@@ -68,9 +68,14 @@ impl DialogContent for Run {
 
     fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
         if let Some((phrase, editor)) = &self.phrase {
-            footer
-                .doc
-                .labelled("type to confirm: ", TextRole::Bad, phrase);
+            const LABEL: &str = "type to confirm: ";
+            // A phrase is easier to copy from one line.
+            if LABEL.len() + phrase.chars().count() <= footer.doc.text_width() {
+                footer.doc.labelled(LABEL, TextRole::Strong, phrase);
+            } else {
+                footer.doc.text(TextRole::Dim, LABEL);
+                footer.doc.labelled("  ", TextRole::Strong, phrase);
+            }
             footer.field("> ", editor, true);
         }
     }

@@ -10,7 +10,7 @@ use ratatui::{
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
-    content::model::PageItem,
+    content::{decision::Fact, model::PageItem},
     drawing::theme::{TextRole, Theme},
 };
 use session::Finding;
@@ -42,6 +42,8 @@ pub struct Doc {
     pub last_warning: Option<usize>,
     /// True if a terminal or a file gets the lines, which then need no breaks in code.
     pub is_text: bool,
+    /// True if there is no room for empty lines.
+    pub has_no_gaps: bool,
 }
 
 impl Doc {
@@ -120,7 +122,7 @@ impl Doc {
 
     /// Adds an empty line, unless there already is one or the page is empty.
     pub fn gap(&mut self) {
-        if self.lines.last().is_some_and(|line| line.width() > 0) {
+        if !self.has_no_gaps && self.lines.last().is_some_and(|line| line.width() > 0) {
             self.lines.push(Line::default());
         }
     }
@@ -133,7 +135,7 @@ impl Doc {
     /// Adds the first lines of a paragraph, with a note how to see the rest.
     pub fn truncated_text(&mut self, text: &str, max_lines: usize) {
         let before = self.len();
-        self.text(TextRole::Plain, text);
+        self.optional_fact("", text);
         if self.len() - before > max_lines {
             self.lines.truncate(before + max_lines);
             self.text(
@@ -152,6 +154,17 @@ impl Doc {
     pub fn optional_fact(&mut self, label: &str, text: &str) {
         if !text.is_empty() {
             self.fact(label, text);
+        }
+    }
+
+    /// Adds rows whose texts begin in one column. A label is not repeated.
+    pub fn facts(&mut self, rows: &[Fact]) {
+        let widest = super::compose::max_chars(rows.iter().map(|row| &row.label));
+        let mut previous = "";
+        for row in rows {
+            let label = only_if(row.label != previous, row.label.as_str());
+            self.fact(&format!("{label:<widest$}  "), &row.text);
+            previous = &row.label;
         }
     }
 

@@ -65,6 +65,7 @@ pub fn is_available(
             Intent::ExcludeHost if state.running_excluded_host().is_some() => {}
             Intent::Override if has_unknowns(state, &step.id) => {}
             Intent::Activate
+            | Intent::Acknowledge
             | Intent::Retry
             | Intent::Override
             | Intent::ByHand

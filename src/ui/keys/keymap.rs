@@ -208,7 +208,7 @@ table! {
         "Show why the step is needed. Press it again for the whole step, and once more to go back.";
     SelectNumber ['1' '2' '3' '4' '5' '6' '7' '8' '9'] RUNNING "choose"
         "Select the answer with this number.";
-    ResolveDoubt ['d'] RUNNING "unknown result"
+    ResolveDoubt ['d'] RUNNING "happened?"
         "Say whether an action with an unknown result has happened, or let Firstlight check again.";
     Retry ['R'] RUNNING "run again"
         "Run the failed action of the selected host again.";
@@ -272,7 +272,7 @@ table! {
     ReloadInventory ['I'] RUNNING "inventory"
         "Read the corrected inventory file, show what differs, and continue with it.";
     Palette [':'] PAGES "commands"
-        "Find any command by its name, also r, R, d, o, I, D and w.";
+        "Find any command by its name.";
     Help ['?'] [Plan Running Over Table] "help"
         "Show this list of keys.";
     Leave ['q'] PAGES "leave"

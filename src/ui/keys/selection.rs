@@ -6,7 +6,6 @@ use crate::{
         model::{self, PageItem},
         pending_decision::{self, PendingDecision},
     },
-    flows::correction,
     keys::{handlers::Situation, keymap::Intent, secret},
     ui_state::UiState,
 };
@@ -77,19 +76,11 @@ pub fn decision_items(state: &State, pending: PendingDecision<'_>) -> Vec<PageIt
     let Some((input, offers)) = pending_decision::question_with_offers(state, pending.model) else {
         return Vec::new();
     };
-    let correct = correction::correctable_step(state, pending.decision)
-        .map(|step| PageItem::Correction(step.id.clone()));
+    let settings = crate::content::decision::settings(state, pending).into_iter();
     offers
         .iter()
         .map(|offer| offer.item(input))
-        .chain(correct.or_else(|| {
-            correction::refining_question(state, pending.model)
-                .map(|input| PageItem::Question(input.id.clone()))
-        }))
-        .chain(
-            crate::switches(state, pending.model)
-                .map(|switch| PageItem::Question(switch.input.id.clone())),
-        )
+        .chain(settings.map(|setting| setting.item))
         .collect()
 }
 

@@ -58,11 +58,19 @@ pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
                 };
             first.inspect(|item| dialog::show_titled_findings(scene, doc, &step.id, item));
             proof::write_all(scene.situation, doc, step, model);
+            // While all goes well, the list is enough.
+            if super::open_tab(scene.ui).is_none()
+                && matches!(scene.page(), view::PageKind::Progress)
+                && !doc.is_empty()
+                && scene.problem_page().is_none()
+            {
+                return;
+            }
             doc.gap();
             last.inspect(|item| dialog::show_titled_findings(scene, doc, &step.id, item));
             dialog::show_findings(scene, doc, &step.id);
         }
-        Tab::Affected => write_affected(state, doc, model, subject.item.as_ref()),
+        Tab::Affected => write_affected(scene, doc, model, subject.item.as_ref()),
         Tab::Commands if subject.is_result => doc.text(TextRole::Plain, &dialog::undo_text(state)),
         Tab::Commands => {
             if !model.is_manual() {
@@ -83,7 +91,7 @@ pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
 
 /// The reason of the step, and those of the items up to it, the newest first: some pass too fast to be read.
 fn write_why(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
-    let (state, is_open) = (scene.state(), super::open_tab(scene.ui).is_some());
+    let state = scene.state();
     let context = RenderContext::local(state);
     let mut items = state.runbook().items();
     items.truncate(
@@ -97,20 +105,12 @@ fn write_why(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
         .and_then(|item| item.outline)
         .filter(|_| view::stands_for_item(state, model))
     {
-        // In a practice, the page has it.
-        if is_open || !state.inventory().practice {
-            doc.optional_fact("why         ", &own.why);
-        }
+        doc.optional_fact("why         ", &own.why);
         doc.optional_fact("without it  ", &own.without);
     }
     doc.optional_fact("this step   ", context.display(&model.why).trim());
-    if let Some(means) = model
-        .decision
-        .as_ref()
-        .and_then(|page| page.means.as_ref())
-        .filter(|means| is_open && **means != model.why)
-    {
-        doc.optional_fact("means       ", context.display(means).trim());
+    if let Some(following) = crate::content::decision::following_steps(state, model) {
+        doc.fact("then        ", &following.text);
     }
     doc.optional_fact("expect      ", context.display(&model.expect).trim());
     for (item, outline) in items
@@ -130,21 +130,15 @@ fn write_why(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
     }
 }
 
-fn write_affected(state: &State, doc: &mut Doc, model: &Step, item: Option<&PageItem>) {
+fn write_affected(scene: Scene<'_>, doc: &mut Doc, model: &Step, item: Option<&PageItem>) {
+    let state = scene.state();
     let messages = owner_messages(state);
     if let Some(PageItem::Offer(id, value)) = item
         && let Some(input) = model::input(state, id)
     {
         view::write_details(state, doc, input, value);
     } else if item.is_none() && crate::decision_question(state, model).is_some() {
-        doc.text(
-            TextRole::Plain,
-            "No answer is recommended. Select one to see what it affects.",
-        );
-        doc.text(
-            TextRole::Dim,
-            RenderContext::local(state).display(&model.why).trim(),
-        );
+        doc.text(TextRole::Plain, "Select an answer to see what it affects.");
     } else if let Some(decision) = model
         .decision
         .as_ref()
@@ -153,6 +147,17 @@ fn write_affected(state: &State, doc: &mut Doc, model: &Step, item: Option<&Page
         view::write_decision_table(state, decision, usize::MAX, doc);
     } else if messages.is_empty() && state.end_reason().is_none() {
         write_last_choice(state, doc);
+    }
+    // Beside a decision, the table is enough.
+    if scene.decision().is_some() && super::open_tab(scene.ui).is_none() {
+        if !messages.is_empty() {
+            let first = text::compose::only_if(scene.ui.is_confirming_run(), "Esc, then ");
+            doc.text(
+                TextRole::Dim,
+                &format!("{first}O shows a message for each owner."),
+            );
+        }
+        return;
     }
     doc.gap();
     for message in &messages {
@@ -179,6 +184,6 @@ fn write_last_choice(state: &State, doc: &mut Doc) -> Option<()> {
     let input = plans
         .filter(|input| state.answers.contains_key(&input.id))
         .last()?;
-    doc.text(TextRole::Dim, "Your choice, as it was then:");
+    doc.text(TextRole::Dim, "Your plan, when you chose it:");
     view::write_details(state, doc, input, &crate::proposed_answer(state, input)?)
 }

@@ -13,9 +13,6 @@ use crate::{
     view::{Scene, output},
 };
 
-/// A wider pane shows a second tab.
-const TWO_TABS_WIDTH_MIN: u16 = 140;
-
 /// Draws the names of the tabs into the first line of an area, and a hint if there is room.
 pub fn draw_tabs(active: Tab, hint: &str, area: Rect, canvas: &mut Canvas<'_>) {
     let mut rest = Rect {
@@ -46,22 +43,12 @@ pub fn draw_tabs(active: Tab, hint: &str, area: Rect, canvas: &mut Canvas<'_>) {
     }
 }
 
-pub fn draw_docked(scene: Scene<'_>, mut area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw_docked(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
     let tab = canvas.layout.tab;
     canvas.layout.has_pane = true;
-    if area.width >= TWO_TABS_WIDTH_MIN && tab != Tab::Output {
-        let (second, name) = match tab {
-            Tab::Why if scene.state().is_over() => (Tab::Affected, "Affected"),
-            Tab::Why => (Tab::Commands, "Commands"),
-            _ => (Tab::Why, "Why"),
-        };
-        let right = last_columns(area, (area.width / 2).into());
-        draw_contents(scene, second, canvas.draw_panel(right, name), canvas);
-        area.width -= right.width;
-    }
     let inner = canvas.draw_panel(area, "");
     draw_tabs(
         tab,

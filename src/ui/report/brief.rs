@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{
     decisions::choice_label,
-    impact,
+    findings::OutcomeFinding,
     status::{SessionSummary, StatusReport, diagnosis},
     unknowns::list_unknowns,
 };
@@ -22,14 +22,10 @@ use runbook::{
 use session::shared_outputs::EntryName;
 use session::{
     EndReason, Finding, RecordedAnswer, RenderContext, SessionLifecycle, State, StepRow,
-    StepStatus, UndoStatus, active_countdowns, block_reasons, countdowns_after_end,
+    StepStatus, UndoStatus, active_countdowns, block_reasons,
 };
 use text::compose::{JoinExt, only_if, prefixed};
-use text::{
-    clean,
-    units::Stamp,
-    words::{duration, utc_time},
-};
+use text::{clean, units::Stamp, words::duration};
 
 /// Most decisions and steps that are listed, the newest last.
 const RECENT_MAX: usize = 4;
@@ -64,10 +60,6 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     );
     let mut out = line(&format!("{}:", opened.inventory.cluster), what);
     out += &ending_line(state, summary);
-    out += &line(
-        "problem",
-        prefixed("at the abort: ", summary.problem_at_abort.as_ref()),
-    );
     if let Some(down) = state.describe_downtime() {
         out += &line(
             "now",
@@ -78,11 +70,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
                 ),
         );
     }
-    // After the point of no return only the headline of the diagnosis still matters.
-    let diagnosed = match summary.diagnosis.split_once(": ") {
-        Some((headline, _)) if summary.no_way_back.is_some() => headline,
-        _ => &summary.diagnosis,
-    };
+    let diagnosed = &summary.diagnosis;
     let is_past = !diagnosed.is_empty()
         && summary.over
         && summary.next.is_none()
@@ -104,21 +92,9 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
             },
             describe_services(state, summary, now),
         ),
-        line("lost", describe_losses(state, &status, now)),
-        line("besides", losses.say_committed(Topic::Besides)),
+        finding_lines(&summary.findings),
         line(&losses.say(Topic::Unit), losses.say(Topic::Names)),
-        line(
-            "to tell",
-            losses
-                .describe_spared()
-                .unwrap_or_else(|| losses.describe_whom_to_tell()),
-        ),
-        line("to act", losses.to_act.join("; ")),
         line("messages", losses.messages_file.clone().unwrap_or_default()),
-        line("watch", summary.watch.clone().unwrap_or_default()),
-        line("to do", summary.reminders.join(" ")),
-        line("to create", losses.say_committed(Topic::ToCreate)),
-        line("to deploy", losses.to_deploy()),
         line("overridden", join_first_few(failed.collect())),
         line("unknown", join_first_few(list_unknowns(state, driven))),
         upcoming_lines(state, now, has_no_driver),
@@ -156,6 +132,16 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         out += &line("take over", takeover_instructions(state, driven));
     }
     out + &line("record", format!("firstlight report {session}"))
+}
+
+/// Findings with the same subject share a line.
+fn finding_lines(findings: &[OutcomeFinding]) -> String {
+    let told = findings.iter().filter(|one| !one.details.is_empty());
+    let by_subject = crate::drawing::compose::grouped(told.map(|one| (one.subject, &one.details)));
+    by_subject
+        .into_iter()
+        .map(|(subject, texts)| line(subject.label(), texts.iter().joined("; ")))
+        .collect()
 }
 
 /// A line of the status; nothing without a text. Instructions and risks are never cut.
@@ -295,14 +281,7 @@ fn describe_completed(state: &State) -> String {
 /// Describes the services that were running at the last check, and those that this session has stopped or started.
 fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> String {
     if let Some(service) = summary.final_service() {
-        let mut findings: Vec<(String, &str)> = Vec::new();
-        for seen in service.cluster_findings() {
-            // If the same was checked twice, the later result counts.
-            let pattern = seen.replace(|char: char| char.is_ascii_digit(), "");
-            findings.retain(|(existing, _)| *existing != pattern);
-            findings.push((pattern, seen));
-        }
-        return findings.iter().map(|(_, seen)| seen).joined("; ");
+        return service.cluster_findings().joined("; ");
     }
     let mut parts = Vec::new();
     if let Some(last) = state.service_changes.last() {
@@ -369,54 +348,6 @@ fn last_count(state: &State) -> Option<(Stamp, &str)> {
         }
     }
     results.into_iter().max_by_key(|(at, _)| at.utc_ms)
-}
-
-/// Describes the tasks that the commit has killed, or will kill.
-fn describe_losses(
-    state: &State,
-    StatusReport {
-        summary, losses, ..
-    }: &StatusReport,
-    now: Stamp,
-) -> String {
-    if let Some(happened) = losses.happened() {
-        return happened.loss.say(Topic::Headline);
-    }
-    if !summary.over {
-        return String::new();
-    }
-    if !losses.by_step.is_empty() {
-        return losses.describe_found();
-    }
-    if summary.no_way_back.is_none() {
-        let ahead = summary.coming.iter().find_map(|clock| {
-            Some(format!(
-                "prediction for the {} at {}: {}",
-                clock.title,
-                utc_time(clock.at_ms),
-                clock.consequences.as_ref()?
-            ))
-        });
-        let past = losses.at_start.as_ref();
-        let past = past.map(impact::describe_unchecked);
-        return ahead.or(past).unwrap_or_default();
-    }
-    let clocks = countdowns_after_end(state, state.session.opened_at);
-    let ahead = clocks.iter().find(|clock| clock.at_ms > now.utc_ms);
-    let Some(clock) = ahead.or(clocks.first()) else {
-        return "unknown: nobody has checked since the restore".to_owned();
-    };
-    let amount = losses
-        .predicted()
-        .map(|prediction| prediction.loss.say(Topic::Amount))
-        .unwrap_or_default();
-    let (title, at) = (&clock.title, utc_time(clock.at_ms));
-    match ahead {
-        Some(_) => format!("nothing yet. {amount}; the {title} comes at {at}"),
-        None => format!(
-            "unknown: the {title} came at {at}, and nobody has checked since. Prediction: {amount}"
-        ),
-    }
 }
 
 /// The lines about the running or blocked step, and the next decision.
@@ -507,7 +438,15 @@ fn describe_next_decision(state: &State, model: &Step) -> String {
         decision.means.as_ref().map(|means| context.display(means)),
     );
     let costs = prefixed(" ", context.render_known_lines(decision.costs.as_ref()));
-    format!("{}{typed}{means}{costs}", headline.trim_end_matches('.'))
+    let facts = crate::content::decision::facts(state, decision);
+    let facts = facts
+        .iter()
+        .map(|fact| format!(". {}: {}", fact.label, fact.text))
+        .joined("");
+    format!(
+        "{}{typed}{means}{costs}{facts}",
+        headline.trim_end_matches('.')
+    )
 }
 
 /// Describes what will be lost, and what stays changed, if the session continues or stops here.

@@ -436,6 +436,9 @@ fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFac
                 .filter(|text| !text.trim().is_empty())
                 .map(|text| new_fact("", text)),
         );
+        for fact in crate::content::decision::facts(state, decision) {
+            facts.push(new_fact(&fact.label, fact.text));
+        }
         for (label, id) in &decision.evidence {
             for (report, hosts) in state
                 .step(id)

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{
     SessionReport, appendix, drill,
     entries::{DecisionEntry, DoubtEntry},
+    findings::Subject,
     impact,
     page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::finding_word,
@@ -123,31 +124,30 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             page.text(strong("Next:").plain(format!(" {}", next.advice)));
             page.push(ReportBlock::Lines(next.commands.clone()));
         }
-        for reminder in &summary.reminders {
-            page.notice(Tone::Warn, strong("To do:").plain(format!(" {reminder}")));
-        }
-        if let Some(watch) = &summary.watch {
-            page.notice(
-                Tone::Warn,
-                strong("Watch these:").plain(format!(" {watch}.")),
-            );
-        }
     } else {
         page.notice(
             Tone::Warn,
             strong("The session is not over").plain(format!(": {}.", summary.outcome)),
         );
     }
-    for (label, text) in [
-        ("Found:", summary.cause.clone().unwrap_or_default()),
-        ("Lost:", report.losses.describe_found()),
-        (
-            &format!("Apart from {}:", report.losses.say(Topic::Unit)),
-            report.losses.say_committed(Topic::Besides),
-        ),
-    ] {
-        if !text.is_empty() {
-            page.text(strong(label).plain(format!(" {}.", text.trim_end_matches('.'))));
+    let sentence = |label: &str, text: &str| {
+        strong(format!("{}:", capitalized(label)))
+            .plain(format!(" {}.", text.trim_end_matches('.')))
+    };
+    if let Some(cause) = &summary.cause {
+        page.text(sentence("found", cause));
+    }
+    for one in summary
+        .findings
+        .iter()
+        .filter(|one| !one.details.is_empty())
+    {
+        let line = sentence(one.subject.label(), &one.details);
+        match one.subject {
+            Subject::ToDo | Subject::Watch => page.notice(Tone::Warn, line),
+            // The section about the losses has the owners.
+            other if other.is_work() => {}
+            _ => page.text(line),
         }
     }
     if let Some((service, from, to)) = &summary.outage {
@@ -161,9 +161,6 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             None if summary.is_kept_down => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),
             None => format!(" {service}, from {from}. The final checks have not ended yet."),
         }));
-    }
-    if let Some(problem) = &summary.problem_at_abort {
-        page.text(strong("Problem at the abort:").plain(format!(" {problem}")));
     }
     let waited: u64 = report
         .steps

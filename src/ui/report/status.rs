@@ -44,8 +44,10 @@ pub struct StatusReport {
 impl StatusReport {
     pub fn new(state: &State, now: Stamp) -> Self {
         let losses = Losses::new(state);
+        let mut summary = SessionSummary::new(state, now, &losses);
+        summary.findings = super::findings::list(state, &summary, &losses, now);
         Self {
-            summary: SessionSummary::new(state, now, &losses),
+            summary,
             remains: Leftovers::new(state),
             losses,
         }
@@ -99,6 +101,8 @@ pub struct SessionSummary {
     /// Work that is left after the end.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reminders: Vec<String>,
+    #[serde(skip)]
+    pub findings: Vec<super::findings::OutcomeFinding>,
     /// The problem that was open when it was aborted.
     #[serde(skip)]
     pub problem_at_abort: Option<String>,
@@ -175,6 +179,7 @@ impl SessionSummary {
             ended: ended.map(Moment::from),
             outcome,
             abandoned: None,
+            findings: Vec::new(),
             continued_in: None,
             reminders: if over { state.reminders() } else { Vec::new() },
             problem_at_abort: state.problem_at_abort.clone(),
@@ -324,10 +329,16 @@ impl ClusterStatus {
         self.checks.availability == Availability::Up
     }
 
-    /// The findings about the whole cluster.
+    /// The findings about the whole cluster. Of several counts, only the last one is still true.
     pub fn cluster_findings(&self) -> impl Iterator<Item = &str> {
         let overall = self.checks.checks.iter().filter(|look| look.host.is_none());
-        overall.map(|look| look.message.as_str())
+        let last_count = overall.clone().rfind(|look| look.is_count);
+        unique(
+            overall
+                .filter(|look| !look.is_count)
+                .chain(last_count)
+                .map(|look| look.message.as_str()),
+        )
     }
 }
 

@@ -36,6 +36,8 @@ pub struct ScriptedWizard {
     notified_seq: u64,
     /// Columns and lines.
     pub size: Option<(u16, u16)>,
+    /// What the status line sees of the cluster.
+    pub leader: Option<engine::LeaderDisplay>,
 }
 
 impl ScriptedWizard {
@@ -46,7 +48,10 @@ impl ScriptedWizard {
             let (columns, lines) = self.size.unwrap_or((80, 24));
             let area = Rect::new(0, 0, columns, lines);
             let mut buffer = Buffer::empty(area);
-            let situation = situation(session, &self.output);
+            let situation = Situation {
+                leader: self.leader.as_ref(),
+                ..situation(session, &self.output)
+            };
             handlers::prepare_frame(situation, &mut self.ui);
             let scene = Scene {
                 situation,

@@ -87,7 +87,7 @@ fn enter_chooses_the_recommended_answer() {
     let screen = fixture.screen();
     for expected in [
         "Two of three copies are lost",
-        "log  s1, s2, s3  done as asked",
+        "Log  s1, s2, s3: done as asked",
         "2 copy",
     ] {
         assert!(screen.contains(expected), "{expected}: {screen}");
@@ -118,7 +118,7 @@ fn old_findings_show_their_age() {
         fixture.screen()
     );
     fixture.wait(190_000);
-    fixture.assert_shows("found 3m ago: all ages and numbers are from that time");
+    fixture.assert_shows("All ages and numbers are from 3m ago");
 }
 
 #[test]

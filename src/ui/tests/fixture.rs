@@ -284,7 +284,16 @@ impl Fixture {
     #[track_caller]
     pub fn assert_shows(&mut self, text: &str) {
         let screen = self.screen();
-        assert!(screen.contains(text), "{text:?} is not on\n{screen}");
+        // Beside the checklist, a sentence may be wrapped.
+        let page = screen.lines().filter_map(|line| line.rsplit('│').next());
+        let flowed = page
+            .flat_map(str::split_whitespace)
+            .collect::<Vec<_>>()
+            .join(" ");
+        assert!(
+            screen.contains(text) || flowed.contains(text),
+            "{text:?} is not on\n{screen}"
+        );
     }
 
     /// Draws a frame, as the loop does, and stores its layout.

@@ -36,7 +36,7 @@ fn the_pane_changes_its_tab_below_a_phrase_that_is_being_typed() {
     fixture.enter();
     fixture.type_text("stop");
     fixture.key(KeyCode::Tab);
-    fixture.assert_shows("[Checks]");
+    fixture.assert_shows("[Affected]");
     fixture.click("Commands");
     fixture.assert_shows("[Commands]");
     fixture.assert_shows("> stop");

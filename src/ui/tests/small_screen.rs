@@ -76,9 +76,8 @@ fn row(host: &str, report: &str) -> StepRow {
 
 #[track_caller]
 fn shows(fixture: &mut Fixture, expected: &[&str]) {
-    let screen = fixture.screen();
     for words in expected {
-        assert!(screen.contains(words), "{words:?} is not on\n{screen}");
+        fixture.assert_shows(words);
     }
 }
 
@@ -167,37 +166,29 @@ fn a_list_of_144_backups_starts_at_the_newest_and_scrolls() {
 }
 
 #[test]
-fn the_permanent_losses_of_a_commit_are_visible() {
-    let job = |at: usize| {
-        let owner = format!("team{at}-oncall@example.com");
-        json!({ "job": format!("team{at}/prod/service{at}"), "kills": 3, "after": "goes on", "owners": owner })
-    };
-    let doomed = json!({
-        "kills": 120, "total": "134 tasks", "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
-        "unknown_text": "", "orphans_text": "",
-        "setbacks_text": "", "gone_text": "payments/prod/refunds will be GONE: someone has to create it again.",
-        "goes_on": "3 updates and drains from the backup resume, and may kill more tasks: media/prod/origin, \
-                    search/prod/indexer, agent-08.".repeat(4),
-        "killed_jobs": (0..40).map(job).collect::<Vec<_>>(),
-    });
-    let mut fixture = at("commit", &[("doomed", LOCAL, doomed)]);
-    shows(
-        &mut fixture,
-        &[
-            "14 later",
-            "payments/prod/refunds",
-            "create it again. 3 ",
-            "m shows the rest",
-            "the tab Affected has all",
-        ],
-    );
-    shows(
-        &mut fixture,
-        &[
-            "[Enter] tick the box",
-            "type to confirm: overwrite west and kill 134 tasks",
-        ],
-    );
+fn the_checklist_gives_way_before_a_loss_of_the_commit_is_cut() {
+    const ROWS: [&str; 8] = [
+        "restores", "guesses", "kills", "loses", "orphans", "resumes", "pauses", "tell",
+    ];
+    for (words, has_checklist) in [(2, true), (18, false)] {
+        let text = |row| format!("{}end-of-{row}", "word ".repeat(words));
+        let rows: Value = ROWS.map(|row| (row, text(row))).into_iter().collect();
+        let doomed =
+            json!({ "kills": 120, "total": "134 tasks", "orphans_text": "", "rows": rows });
+        let mut fixture = at("commit", &[("doomed", LOCAL, doomed)]);
+        for row in ROWS {
+            fixture.assert_shows(&text(row));
+        }
+        shows(
+            &mut fixture,
+            &[
+                "There is no undo",
+                "[Enter] tick the box",
+                "type to confirm: overwrite west and kill 134 tasks",
+            ],
+        );
+        assert_eq!(fixture.screen().contains("▸ Commit it"), has_checklist);
+    }
 }
 
 #[test]
@@ -260,7 +251,7 @@ fn the_table_of_hosts_never_contradicts_the_status_line() {
 fn at_plans(decision: &str) -> Fixture {
     let plan = |kills: &str, details| {
         json!({
-            "name": "restore a backup", "what": "of 03:00", "costs": format!("kills {kills} tasks; loses quotas"), "details": details, "loses_nothing": "yes",
+            "title": "restore a backup", "what": "of 03:00", "costs": format!("kills {kills} tasks; loses quotas"), "details": details, "loses_nothing": "yes",
             "row": { "backup": "4m old + changes", "kills": kills, "also": "loses quotas" },
         })
     };
@@ -286,7 +277,7 @@ fn plans_keep_their_losses_at_every_width_and_the_pane_follows_them() {
             screen.contains(" 31") && screen.matches("quotas").count() == 2,
             "{screen}"
         );
-        assert_eq!(screen.contains("kills  also"), width >= 70, "{screen}");
+        assert_eq!(screen.contains("kills  also"), width >= 50, "{screen}");
     }
     fixture.changed();
     fixture.assert_shows("kills www/prod/web");

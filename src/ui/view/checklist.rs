@@ -1,6 +1,6 @@
 //! Draws the checklist, or only its headings in one line.
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr as _;
 
 use super::Scene;
@@ -26,9 +26,21 @@ enum ListLine<'a> {
     Item(&'a Item<'a>),
 }
 
-pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+/// Draws it in a frame, with the time of each item.
+pub fn draw_panel(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    draw(scene, canvas.draw_panel(area, "Checklist"), true, canvas);
+}
+
+/// Draws it with only a line between it and the page.
+pub fn draw_narrow(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    for row in last_columns(area, 1).rows() {
+        canvas.write(row, TextRole::Dim, scene.theme.vertical_bar());
+    }
+    draw(scene, area.inner(Margin::new(1, 0)), false, canvas);
+}
+
+fn draw(scene: Scene<'_>, area: Rect, has_times: bool, canvas: &mut Canvas<'_>) {
     let (state, theme) = (scene.state(), scene.theme);
-    let area = canvas.draw_panel(area, "Checklist");
     let sections = sections(state, scene.situation.now);
     let mut lines = Vec::new();
     let mut can_undo = true;
@@ -62,14 +74,12 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
             ListLine::Heading(title) => (TextRole::Strong, theme.fit(&title, row.width.into())),
             ListLine::NoUndo => (
                 TextRole::Warn,
-                format!(
-                    "{bar} no undo below this line {}",
-                    bar.repeat(row.width.into())
-                ),
+                format!("{bar} no undo below {}", bar.repeat(row.width.into())),
             ),
             ListLine::Item(item) => {
                 draw_item(
                     item,
+                    has_times,
                     scene.ui.viewing.is_some() && item.steps.contains(&shown),
                     row,
                     canvas,
@@ -91,14 +101,14 @@ pub fn item_mark(theme: Theme, item: &Item<'_>) -> (char, TextRole) {
     }
 }
 
-fn draw_item(item: &Item<'_>, is_viewed: bool, row: Rect, canvas: &mut Canvas<'_>) {
+fn draw_item(item: &Item<'_>, has_time: bool, is_viewed: bool, row: Rect, canvas: &mut Canvas<'_>) {
     let theme = canvas.theme;
     let (symbol, role) = item_mark(theme, item);
     let rest = canvas.write(row, role, &format!("{symbol} "));
-    let time = item
-        .took_ms
-        .map(|ms| format!(" {}", clock(ms)))
-        .unwrap_or_default();
+    let time = text::compose::only_if(
+        has_time,
+        text::compose::prefixed(" ", item.took_ms.map(clock)),
+    );
     let role = match item.status {
         _ if is_viewed => TextRole::Selected,
         _ if item.is_current => TextRole::Strong,

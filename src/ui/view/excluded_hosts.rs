@@ -19,7 +19,7 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
             &match returned {
                 Some(back) => format!("{back}. Do this now, then press x:"),
                 None => format!(
-                    "WHEN {host} RETURNS (excluded: {}), do this, then press x:",
+                    "When {host} returns (excluded: {}), do this, then press x:",
                     follow_up.reason
                 ),
             },

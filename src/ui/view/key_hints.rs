@@ -20,6 +20,9 @@ use crate::{
     },
 };
 
+/// `?` lists the other keys.
+const HINTS_MAX: usize = 6;
+
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let keys = KeyHints {
         scene,
@@ -56,6 +59,11 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let mut shown: Vec<_> = keymap::bindings(keys.context)
         .filter(|binding| keys.is_shown(binding.intent))
         .collect();
+    if keys.context.is_page() {
+        shown.sort_by_key(|binding| keys.rank(binding.intent));
+    } else if shown.len() > HINTS_MAX {
+        shown.sort_by_key(|binding| binding.intent != Intent::Close);
+    }
     if matches!(scene.page(), PageKind::Step)
         && scene.shown_step().is_some_and(|(step, model)| {
             model.is_manual() && step.status == session::StepStatus::Ready
@@ -73,9 +81,13 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     }
     for binding in shown {
         let hint = keys.hint(binding);
-        if let Some(remaining) = space.checked_sub(hint.width() + GAP) {
+        if hints.len() + last.len() < HINTS_MAX
+            && let Some(remaining) = space.checked_sub(hint.width() + GAP)
+        {
             space = remaining;
             hints.push((hint, binding));
+        } else if keys.context.is_page() && keys.rank(binding.intent) > 2 {
+            break;
         }
     }
     let mut rest = right_of(area, 1);
@@ -109,6 +121,26 @@ struct KeyHints<'a> {
 }
 
 impl KeyHints<'_> {
+    /// The line has the lowest: the way on, the way out, and then what helps on this page.
+    fn rank(&self, intent: Intent) -> u8 {
+        let is_step = matches!(self.scene.page(), PageKind::Step);
+        match intent {
+            Intent::Pause if self.scene.state().is_paused => 0,
+            Intent::Run
+            | Intent::Activate
+            | Intent::Acknowledge
+            | Intent::TakeOver
+            | Intent::TakeOffer => 0,
+            Intent::ResolveDoubt | Intent::Retry | Intent::AskColleague | Intent::CurrentStep => 1,
+            Intent::Pane if !is_step => 2,
+            Intent::Abandon => 3,
+            Intent::Override | Intent::Skip | Intent::SkipSection | Intent::Drift => 4,
+            Intent::ExcludeHost | Intent::GoBack | Intent::Owners | Intent::Pane => 5,
+            Intent::Brief if self.scene.state().is_over() => 6,
+            _ => 7,
+        }
+    }
+
     fn is_shown(&self, intent: Intent) -> bool {
         let Self { scene, context, .. } = *self;
         let Scene { situation, ui, .. } = scene;
@@ -133,7 +165,7 @@ impl KeyHints<'_> {
             }
             // The details of a decision show how to do it by hand.
             Intent::ByHand if scene.decision().is_some() => false,
-            _ if ui.outdated_page().is_some() && context.is_page() => false,
+            _ if ui.outdated_page().is_some() && context.is_page() => intent == Intent::Activate,
             // They open tabs of the pane.
             Intent::Evidence
             | Intent::Output
@@ -197,6 +229,7 @@ impl KeyHints<'_> {
                 return format!("[C] ask {}", favour.say);
             }
             Intent::Activate if matches!(scene.page(), PageKind::Lesson) => "go on",
+            Intent::Activate if ui.outdated_page().is_some() => "new page",
             Intent::Activate if self.has_unread => "read on",
             Intent::Activate if matches!(scene.page(), PageKind::Debrief(_)) => "result",
             Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => "debrief",

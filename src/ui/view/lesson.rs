@@ -6,7 +6,6 @@ use crate::{
 };
 use runbook::{
     model::{LOCAL, Step, StepId},
-    overview::OutlineItem,
     template::{self, TemplatePart},
     text::Text,
 };
@@ -40,28 +39,6 @@ pub fn stands_for_item(state: &State, model: &Step) -> bool {
             .runbook()
             .item_of(&model.id)
             .is_some_and(|item| item.first.id == model.id)
-}
-
-/// The previous item, if it has changed something without a page of its own.
-pub fn unseen_item_before<'a>(state: &'a State, id: &StepId) -> Option<&'a OutlineItem> {
-    let item = state
-        .runbook()
-        .items()
-        .into_iter()
-        .take_while(|item| !item.has(id))
-        .last()?;
-    let mut acted = item
-        .steps
-        .iter()
-        .filter(|model| {
-            state
-                .step(&model.id)
-                .is_some_and(session::StepState::has_acted)
-        })
-        .peekable();
-    acted.peek()?;
-    item.outline
-        .filter(|item| !item.why.is_empty() && acted.all(|model| model.decision.is_none()))
 }
 
 pub fn write_page(state: &State, doc: &mut Doc) {

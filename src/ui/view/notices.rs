@@ -44,6 +44,10 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
         SessionLifecycle::Opening if !scene.situation.is_writing() => {}
         SessionLifecycle::Opening => doc.labelled(NEXT, TextRole::Strong, &how_to_start(scene)),
         SessionLifecycle::Running => write_session_notices(scene, page, &mut doc),
+        // The checklist shows what is left, and the last page has the outcome.
+        SessionLifecycle::Ending {
+            why: EndReason::Early { .. },
+        } if matches!(page, PageKind::Decision(_)) => write_session_notices(scene, page, &mut doc),
         SessionLifecycle::Ending { why } => {
             doc.text(
                 TextRole::Warn,
@@ -109,7 +113,11 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
     if drift > 0 {
         doc.warning(
             "! ",
-            &(count(drift, "result") + " of earlier steps may have changed; D lists them"),
+            &format!(
+                "{} of earlier steps may have changed; {}D lists them",
+                count(drift, "result"),
+                text::compose::only_if(scene.ui.is_confirming_run(), "Esc, then ")
+            ),
         );
     }
     let Some((step, model)) = scene.shown_step() else {

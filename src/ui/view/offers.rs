@@ -5,6 +5,8 @@ use unicode_width::UnicodeWidthStr as _;
 
 use crate::{
     content::{
+        decision::Answers,
+        model::PageItem,
         pending_decision::{self, Offer},
         pick_list,
     },
@@ -21,73 +23,178 @@ use text::compose::only_if;
 const WARNINGS_MAX: usize = 3;
 const RECOMMENDED: &str = " (recommended)";
 /// The widest answers that have their meanings next to them, in a column.
-const VALUE_WIDTH_MAX: usize = 24;
+const LABEL_WIDTH_MAX: usize = 26;
+/// A narrower column would break a meaning into many lines.
+const MEANING_WIDTH_MIN: usize = 36;
+/// A table of plans needs this width.
+const PLANS_WIDTH_MIN: usize = 68;
+
+/// One numbered answer.
+pub struct AnswerRow {
+    pub item: PageItem,
+    pub label: String,
+    pub meaning: String,
+    pub is_recommended: bool,
+}
 
 /// The answers as text of this width, with at most this many entries.
 pub fn offers_text(state: &State, input: &Input, width: u16, max_entries: usize) -> String {
-    Doc::render_text(width, |doc| {
-        write_offers(
-            state,
-            doc,
-            input,
-            &pending_decision::offers(state, input),
-            max_entries,
-        );
+    let offers = pending_decision::offers(state, input);
+    Doc::render_text(width, |doc| match &input.kind {
+        InputKind::Pick { show, .. } => {
+            write_pick_list(state, doc, input, show, &offers, max_entries)
+        }
+        _ => write_rows(doc, 1, &offer_rows(input, &offers)),
     })
 }
 
-pub fn write_offers(
-    state: &State,
-    doc: &mut Doc,
-    input: &Input,
-    offered: &[Offer],
-    max_entries: usize,
-) {
-    if let InputKind::Pick { show, .. } = &input.kind {
-        return write_pick_list(state, doc, input, show, offered, max_entries);
+/// True if the answers are a list that would lose too much on this page.
+pub fn is_too_wide(state: &State, input: &Input, doc: &Doc) -> bool {
+    match &input.kind {
+        _ if doc.text_width() >= PLANS_WIDTH_MIN => false,
+        InputKind::Pick { show, .. } => !lay_out(doc, &pick_list::entries(state, input), show)
+            .shortened
+            .is_empty(),
+        _ => !input.columns.is_empty(),
     }
-    let widest = offered
-        .iter()
-        .map(|offer| offer.label.width())
+}
+
+/// Adds the question of a decision. Plans are one list, and exits and settings another.
+pub fn write_answers(state: &State, answers: &Answers<'_>, max_entries: usize, doc: &mut Doc) {
+    let Some((input, offers)) = &answers.question else {
+        return;
+    };
+    let listed = match &input.kind {
+        InputKind::Pick { show, .. } => {
+            doc.text(TextRole::Dim, &input.title);
+            write_pick_list(state, doc, input, show, offers, max_entries);
+            offers.len()
+        }
+        _ => {
+            let last_plan = offers.iter().rposition(|offer| offer.is_plan);
+            let (plans, _) = offers.split_at(last_plan.map_or(offers.len(), |at| at + 1));
+            write_plans(doc, input, plans);
+            plans.len()
+        }
+    };
+    // An exit explains itself when it is selected.
+    let is_explained = |item: &PageItem| doc.is_text || doc.selected.as_ref() == Some(item);
+    let mut others = offer_rows(input, offers.split_at(listed).1);
+    for row in others.iter_mut().filter(|row| !is_explained(&row.item)) {
+        row.meaning.clear();
+    }
+    others.extend(answers.settings.iter().map(|setting| AnswerRow {
+        item: setting.item.clone(),
+        label: setting.label.clone(),
+        meaning: only_if(
+            setting.is_unusual || is_explained(&setting.item),
+            setting.meaning.clone(),
+        ),
+        is_recommended: false,
+    }));
+    if let Some(advice) = &answers.advice {
+        doc.gap();
+        doc.text(TextRole::Plain, advice);
+    }
+    if answers.has_plans() {
+        doc.gap();
+    }
+    write_rows(doc, listed + 1, &others);
+}
+
+fn offer_rows(input: &Input, offers: &[Offer]) -> Vec<AnswerRow> {
+    let rows = offers.iter().map(|offer| AnswerRow {
+        item: offer.item(input),
+        label: offer.label.clone(),
+        meaning: offer
+            .meaning
+            .as_deref()
+            .unwrap_or_default()
+            .trim_end()
+            .to_owned(),
+        is_recommended: offer.is_recommended,
+    });
+    rows.collect()
+}
+
+/// Adds answers from this number on. Their meanings stand next to them if there is room, and else below them.
+pub fn write_rows(doc: &mut Doc, first: usize, rows: &[AnswerRow]) {
+    let labels = rows.iter().map(|row| row.label.width());
+    let widest = labels
+        .filter(|width| *width <= LABEL_WIDTH_MAX)
         .max()
-        .unwrap_or(0)
-        .min(VALUE_WIDTH_MAX);
-    let columns = column_widths(doc, input, offered, widest);
-    if let Some(columns) = &columns {
-        let (first, last) = table_row(columns, &input.columns);
-        doc.labelled(&" ".repeat(widest + 4), TextRole::Dim, &(first + last));
+        .unwrap_or(0);
+    let room = doc.text_width().saturating_sub(widest + 4);
+    let mark = |row: &AnswerRow| only_if(row.is_recommended, RECOMMENDED);
+    let has_column = room >= MEANING_WIDTH_MIN
+        || rows
+            .iter()
+            .all(|row| row.meaning.width() + mark(row).len() <= room);
+    for (number, row) in (first..).zip(rows) {
+        let role = if row.is_recommended {
+            TextRole::Strong
+        } else {
+            TextRole::Plain
+        };
+        let item = row.item.clone();
+        if has_column && let Some(blanks) = widest.checked_sub(row.label.width()) {
+            let label = format!("{number} {}{:blanks$}  ", row.label, "");
+            doc.item(
+                item,
+                role,
+                &label,
+                TextRole::Plain,
+                (row.meaning.clone() + mark(row)).trim(),
+            );
+        } else {
+            doc.item(
+                item,
+                role,
+                &format!("{number} "),
+                role,
+                &(row.label.clone() + mark(row)),
+            );
+            if !row.meaning.is_empty() {
+                doc.labelled("    ", TextRole::Dim, &row.meaning);
+                doc.extend_item();
+            }
+        }
     }
-    for (number, offer) in (1..).zip(offered) {
-        let shown = &offer.label;
-        let recommended = only_if(offer.is_recommended, "  (recommended)");
-        let means = offer.meaning.as_ref().map_or("", |means| means.trim_end());
+}
+
+/// The question is the heading of the first column.
+fn write_plans(doc: &mut Doc, input: &Input, plans: &[Offer]) {
+    let labels = plans.iter().map(|offer| offer.label.width());
+    let widest = labels.fold(input.title.width().saturating_sub(2), usize::max);
+    let Some(columns) = column_widths(doc, input, plans, widest) else {
+        doc.text(TextRole::Dim, &input.title);
+        return write_rows(doc, 1, &offer_rows(input, plans));
+    };
+    let (first, last) = table_row(&columns, &input.columns);
+    doc.labelled(
+        &format!("{:<1$}{first}", input.title, widest + 4),
+        TextRole::Dim,
+        last,
+    );
+    for (number, offer) in (1..).zip(plans) {
         let role = if offer.is_recommended {
             TextRole::Strong
         } else {
             TextRole::Plain
         };
-        let (label, text) = match widest.checked_sub(shown.width()) {
-            Some(blanks)
-                if let Some(columns) = &columns
-                    && !offer.cells.is_empty() =>
-            {
-                let (first, last) = table_row(columns, &offer.cells);
-                (
-                    format!("{number} {shown}{:blanks$}  {first}", ""),
-                    format!("{last}{recommended}"),
-                )
-            }
-            Some(blanks) => (
-                format!("{number} {shown}{:blanks$}  ", ""),
-                format!("{means}{recommended}"),
-            ),
-            // A longer answer has its meaning below it.
-            None => (
-                format!("{number} "),
-                format!("{shown}  {means}{recommended}"),
-            ),
+        let (first, last) = match &offer.meaning {
+            Some(meaning) if offer.cells.is_empty() => (String::new(), meaning.trim_end()),
+            _ => table_row(&columns, &offer.cells),
         };
-        doc.item(offer.item(input), role, &label, role, text.trim_end());
+        // A line below the list names the recommended plan, with its reason.
+        let mark = only_if(offer.is_recommended && offer.because.is_none(), RECOMMENDED);
+        doc.item(
+            offer.item(input),
+            role,
+            &format!("{number} {:<widest$}  {first}", offer.label),
+            role,
+            &format!("{last}{mark}"),
+        );
     }
 }
 
@@ -245,37 +352,35 @@ fn lay_out(doc: &Doc, entries: &[serde_json::Value], show: &[String]) -> pick_li
     pick_list::lay_out(doc.theme, entries, show, doc.remaining_width(5 + mark))
 }
 
-/// Adds the details of the selected answer, as far as they fit into a page of this height.
+/// Adds the details of a list's selected entry, as far as they fit into a page of this height.
 pub fn write_selected_details(
     state: &State,
     doc: &mut Doc,
     input: &Input,
     height: usize,
 ) -> Option<()> {
-    let context = RenderContext::local(state);
-    let index = pending_decision::offers(state, input)
+    let InputKind::Pick { show, .. } = &input.kind else {
+        return None;
+    };
+    let offers = pending_decision::offers(state, input);
+    let index = offers
         .iter()
         .position(|offer| doc.selected == Some(offer.item(input)))?;
-    let mut details = Doc::with_selection(doc.theme, doc.width, None);
-    if let InputKind::Pick { show, .. } = &input.kind {
-        let entries = pick_list::entries(state, input);
-        let mut label = format!("answer {}:  ", index + 1);
-        for (line, role) in pick_list::details(
-            entries.get(index)?,
-            show,
-            &lay_out(doc, &entries, show).shortened,
-        ) {
-            if !is_warning(role) {
-                details.labelled(&label, role, &line);
-                label = " ".repeat(label.len());
-            }
+    let entries = pick_list::entries(state, input);
+    let mut details = doc.like();
+    let mut label = format!("answer {}:  ", index + 1);
+    for (line, role) in pick_list::details(
+        entries.get(index)?,
+        show,
+        &lay_out(doc, &entries, show).shortened,
+    ) {
+        if !is_warning(role) {
+            details.labelled(&label, role, &line);
+            label = " ".repeat(label.len());
         }
-    } else {
-        let text =
-            context.render_if_known(context.offered_choices(input).get(index)?.details.as_ref())?;
-        details.optional_fact(&format!("answer {}:  ", index + 1), text.trim());
-        // A few lines of a list would mislead.
-        (doc.len() + details.len() < height).then(|| doc.gap())?;
+    }
+    if doc.len() + details.len() < height {
+        doc.gap();
     }
     let room = height
         .checked_sub(doc.len())

@@ -5,7 +5,6 @@ use crate::{
     content::model,
     drawing::{doc::Doc, theme::TextRole},
 };
-use engine::LeaderPhase;
 use runbook::model::{Confirm, Step};
 use session::{Finding, RowStatus, State, StepState, StepStatus, active_countdowns, row_gates};
 use text::{
@@ -31,11 +30,8 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         doc.gap();
     }
     // The remaining waits concern only the engineer.
-    let leads = scene
-        .situation
-        .leader
-        .is_some_and(|leader| leader.phase == LeaderPhase::Leading);
-    if leads && matches!(state.downtime(), Some((_, false))) {
+    let seen = super::status_line::seen_serving(state, scene.situation.leader, now);
+    if seen.is_some_and(|seen| seen.is_up) && matches!(state.downtime(), Some((_, false))) {
         doc.text(
             TextRole::Good,
             &format!("{} is up again: users can work", state.inventory().cluster),

@@ -11,10 +11,7 @@ use crate::{
 use runbook::model::{Danger, HostName, LOCAL, Step, StepId};
 use session::{Finding, Proof, ProofResult, RenderContext, Stamp, State, StepState, StepStatus};
 use text::compose::{JoinExt, only_if};
-use text::words::count;
 
-/// With fewer lines, the checks are only counted.
-const LIST_LINES_MIN: usize = 4;
 const GUARDED: &str = "checked when you confirm";
 
 struct Row {
@@ -22,8 +19,7 @@ struct Row {
     say: String,
     /// The hosts and the time.
     place: String,
-    /// A short list keeps the lowest.
-    rank: usize,
+    has_passed: bool,
 }
 
 fn place<'a>(hosts: impl Iterator<Item = &'a HostName>, at: Option<Stamp>, now: Stamp) -> String {
@@ -51,7 +47,7 @@ fn rows(doc: &Doc, proofs: &[Proof<'_>], now: Stamp) -> Vec<Row> {
                 mark,
                 say: proof.say.to_owned() + &result,
                 place: place(proof.hosts.iter().copied(), proof.at, now),
-                rank: only_if(proof.has_passed(), proof.gate + 1),
+                has_passed: proof.has_passed(),
             }
         })
         .collect()
@@ -82,7 +78,7 @@ fn guard_rows(state: &State, doc: &Doc, step: &StepState, model: &Step) -> Vec<R
                 |say| context.display(say),
             ),
             place: when.to_owned(),
-            rank: 0,
+            has_passed: false,
         })
         .collect()
 }
@@ -126,84 +122,34 @@ fn write_rows(doc: &mut Doc, rows: &[Row]) {
     }
 }
 
-/// Adds the proof of a dangerous step in about this many rows. Checks that have not passed are left out last.
-pub fn write(state: &State, now: Stamp, doc: &mut Doc, id: &StepId, lines: usize) {
-    let Some((step, model)) = model::step(state, id)
-        .filter(|(step, model)| model.danger > Danger::Reads && step.status == StepStatus::Ready)
-    else {
-        return;
-    };
-    let proofs = state.proofs_before(id);
-    let (mut proved, mut guards) = (rows(doc, &proofs, now), guard_rows(state, doc, step, model));
-    let all = proved.len() + guards.len();
-    if all > lines && lines < LIST_LINES_MIN {
-        let passed: Vec<_> = proofs.iter().filter(|proof| proof.has_passed()).collect();
-        let oldest = passed
-            .iter()
-            .filter_map(|proof| proof.at)
-            .min_by_key(|at| at.utc_ms);
-        let open = proofs.len() - passed.len();
-        let place = place(
-            passed.iter().flat_map(|proof| proof.hosts.iter().copied()),
-            oldest,
-            now,
-        );
-        let text = format!(
-            "{} passed{}{}{}",
-            count(passed.len() as u64, "check"),
-            only_if(!passed.is_empty(), format!(" {place}")),
-            only_if(open > 0, format!(", {open} did NOT")),
-            only_if(
-                !guards.is_empty(),
-                format!("; {} more when you confirm", guards.len())
-            )
-        );
-        return doc.finding(
-            "",
-            if open > 0 || passed.is_empty() {
-                Finding::Unknown
-            } else {
-                Finding::Holds
-            },
-            &text,
-        );
-    }
-    if all > lines {
-        guards.truncate(((lines - 1) / 2).max((lines - 1).saturating_sub(proved.len())));
-        while proved.len() + guards.len() >= lines
-            && let Some((at, _)) = proved
-                .iter()
-                .enumerate()
-                .rev()
-                .max_by_key(|(_, row)| row.rank)
-        {
-            proved.remove(at);
-        }
-    }
-    proved.append(&mut guards);
-    write_rows(doc, &proved);
-    if all > proved.len() {
-        doc.text(
-            TextRole::Dim,
-            &format!(
-                "  and {} in the tab Checks",
-                count((all - proved.len()) as u64, "more check")
-            ),
-        );
+/// Adds every check behind a dangerous step.
+pub fn write(state: &State, now: Stamp, doc: &mut Doc, id: &StepId) {
+    if let Some((step, model)) = model::step(state, id)
+        && model.danger > Danger::Reads
+        && step.status == StepStatus::Ready
+    {
+        let mut all = rows(doc, &state.proofs_before(id), now);
+        all.extend(guard_rows(state, doc, step, model));
+        write_rows(doc, &all);
     }
 }
 
-/// The same for line mode.
+/// The same for line mode. The text of a decision has its own.
 pub fn proof_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Option<String> {
+    if crate::content::pending_decision::decision_of(state, state.runbook_step(id)?).is_some() {
+        return None;
+    }
     Some(Doc::render_text(width, |doc| {
-        write(state, now, doc, id, usize::MAX);
+        write(state, now, doc, id);
     }))
     .filter(|text| !text.is_empty())
 }
 
 /// Adds the step's own checks, and the earlier ones behind it.
 pub fn write_all(
-    Situation { state, now, .. }: Situation<'_>,
+    Situation {
+        state, now, leader, ..
+    }: Situation<'_>,
     doc: &mut Doc,
     step: &StepState,
     model: &Step,
@@ -222,11 +168,15 @@ pub fn write_all(
             .filter(|row| row.mark == doc.theme.finding(Finding::Fails))
             .for_each(|row| row.mark = waiting(doc));
     }
-    own.sort_by_key(|row| row.rank > 0);
+    own.sort_by_key(|row| row.has_passed);
     own.extend(guard_rows(state, doc, step, model));
     let earlier = only_if(
         state.is_current(&step.id),
-        rows(doc, &state.proofs_before(&step.id), now),
+        rows(
+            doc,
+            &crate::content::proof_grid::proofs_before(state, model, leader),
+            now,
+        ),
     );
     for (heading, rows) in [("This step", own), ("Earlier steps", earlier)] {
         if !rows.is_empty() {

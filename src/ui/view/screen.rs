@@ -7,7 +7,9 @@ use ratatui::{
 
 use super::{
     DebriefLine, checklist, debrief, decision, hosts, key_hints, lesson, notices, output, plan,
-    progress, space, status_line, step_page, summary, table, top_line,
+    progress,
+    space::{self, ChecklistPlace},
+    status_line, step_page, summary, table, top_line,
 };
 use crate::{
     content::{
@@ -27,13 +29,6 @@ use crate::{
 use runbook::model::Step;
 use session::{SessionLifecycle, State, StepState};
 
-/// From this width on, the checklist is next to every page. Narrower screens show one line with its headings.
-const WIDE_MIN: u16 = 110;
-/// From this width on, the checklist is next to the page between decisions.
-const PROGRESS_WIDE_MIN: u16 = 78;
-const CHECKLIST_WIDTH: (u16, u16) = (36, 48);
-/// Shorter screens do not show that line.
-const PHASES_HEIGHT_MIN: u16 = 14;
 /// Shorter screens have no space for the status line.
 const STATUS_HEIGHT_MIN: u16 = 14;
 
@@ -235,10 +230,8 @@ fn usual_tab(scene: Scene<'_>, page: PageKind<'_>) -> Tab {
     match page {
         _ if scene.state().own_stop().is_some() && scene.problem_page().is_some() => Tab::Why,
         _ if scene.problem_page().is_some() => Tab::Checks,
-        PageKind::Decision(_) if space::has_answer_details(scene) => Tab::Affected,
-        PageKind::Decision(pending) if pending.runs_step() && pending.decision.table.is_some() => {
-            Tab::Affected
-        }
+        PageKind::Decision(_) if space::has_affected(scene) => Tab::Affected,
+        PageKind::Decision(pending) if pending.runs_step() => Tab::Checks,
         PageKind::Step if !scene.situation.output.is_empty() => Tab::Output,
         PageKind::Progress | PageKind::Step => Tab::Checks,
         _ => Tab::Why,
@@ -248,22 +241,22 @@ fn usual_tab(scene: Scene<'_>, page: PageKind<'_>) -> Tab {
 fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     let page = scene.page();
     let problem = scene.problem_page();
-    let is_tall = body.height >= PHASES_HEIGHT_MIN;
-    let is_progress = matches!(page, PageKind::Progress) && problem.is_none();
-    let has_panels = is_tall
-        && body.width
-            >= if is_progress {
-                PROGRESS_WIDE_MIN
-            } else {
-                WIDE_MIN
-            };
-    if has_panels {
-        let width = (body.width * 3 / 10).clamp(CHECKLIST_WIDTH.0, CHECKLIST_WIDTH.1);
-        checklist::draw(scene, Rect { width, ..body }, canvas);
-        body = right_of(body, width.into());
-    } else if is_tall && !matches!(page, PageKind::Plan | PageKind::Debrief(_)) {
-        checklist::draw_headings(scene, body, canvas);
-        body = below(body, 1);
+    let place = space::place_of_checklist(scene, page, body);
+    let has_panels = matches!(place, ChecklistPlace::Panel(_));
+    match place {
+        ChecklistPlace::Panel(width) => {
+            checklist::draw_panel(scene, Rect { width, ..body }, canvas);
+            body = right_of(body, width.into());
+        }
+        ChecklistPlace::Column(width) => {
+            checklist::draw_narrow(scene, Rect { width, ..body }, canvas);
+            body = right_of(body, width.into());
+        }
+        ChecklistPlace::Line => {
+            checklist::draw_headings(scene, body, canvas);
+            body = below(body, 1);
+        }
+        ChecklistPlace::Nowhere => {}
     }
     let space::Heights {
         needed,
@@ -276,7 +269,8 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     if has_panels {
         canvas.draw_panel(area, page_title(scene, page));
         area = area.inner(Margin::new(1, 1));
-    } else if body.height >= HEADLINE_GAP_HEIGHT_MIN
+    } else if place == ChecklistPlace::Line
+        && body.height >= HEADLINE_GAP_HEIGHT_MIN
         && needed <= area.height.into()
         && (problem.is_some() || !matches!(page, PageKind::Plan | PageKind::Step))
     {

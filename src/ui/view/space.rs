@@ -1,9 +1,10 @@
-//! Divides the height between the page, the pane of details and the table of hosts. The page comes first.
+//! Divides the window between the page, the checklist, the pane of details and the table of hosts. The page comes first.
 
 use ratatui::layout::Rect;
 
 use super::{
-    PageKind, Scene, debrief, decision, hosts, lesson, notices, plan, progress, step_page, summary,
+    PageKind, Scene, debrief, decision, hosts, lesson, notices, offers, plan, progress, step_page,
+    summary,
 };
 use crate::{
     content::pending_decision::decision_question,
@@ -16,6 +17,82 @@ use text::compose::only_if;
 const PANE_HEIGHT_MIN: u16 = 6;
 /// The names of the tabs need this.
 const PANE_WIDTH_MIN: u16 = 50;
+
+/// From this width on, the checklist and the page have frames.
+const PANELS_WIDTH_MIN: u16 = 110;
+const PANEL_WIDTH: (u16, u16) = (36, 48);
+/// From this width on, the checklist is next to the page.
+const COLUMN_WIDTH_MIN: u16 = 78;
+const COLUMN_WIDTH: u16 = 26;
+const CHECKLIST_HEIGHT_MIN: u16 = 14;
+/// Without frames, a lower page shares its space with nothing.
+const LARGE_HEIGHT_MIN: u16 = 26;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ChecklistPlace {
+    /// In a frame of this width.
+    Panel(u16),
+    Column(u16),
+    /// Only its phases, above the page.
+    Line,
+    Nowhere,
+}
+
+/// The checklist gives way only to a page with commands or a wide list, and to one that would be cut off beside it.
+pub fn place_of_checklist(scene: Scene<'_>, page: PageKind<'_>, area: Rect) -> ChecklistPlace {
+    let (place, width, border) = match page {
+        _ if area.height < CHECKLIST_HEIGHT_MIN => return ChecklistPlace::Nowhere,
+        _ if area.width >= PANELS_WIDTH_MIN => {
+            let width = (area.width / 10 * 3).clamp(PANEL_WIDTH.0, PANEL_WIDTH.1);
+            (ChecklistPlace::Panel(width), width, 2)
+        }
+        PageKind::Plan | PageKind::Debrief(_) => return ChecklistPlace::Nowhere,
+        PageKind::Step | PageKind::Lesson if scene.problem_page().is_none() => {
+            return ChecklistPlace::Line;
+        }
+        _ if area.width >= COLUMN_WIDTH_MIN => {
+            (ChecklistPlace::Column(COLUMN_WIDTH), COLUMN_WIDTH, 0)
+        }
+        _ => return ChecklistPlace::Line,
+    };
+    if fits(
+        scene,
+        page,
+        text_width(area) - width - border,
+        area.height - border,
+    ) {
+        place
+    } else {
+        ChecklistPlace::Line
+    }
+}
+
+/// The selection does not count, so that the layout stays while a person moves it.
+fn fits(scene: Scene<'_>, page: PageKind<'_>, width: u16, height: u16) -> bool {
+    let mut doc = Doc::with_selection(scene.theme, width, None);
+    let needed = match page {
+        _ if let Some(open) = scene.problem_page() => {
+            open.kind.content().show(scene, &mut doc);
+            doc.len() + 2
+        }
+        PageKind::Decision(pending) => {
+            let question = decision_question(scene.state(), pending.model);
+            if question.is_some_and(|input| offers::is_too_wide(scene.state(), input, &doc)) {
+                return false;
+            }
+            let field = only_if(scene.phrase_field().is_some(), 3);
+            decision::height(scene, pending, &doc, true)
+                + field
+                + notices::build(scene, page, width).len()
+        }
+        PageKind::Summary => {
+            summary::write_page(scene, &mut doc);
+            doc.len()
+        }
+        _ => 0,
+    };
+    needed <= height.into()
+}
 
 pub struct Heights {
     /// What the page needs, without its border.
@@ -37,14 +114,20 @@ pub fn divide(scene: Scene<'_>, page: PageKind<'_>, area: Rect, border: u16) -> 
         usize::from(area.height).saturating_sub(needed + usize::from(border)) as u16
     };
     let (needed, is_problem) = (height(false), scene.problem_page().is_some());
-    let lists_hosts = !is_problem
-        && matches!(page, PageKind::Decision(pending) if pending.decision.table.as_ref().is_some_and(|table| table.show.first().is_some_and(|name| name == "host")));
-    let hosts = only_if(!lists_hosts, hosts::height(scene.state()));
-    let may_have_pane = area.width >= PANE_WIDTH_MIN
-        && !matches!(
-            page,
-            PageKind::Plan | PageKind::Debrief(_) | PageKind::Lesson
-        );
+    let is_large = border > 0 || area.height >= LARGE_HEIGHT_MIN;
+    let (may_have_pane, may_have_hosts) = match page {
+        _ if is_problem => (is_large, true),
+        PageKind::Plan | PageKind::Debrief(_) | PageKind::Lesson => (false, true),
+        PageKind::Decision(pending) => (
+            is_large && (has_affected(scene) || pending.runs_step() || scene.ui.tab.is_some()),
+            is_large,
+        ),
+        PageKind::Summary => (is_large, is_large),
+        PageKind::Progress => (is_large, true),
+        PageKind::Step => (true, true),
+    };
+    let may_have_pane = may_have_pane && area.width >= PANE_WIDTH_MIN;
+    let hosts = only_if(may_have_hosts, hosts::height(scene.state()));
     // Otherwise the hosts matter more than the pane.
     let is_choice = !is_problem
         && matches!(
@@ -74,15 +157,19 @@ pub fn divide(scene: Scene<'_>, page: PageKind<'_>, area: Rect, border: u16) -> 
     }
 }
 
-/// True if the answers of the decision say what they affect.
-pub fn has_answer_details(scene: Scene<'_>) -> bool {
-    let question = scene
-        .decision()
-        .and_then(|pending| decision_question(scene.state(), pending.model));
-    question.is_some_and(|input| match &input.kind {
-        InputKind::Choice(choices) => choices.iter().any(|choice| choice.details.is_some()),
-        other => matches!(other, InputKind::Pick { .. }),
-    })
+/// True if the pane can show what a decision affects, and the page does not.
+pub fn has_affected(scene: Scene<'_>) -> bool {
+    let Some(pending) = scene.decision() else {
+        return false;
+    };
+    match decision_question(scene.state(), pending.model).map(|input| &input.kind) {
+        Some(InputKind::Choice(choices)) => choices.iter().any(|choice| choice.details.is_some()),
+        Some(other) => matches!(other, InputKind::Pick { .. }),
+        None => {
+            !pending.decision.proof.is_empty()
+                || pending.runs_step() && pending.decision.table.is_some()
+        }
+    }
 }
 
 /// The lines that a page needs to be read well. Long pages scroll anyway. A tight page leaves out what the pane has.
@@ -96,7 +183,7 @@ fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16, is_tight: boo
         }
         PageKind::Decision(pending) => {
             let field = if scene.phrase_field().is_some() { 3 } else { 0 };
-            decision::height(scene, pending, &doc, is_tight) + field + notices + 1
+            decision::height(scene, pending, &doc, false) + field + notices + 1
         }
         PageKind::Progress => {
             progress::write_page(scene, &mut doc, 0);

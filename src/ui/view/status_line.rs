@@ -12,7 +12,7 @@ use crate::{
     },
     keys::handlers::Situation,
 };
-use engine::{LeaderDisplay, LeaderPhase};
+use engine::{LeaderDisplay, LeaderPhase, Serving};
 use session::{Stamp, State, UndoStatus};
 use text::compose::{only_if, prefixed};
 use text::words::clock;
@@ -68,14 +68,32 @@ fn is_stale(leader: &LeaderDisplay, now: Stamp) -> bool {
     leader.phase != LeaderPhase::Unwatched && now.since(leader.last_checked) > STALE_MS
 }
 
+/// Whether the cluster serves, by a recent look. No page may say more than this line.
+pub fn seen_serving(state: &State, leader: Option<&LeaderDisplay>, now: Stamp) -> Option<Serving> {
+    let watched = leader
+        .filter(|leader| !is_stale(leader, now))
+        .and_then(|leader| leader.serving);
+    // A check of the session can see a start some seconds before the watcher does.
+    if let Some(since) = state.gate_saw_serving_at
+        && now.since(since) <= STALE_MS
+        && !state.keeps_down()
+        && watched.is_none_or(|seen| !seen.is_up && seen.since.utc_ms < since.utc_ms)
+    {
+        return Some(Serving {
+            is_up: true,
+            since,
+            began_earlier: false,
+        });
+    }
+    watched
+}
+
 fn service(
     Situation {
         state, leader, now, ..
     }: Situation<'_>,
 ) -> Part {
-    let seen = leader
-        .filter(|leader| !is_stale(leader, now))
-        .and_then(|leader| leader.serving);
+    let seen = seen_serving(state, leader, now);
     let recorded = if state.is_over() {
         None
     } else {
@@ -123,7 +141,7 @@ fn undo(state: &State) -> Part {
     } else if state.is_over() {
         (TextRole::Plain, "session over")
     } else if state.passed_point_of_no_return().is_some() || is_replaced() {
-        (TextRole::Warn, "NO UNDO")
+        (TextRole::Warn, "no undo")
     } else if state.pending_point_of_no_return().is_some() {
         (TextRole::Warn, "undo unknown")
     } else if state.irreversible_changes().is_empty() {

@@ -41,7 +41,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
                 write_rows(scene, doc, step, model);
             }
             doc.gap();
-            super::proof::write(state, scene.situation.now, doc, &step.id, usize::MAX);
+            super::proof::write(state, scene.situation.now, doc, &step.id);
             write_planned_checks(state, doc, model);
         }
         if !model::is_read_only(model) {
@@ -133,7 +133,7 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
         );
     }
     if !model.actions.is_empty() {
-        doc.fact("limit   ", &time_limit_text(state, step, model));
+        doc.fact("limit   ", &model::time_limit_text(state, step, model));
     }
     write_commands(state, doc, step, model);
 }
@@ -147,18 +147,6 @@ pub fn write_warnings(state: &State, model: &Step, doc: &mut Doc) {
     for warning in warnings.iter().flatten().chain(state.forecast_warnings()) {
         doc.text(TextRole::Bad, warning);
     }
-}
-
-/// Says when an action is stopped. A host on which the time ran out gets more.
-pub fn time_limit_text(state: &State, step: &StepState, model: &Step) -> String {
-    let limits = step
-        .rows
-        .iter()
-        .map(|row| state.time_limit_ms(model, &row.host));
-    format!(
-        "each action is stopped after {}",
-        duration(limits.max().unwrap_or(model.timeout_ms))
-    )
 }
 
 /// Adds why a step has no undo, if it has none.

@@ -3,24 +3,22 @@
 use std::collections::BTreeSet;
 
 use super::{Scene, excluded_hosts, notices};
+use crate::{content::decision::Fact, report::findings::Subject};
 use crate::{
-    content::model::{self, DONE, ms_between},
+    content::model::{self, DONE},
     drawing::{
-        compose::{grouped, non_empty, unique},
+        compose::{grouped, non_empty},
         doc::Doc,
         theme::TextRole,
     },
-    report::{
-        describe_unchecked,
-        status::{ClusterStatus, Leftovers, SessionSummary, StatusReport},
-    },
+    report::status::{ClusterStatus, Leftovers, SessionSummary, StatusReport},
 };
-use runbook::{kind::loss::Topic, model::Danger};
+use runbook::model::Danger;
 use session::{
-    Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepLoss,
-    StepStatus, UndoStatus,
+    Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepStatus,
+    UndoStatus,
 };
-use text::compose::{JoinExt, only_if, prefixed};
+use text::compose::{JoinExt, only_if};
 use text::words::{capitalized, duration};
 
 pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
@@ -32,13 +30,16 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     }
     // Such a host may already act in the cluster.
     excluded_hosts::write_repairs(state, doc, true);
+    // The findings say in fewer words what was restored.
+    let ending = if is_told_by_findings(state, summary) {
+        "Completed".to_owned()
+    } else {
+        capitalized(&summary.ending)
+    };
     doc.text(
-        TextRole::Strong,
-        &format!("The session is over. {}", capitalized(&summary.ending)),
+        TextRole::Plain,
+        &format!("The session is over. {}.", ending.trim_end_matches('.')),
     );
-    if let Some(problem) = &summary.problem_at_abort {
-        doc.warning("problem  ", &format!("at the abort: {problem}"));
-    }
     for failed in state.failed_overrides() {
         let text = format!("and overridden: {}", failed.describe());
         doc.marked(TextRole::Bad, "FAILED   ", TextRole::Plain, &text);
@@ -51,30 +52,22 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     if is_early && summary.service.is_none() {
         write_cleanup_results(state, doc);
     }
-    write_durations(summary, doc);
-    write_part(doc, "Loss", |doc| {
-        write_losses(&status, doc);
-        if let Some(watch) = &summary.watch {
-            doc.fact("  ", watch);
-        }
-        for clock in &summary.coming {
-            let text = format!(
-                "{} in {}",
-                clock.title,
-                duration(ms_between(now.utc_ms, clock.at_ms))
-            );
-            match &clock.consequences {
-                // The runbook's own text needs no colour.
-                Some(means) => doc.marked(
-                    TextRole::Plain,
-                    "to come  ",
-                    TextRole::Plain,
-                    &format!("{text}: {means}"),
-                ),
-                None => doc.warning("to come  ", &text),
-            }
-        }
-    });
+    let mut rows = Vec::new();
+    for one in summary
+        .findings
+        .iter()
+        .filter(|one| !one.subject.is_work() && !one.headline.is_empty())
+    {
+        let subject = if one.subject == Subject::Besides {
+            Subject::Lost
+        } else {
+            one.subject
+        };
+        rows.push(Fact::new(subject.label(), &one.headline));
+    }
+    doc.gap();
+    doc.facts(&rows);
+    write_exceptions(state, doc);
     write_part(doc, "To do", |doc| {
         if is_early {
             write_early_end(summary, doc);
@@ -94,9 +87,17 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             );
         }
 
-        write_duties(state, &status, doc);
+        write_duties(state, summary, doc);
         write_remaining_changes(state, &status, doc);
     });
+}
+
+fn is_told_by_findings(state: &State, summary: &SessionSummary) -> bool {
+    matches!(state.lifecycle, SessionLifecycle::Ended { why: None, .. })
+        && summary
+            .findings
+            .iter()
+            .any(|one| one.subject == Subject::Restored)
 }
 
 /// Adds a part with its heading, unless it is empty.
@@ -120,22 +121,24 @@ pub fn write_details(scene: Scene<'_>, doc: &mut Doc) {
         doc.fact("report   ", report);
     }
     if let Some(cause) = summary.cause.as_ref().filter(|_| summary.next.is_none()) {
-        doc.fact(
-            "before   ",
-            cause
-                .split_once(": ")
-                .map_or(cause.as_str(), |(headline, _)| headline)
-                .split(". ")
-                .next()
-                .unwrap_or_default(),
-        );
+        doc.fact("before   ", cause);
     }
-
+    if is_told_by_findings(state, summary) {
+        doc.fact("outcome  ", &summary.ending);
+    }
+    write_durations(summary, doc);
     write_what_is_undone(state, &status.remains, doc);
     write_directories(&status.remains, doc);
     if let Some(service) = summary.service.as_ref().filter(|service| !service.is_up()) {
         write_checks(doc, &service.checks);
     }
+    for note in &state.notes {
+        doc.fact("note     ", &note.text);
+    }
+}
+
+/// Adds the steps that were skipped, and the checks that were passed without a result.
+fn write_exceptions(state: &State, doc: &mut Doc) {
     // The report says why the other steps did not run.
     let skipped = model::steps(state).map(|(step, model)| match &step.status {
         StepStatus::Closed(CloseReason::Skipped { reason }) => {
@@ -163,9 +166,6 @@ pub fn write_details(scene: Scene<'_>, doc: &mut Doc) {
             overridden.host, overridden.description, overridden.reason, overridden.message
         );
         doc.marked(TextRole::Warn, "override ", TextRole::Plain, &text);
-    }
-    for note in &state.notes {
-        doc.fact("note     ", &note.text);
     }
 }
 
@@ -200,7 +200,7 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus) {
     doc.marked(role, &format!("{mark} "), role, &service.headline);
     // One line is enough if all checks passed.
     let findings = if service.is_up() {
-        unique(service.cluster_findings()).joined("; ")
+        service.cluster_findings().joined("; ")
     } else {
         checks.reasons()
     };
@@ -317,131 +317,22 @@ fn write_directories(remains: &Leftovers, doc: &mut Doc) {
     }
 }
 
-/// Adds what was lost.
-fn write_losses(
-    StatusReport {
-        summary, losses, ..
-    }: &StatusReport,
-    doc: &mut Doc,
-) {
-    const LOST: &str = "  ";
-    let is_nothing = losses
-        .by_step
-        .iter()
-        .all(|(_, loss)| matches!(loss, StepLoss::Nothing { .. }));
-    if let Some(found) = non_empty(&losses.describe_found()) {
-        doc.labelled(
-            "  lost ",
-            if is_nothing {
-                TextRole::Good
-            } else if losses.facts().is_for_good {
-                TextRole::Bad
-            } else {
-                TextRole::Warn
-            },
-            found,
-        );
-    }
-    if losses.by_step.is_empty() {
-        if let Some(step) = &summary.no_way_back {
-            doc.labelled(LOST, TextRole::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
-        } else if let Some(at_start) = &losses.at_start {
-            let names = prefixed(": ", non_empty(&losses.say(Topic::Names)));
-            let text = describe_unchecked(at_start) + &names;
-            doc.labelled(LOST, TextRole::Warn, &text);
-        } else if matches!(summary.outage, Some((.., Some(_)))) {
-            doc.fact(LOST, "no check found a loss before the session ended");
+/// Adds the work that is left.
+fn write_duties(state: &State, summary: &SessionSummary, doc: &mut Doc) {
+    for follow_up in state.follow_ups() {
+        if state
+            .exclusion(&follow_up.host)
+            .is_some_and(|host| !host.has_returned())
+        {
+            let text = format!(
+                "when {} returns, repair it before its service starts: i shows how",
+                follow_up.host
+            );
+            doc.warning("- ", &text);
         }
     }
-    if let Some(besides) = non_empty(&losses.say_committed(Topic::Besides)) {
-        doc.labelled(LOST, TextRole::Warn, besides);
-    }
-}
-
-/// Adds the work that is left, by its owner. The engineer's own comes first.
-fn write_duties(
-    state: &State,
-    StatusReport {
-        summary, losses, ..
-    }: &StatusReport,
-    doc: &mut Doc,
-) {
-    let absent = state.follow_ups().into_iter().filter(|up| {
-        state
-            .exclusion(&up.host)
-            .is_some_and(|host| !host.has_returned())
-    });
-    let mut own: Vec<_> = absent
-        .map(|up| {
-            format!(
-                "WHEN {} RETURNS, repair it before its service starts: i shows how",
-                up.host
-            )
-        })
-        .collect();
-    own.extend(summary.reminders.clone());
-    // Older journals do not say who has to act.
-    let [to_create, to_deploy] = [losses.say_committed(Topic::ToCreate), losses.to_deploy()]
-        .map(|names| only_if(losses.to_act.is_empty(), names));
-    let telling = only_if(
-        !summary.coming.is_empty(),
-        format!(": {}", losses.say(Topic::StillToCome)),
-    ) + only_if(
-        losses.messages_file.is_some(),
-        ". The key O shows the messages",
-    );
-    for (verb, what, rest) in [
-        (
-            "have someone create",
-            to_create,
-            " again: it is not in the backup",
-        ),
-        (
-            "have someone deploy",
-            to_deploy,
-            " again: its configuration may be outdated",
-        ),
-        (
-            "tell",
-            non_empty(&losses.describe_whom_to_tell())
-                .unwrap_or(only_if(!losses.to_act.is_empty(), "the owners below"))
-                .to_owned(),
-            &telling,
-        ),
-        ("tell", losses.describe_spared().unwrap_or_default(), ""),
-    ] {
-        own.extend(non_empty(&what).map(|what| format!("{verb} {what}{rest}")));
-    }
-    for duty in &own {
-        doc.marked(TextRole::Warn, "  you  ", TextRole::Plain, duty);
-    }
-    let others = grouped(
-        losses
-            .to_act
-            .iter()
-            .map(|line| line.split_once(": ").unwrap_or(("", line))),
-    );
-    let width = others
-        .iter()
-        .map(|(owner, _)| owner.chars().count())
-        .max()
-        .unwrap_or(0);
-    for (owner, duties) in others {
-        let by_verb = grouped(
-            duties
-                .into_iter()
-                .map(|duty| duty.rsplit_once(' ').unwrap_or((duty, ""))),
-        );
-        let text = by_verb
-            .iter()
-            .map(|(verb, names)| format!("{verb} {}", names.join(", ")))
-            .joined("\n");
-        doc.marked(
-            TextRole::Warn,
-            &format!("  {owner:<width$}  "),
-            TextRole::Plain,
-            &text,
-        );
+    for one in summary.findings.iter().filter(|one| one.subject.is_work()) {
+        doc.optional_fact("- ", &one.headline);
     }
 }
 

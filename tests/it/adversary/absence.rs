@@ -149,11 +149,11 @@ fn the_stop_before_leaving_is_no_problem_after_a_resume() {
     at_the_commit(OWN_HOLD, |walk, text| {
         walk.secure();
         walk.resume();
-        let page = walk.wait_for(
-            &mut ScriptedWizard::resumed(),
-            "You stopped every scheduler when you left",
-        );
+        let mut wizard = ScriptedWizard::resumed();
+        let page = walk.wait_for(&mut wizard, "You stopped every scheduler when you left");
         assert!(!page.contains("has changed"), "{page}");
+        wizard.press(walk, &[KeyCode::Enter]);
+        walk.wait_for(&mut wizard, "type to confirm: overwrite");
         // The same stop does not explain a later failure.
         walk.reach(text, "commit");
         for machine in &mut walk.sim.world.machines {

@@ -432,9 +432,9 @@ fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
             walk.sim.world.refuses_login = is_recommended;
             walk.reach(&text, "decide");
             if !is_recommended {
-                let page = walk.wait_for(&mut wizard, " switch to direct");
+                let page = walk.wait_for(&mut wizard, " route: official");
                 let number = page
-                    .split(" switch to")
+                    .split(" backup route: ")
                     .next()
                     .unwrap()
                     .chars()
@@ -442,12 +442,8 @@ fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
                     .unwrap();
                 wizard.press(walk, &[KeyCode::Char(number), KeyCode::Enter]);
             }
-            let page = walk.wait_for(&mut wizard, "route is direct");
-            assert_eq!(
-                page.contains("is direct (recommended)"),
-                is_recommended,
-                "{page}"
-            );
+            let page = walk.wait_for(&mut wizard, "route: direct");
+            assert_eq!(page.contains("(recommended)"), is_recommended, "{page}");
             wizard.press(walk, &[KeyCode::Enter]);
             walk.wait_for(&mut wizard, "stop west");
             walk.reach(&text, "allow-start");

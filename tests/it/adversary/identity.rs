@@ -115,7 +115,7 @@ pub fn hides_nothing(walk: &Simulation) -> Result<(), String> {
         && cluster.registered < Some(looked)
         && walk.interfered < looked;
     let is_told = health.checks.iter().any(|check| {
-        check.message.contains("tasks are ORPHANED")
+        check.message.contains("tasks are orphaned")
             || check.finding == session::Finding::Unknown && check.description.contains("task")
     });
     if was_visible && (health.availability == Availability::Up || !is_told) {
@@ -132,7 +132,7 @@ fn stopping_on_a_new_framework_ends_with_its_orphans() {
         let (exit, closing) = walk.follow_file(&text, &|_| false).unwrap();
         assert_ne!(exit, Exit::Done);
         assert!(
-            closing.contains("NOT HEALTHY") && closing.contains("44 tasks are ORPHANED"),
+            closing.contains("NOT HEALTHY") && closing.contains("44 tasks are orphaned"),
             "{closing}"
         );
     });

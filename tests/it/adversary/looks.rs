@@ -13,6 +13,7 @@ use super::{
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Port, Process, Service};
+use aurora_kinds::outputs::CostRows;
 use aurora_kinds::{
     Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, NewestBackup, OtherRestore,
     Presence, RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
@@ -163,7 +164,8 @@ Typed::LogBegin(begin) => log_begin(begin, known),
             let owners = "payments-oncall@example.com";
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
                 .with_outputs(json!({ "kills": kills, "total": format!("{} tasks", kills + 1), "headline": "",
-                    "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "orphans_text": if cluster.orphaned { "1 task will be ORPHANED." } else { "" }, "goes_on": "",
+                    "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "orphans_text": if cluster.orphaned { "1 task will be orphaned." } else { "" }, "goes_on": "",
+                    "rows": Value::from(CostRows { restores: "the backup of 03:00:00 UTC".to_owned(), kills: format!("{} tasks", kills + 1), orphans: text::compose::text_if(cluster.orphaned, "1 task"), ..CostRows::default() }),
                     "goes_on_if_paused": "Paused: www/prod/web.", "killed_jobs": [{ "job": "www/prod/web", "kills": kills + 1 }],
                     "updates": "www/prod/web 1", "updated_jobs": "www/prod/web", "drain_commands": "",
                     "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],

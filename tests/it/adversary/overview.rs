@@ -84,11 +84,11 @@ fn the_phrase_field_is_ready_and_asks_for_the_total() {
     story([Some(Damaged); 3], |walk| {
         walk.reach(&answers(Scenario::CorruptLog), "commit");
         let mut wizard = ScriptedWizard::default();
-        wizard.size = Some((120, 30));
         assert!(
             walk.type_keys(&mut wizard, "\t")
                 .contains("Three tasks of yours")
         );
+        wizard.size = Some((120, 30));
         // The first Enter only ticks the box, and keeps the phrase.
         insta::assert_snapshot!(
             "commit",
@@ -133,7 +133,7 @@ fn the_long_wait_offers_once_to_pause_the_resumed_updates() {
 fn the_stop_does_not_promise_a_step_that_a_recovered_log_leaves_out() {
     story(SURVIVOR, |walk| {
         walk.reach(&answers(Scenario::LostQuorum), "stop-schedulers");
-        let screen = walk.type_keys(&mut ScriptedWizard::default(), "");
+        let screen = ui::question_text(&walk.sim.state, &"stop-schedulers".into(), 120);
         assert!(
             screen.contains("from Mesos (only if the plan needs it)"),
             "{screen}"
@@ -203,6 +203,82 @@ fn a_commit_that_meets_a_new_leader_needs_one_question_and_its_phrase() {
         walk.wait_for(&mut wizard, "What do you want to do?");
         walk.type_keys(&mut wizard, "\n");
         let page = walk.wait_for(&mut wizard, "type to confirm: overwrite");
-        assert!(page.contains("changed nothing"), "{page}");
+        assert!(
+            crate::screen::flowed(&page).contains("changed nothing"),
+            "{page}"
+        );
+    });
+}
+
+#[test]
+fn a_tick_does_not_outlast_a_later_start_or_stop() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "leader");
+        let proofs = walk.sim.state.proofs_before(&"leader".into());
+        let has = |say| proofs.iter().any(|proof| proof.say == say);
+        assert!(
+            has("the scheduler runs") && !has("the scheduler's process is gone"),
+            "{proofs:#?}"
+        );
+    });
+}
+
+#[test]
+fn the_ticks_of_a_leader_are_in_doubt_once_another_host_is_elected() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        for (index, host) in ["s1", "s2", "s3"].into_iter().enumerate() {
+            let mut seen =
+                engine::LeaderDisplay::without_leader(String::new(), engine::LeaderPhase::Elected);
+            seen.host = Some(host.to_owned());
+            seen.since.utc_ms = walk.sim.now.utc_ms + 1;
+            let mut wizard = ScriptedWizard::default();
+            wizard.leader = Some(seen);
+            let page = crate::screen::flowed(&wizard.screen(walk));
+            assert_eq!(
+                page.contains("another host has been elected"),
+                walk.sim.world.leader != Some(index),
+                "{page}"
+            );
+        }
+    });
+}
+
+#[test]
+fn the_status_line_does_not_lag_behind_the_check_that_saw_the_cluster_serve() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "reconciled");
+        let mut wizard = ScriptedWizard::default();
+        wizard.leader = Some(engine::LeaderDisplay::without_leader(
+            String::new(),
+            engine::LeaderPhase::Leading,
+        ));
+        let page = wizard.screen(walk);
+        assert!(
+            page.contains(" UP for") && page.contains("is up again"),
+            "{page}"
+        );
+        walk.sim.now.utc_ms += 60_000;
+        let page = wizard.screen(walk);
+        assert!(
+            page.contains("up or down: unknown") && !page.contains("is up again"),
+            "{page}"
+        );
+    });
+}
+
+#[test]
+fn waiting_for_a_dead_host_comes_first_and_records_no_answer() {
+    story([Some(Damaged); 3], |walk| {
+        super::stories::power_off(&mut walk.sim.world, 2);
+        walk.reach(&answers(Scenario::DeadHost), "decide");
+        let mut wizard = ScriptedWizard::default();
+        walk.wait_for(&mut wizard, "1 wait for s3");
+        let seq = walk.sim.state.seq;
+        let page = walk.type_keys(&mut wizard, "1\n");
+        assert!(
+            page.contains("waiting") && walk.sim.state.seq == seq,
+            "{page}"
+        );
     });
 }

@@ -155,10 +155,10 @@ fn a_returned_host_is_stopped_by_the_recommended_answer() {
         let problem = walk.next_problem(&text).unwrap();
         walk.assert_pages("returned_host");
         walk.take(&problem, &recommended(&problem));
-        let back = "s3 IS BACK, and its service is stopped";
+        let back = "s3 is back, and its service is stopped";
         walk.wait_for(&mut ScriptedWizard::default(), back);
         let without_service = walk.sim.state.excluded_hosts[0].describe_return(None);
-        assert_eq!(without_service.unwrap(), "s3 IS BACK");
+        assert_eq!(without_service.unwrap(), "s3 is back");
         walk.end_with(&text, Exit::Done);
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
         assert!(
@@ -384,7 +384,11 @@ fn after_an_answer_has_failed_twice_enter_alone_does_not_repeat_it() {
         let mut wizard = ScriptedWizard::default();
         wizard.screen(walk);
         wizard.press(walk, &[KeyCode::Enter]);
-        assert!(wizard.screen(walk).contains("choose one by its number"));
+        assert!(
+            wizard
+                .screen(walk)
+                .contains("no answer is recommended here")
+        );
         wizard.press(walk, &[KeyCode::Char('1')]);
         wizard.screen(walk);
         wizard.press(walk, &[KeyCode::Enter]);

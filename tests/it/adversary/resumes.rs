@@ -48,7 +48,7 @@ impl Simulation<'_> {
         for _ in 0..500 {
             let screen = wizard.screen(self);
             assert!(!screen.contains("Run this step?"), "{screen}");
-            if screen.contains(text) {
+            if screen.contains(text) || crate::screen::flowed(&screen).contains(text) {
                 return screen;
             }
             self.run_next();
@@ -176,7 +176,7 @@ fn a_refusal_from_before_the_resume_is_checked_again() {
         walk.resume();
         let page = walk.wait_for(&mut ScriptedWizard::resumed(), "pass now");
         assert!(
-            page.contains("1  Try again") && !page.contains("Stop the scheduler on s1"),
+            page.contains("1 Try again") && !page.contains("Stop the scheduler on s1"),
             "{page}"
         );
         assert!(walk.sim.state.is_current(&"move-aside".into()));

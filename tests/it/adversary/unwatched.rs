@@ -76,7 +76,7 @@ fn the_first_page_after_a_resume_names_a_new_framework_and_a_new_puppet() {
         wizard.press(walk, &[]);
         let page = wizard.screen(walk);
         assert!(
-            page.contains("NEW FRAMEWORK") && page.contains("Puppet"),
+            page.contains("new framework") && page.contains("Puppet"),
             "{page}"
         );
         walk.sim.world.has_puppet = false;
@@ -85,7 +85,7 @@ fn the_first_page_after_a_resume_names_a_new_framework_and_a_new_puppet() {
         walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
         let report = walk.report_text();
         assert!(
-            report.contains("NEW FRAMEWORK") && report.contains("switch on Puppet"),
+            report.contains("new framework") && report.contains("switch on Puppet"),
             "{report}"
         );
     });

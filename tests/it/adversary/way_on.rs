@@ -9,6 +9,7 @@ use super::{
     looks::HOSTS,
     walk::Simulation,
 };
+use crate::screen::{asked_phrase, first_plan, flowed};
 use crate::session::{
     aurora_runbook,
     sim::{Healthy, Sim},
@@ -132,7 +133,12 @@ impl<'a> Simulation<'a> {
         } else if let Some((_, phrase)) = text.rsplit_once("Type: ") {
             phrase.to_owned()
         } else if text.ends_with("Choose a number") {
-            "1".to_owned()
+            first_plan(&ui::question_text(
+                &self.sim.state,
+                question.step.as_ref().unwrap(),
+                80,
+            ))
+            .to_owned()
         } else {
             String::new()
         };
@@ -147,18 +153,15 @@ impl<'a> Simulation<'a> {
     fn answer_in_wizard(&mut self, wizard: &mut ScriptedWizard) -> Result<(), String> {
         let seq = self.sim.state.seq;
         let screen = wizard.screen(self);
-        let text = one_line(&screen);
+        let text = flowed(&screen);
         if self.sim.state.seq != seq || self.fixes_login(&text)? {
             return Ok(());
         }
-        let phrase = screen
-            .lines()
-            .find_map(|line| line.split_once("type to confirm: "));
         let keys = screen.lines().last().unwrap_or_default();
         let typed = if keys.contains("[Enter] tick") {
             "\n".to_owned()
-        } else if let Some((_, phrase)) = phrase {
-            format!("{}\n", phrase.trim_matches([' ', '│']))
+        } else if let Some(phrase) = asked_phrase(&screen) {
+            format!("{phrase}\n")
         } else if text.contains("Enter a missing value") {
             format!("{}\n", self.leader_name())
         } else if keys.contains("[Enter] save") || keys.contains("[Enter] next") {
@@ -168,7 +171,7 @@ impl<'a> Simulation<'a> {
         } else if keys.contains("[Esc] whole step") {
             format!("{}\n", way_past(&text)?.0)
         } else if text.contains("no answer is recommended here") {
-            "1\n".to_owned()
+            format!("{}\n", first_plan(&text))
         } else {
             "\n".to_owned()
         };

@@ -65,7 +65,7 @@ fn a_deadline_needs_the_time_of_the_disconnection() {
     let said = |lost_ms| orphans(&json!({}), &[], lost_ms).unwrap().describe();
     let (without, with) = (said(None), said(Some(1_798_686_800_000)));
     assert!(
-        without.starts_with("12 tasks are ORPHANED") && without.contains(OLD),
+        without.starts_with("12 tasks are orphaned") && without.contains(OLD),
         "{without}"
     );
     assert!(

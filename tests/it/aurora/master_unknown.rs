@@ -202,7 +202,7 @@ async fn the_time_of_the_first_reconciliation_comes_from_the_flags_file() {
         ("-reconciliation_schedule_spread=5mins\n", "comes 6m"),
         (
             "-reconciliation_initial_delay=15secs\n-reconciliation_schedule_spread=15secs\n",
-            "AS SOON AS",
+            "as soon as",
         ),
     ] {
         std::fs::write(&file, flags).unwrap();

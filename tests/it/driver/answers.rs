@@ -104,7 +104,7 @@ fn gaps_in_answers_are_classified_as_certain_or_possible() {
             "  course: restore",
             "  course: go on",
             true,
-            "`go on` is not `restore`, `adopt`, `log`,",
+            "`go on` is not `look again`, `restore`, `adopt`, `log`,",
         ),
         (
             "  survivor: restore\n",

@@ -80,7 +80,9 @@ pub fn answered_seeing(
             Some(phrase) => Some(phrase.to_owned()),
             None if last.ends_with(']') => Some(String::new()),
             // No answer is recommended. The first one continues the session.
-            None if last.ends_with("Choose a number") => Some("1".to_owned()),
+            None if last.ends_with("Choose a number") => {
+                Some(crate::screen::first_plan(&now[answered..]).to_owned())
+            }
             None => None,
         };
         if let Some(answer) = answer.filter(|_| now.len() > answered && now.ends_with('\n')) {

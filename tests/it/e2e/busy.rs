@@ -65,7 +65,7 @@ fn an_undo_passes_over_cron_and_the_reports_commands_correct_it() {
     let answers = answers_text(Scenario::KilledJobs).replace("kill 0", "kill 2");
     let report = recover(&rig, &answers);
     assert!(
-        report.contains("MOST TASKS WERE KILLED by the user cleanup")
+        report.contains("Most tasks were killed by the user cleanup")
             && report.contains("19 jobs are back"),
         "{report}"
     );
@@ -75,7 +75,7 @@ fn an_undo_passes_over_cron_and_the_reports_commands_correct_it() {
     );
 
     assert!(
-        report.contains("STAYS DEAD: ops/test/loadgen. If that"),
+        report.contains("stays dead: ops/test/loadgen. If that"),
         "{report}"
     );
 

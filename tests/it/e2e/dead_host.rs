@@ -210,9 +210,9 @@ fn last_page_shows_a_host_that_returns_after_the_end() {
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
-    terminal.follow_until(|text| text.contains("WHEN s3 RETURNS"));
+    terminal.follow_until(|text| text.contains("when s3 returns"));
     switch(&rig, DEAD, ControlVerb::Start);
-    let text = terminal.wait("s3 IS BACK");
+    let text = terminal.wait("s3 is back");
     assert!(
         text.contains("service stop s3") && text.contains("The session is over. Completed"),
         "{text}"

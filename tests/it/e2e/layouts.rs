@@ -235,7 +235,7 @@ fn each_layout_reaches_the_diagnosis_with_enter_alone() {
             (said.contains("(recommended)") || said.ends_with("?\n")).then_some(":quit")
         });
         assert!(
-            said.contains("The replicated log is lost") && said.contains("restore a backup"),
+            said.contains("The replicated log is lost") && said.contains("the backup alone"),
             "{expected}: {said}"
         );
         assert!(!rig.path("opt/ran").exists());

@@ -172,7 +172,7 @@ fn assert_kills_match_prediction(rig: &Rig, before: &Before) {
     );
     let report = rig.report();
     assert!(
-        report.contains("run again under new ids, 3 are GONE FOR GOOD"),
+        report.contains("run again under new ids, 3 are gone for good"),
         "{report}"
     );
     assert!(report.contains("nothing differs from the prediction"));
@@ -657,7 +657,7 @@ fn orphaned_tasks_fail_the_doctor_and_a_restore_adopts_them() {
     let rig = Rig::up(Scenario::NewFramework, 3);
     let doctor = || rig.run(&["doctor", &rig.inventory()]);
     let said = doctor().expect(22).out;
-    assert!(said.contains("44 tasks are ORPHANED"), "{said}");
+    assert!(said.contains("44 tasks are orphaned"), "{said}");
     // A backup after the restore replaces this one, if both are written in the same minute.
     let listed = rig
         .run(&["backup", "list", "--cluster", &rig.inventory()])
@@ -675,19 +675,19 @@ fn orphaned_tasks_fail_the_doctor_and_a_restore_adopts_them() {
         .expect(0);
     assert_eq!(
         outputs(&rig, "verdict")["diagnosis"],
-        "44 tasks are ORPHANED"
+        "44 tasks are orphaned"
     );
     assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
     assert!(
         outputs(&rig, "doomed")["headline"]
             .to_string()
-            .contains("5 tasks will be ORPHANED")
+            .contains("5 tasks will be orphaned")
     );
     // The session knows when it stopped the new framework.
     let report = rig.report();
     assert!(
-        report.contains("5 tasks are ORPHANED") && report.contains("ends, at about"),
+        report.contains("5 tasks are orphaned") && report.contains("ends, at about"),
         "{report}"
     );
-    assert!(doctor().expect(22).out.contains("5 tasks are ORPHANED"));
+    assert!(doctor().expect(22).out.contains("5 tasks are orphaned"));
 }

@@ -239,7 +239,7 @@ fn a_log_is_recovered_beyond_the_end_of_a_dead_host() {
         outputs(&rig, "rebuilt")["costs"]
             .as_str()
             .unwrap()
-            .contains("s3 IS EXCLUDED")
+            .contains("s3 is excluded")
     );
     let view = |name: &str| inspect(&Directory::new(&home(name))).summary.mesos_view;
     let end = view("s3").end;

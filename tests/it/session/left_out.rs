@@ -224,7 +224,7 @@ fn a_destructive_step_warns_about_an_excluded_host() {
     let [None, Some(away)] = said(&sim.state) else {
         panic!("{:?}", said(&sim.state))
     };
-    assert!(away.starts_with("s3 IS EXCLUDED and not back"), "{away}");
+    assert!(away.starts_with("s3 is excluded, and may have"), "{away}");
 }
 
 #[test]
@@ -466,7 +466,7 @@ fn an_excluded_host_that_runs_again_blocks_changes() {
         panic!("it goes on")
     };
     assert!(
-        why.contains("s3 IS BACK: it was excluded") && why.contains("process 4711"),
+        why.contains("s3 is back: it was excluded") && why.contains("process 4711"),
         "{why}"
     );
     assert!(

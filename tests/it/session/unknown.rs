@@ -157,7 +157,7 @@ fn an_unknown_guard_blocks_until_a_person_types_the_phrase_and_a_reason() {
     let mut sim = Sim::after_count(&[("is-idle", Finding::Unknown)]);
     sim.type_line("drop 7 rows").unwrap();
     assert!(
-        sim.question().contains("2  Continue anyway"),
+        sim.question().contains("2 Continue anyway"),
         "{}",
         sim.question()
     );

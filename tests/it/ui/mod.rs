@@ -1,5 +1,6 @@
 //! The wizard in a real terminal, and the report.
 
+pub mod book;
 pub mod report;
 pub mod report_since;
 pub mod terminal;

@@ -236,7 +236,7 @@ fn a_wizard_whose_terminal_hangs_up_ends() {
 }
 
 fn blocked_and_overridden(terminal: &mut Terminal) {
-    terminal.wait("2  Continue anyway");
+    terminal.wait("2 Continue anyway");
     terminal.press("2");
     terminal.wait("▸ 2");
     terminal.press("\r");

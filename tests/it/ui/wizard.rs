@@ -127,7 +127,7 @@ impl Drop for Home {
 
 /// Returns whether the screen shows the decision with this headline.
 pub fn shows_decision(text: &str, headline: &str) -> bool {
-    let asks = decision_hint(text).is_some() || text.contains("type to confirm: ");
+    let asks = decision_hint(text).is_some() || text.contains("type to confirm:");
     asks && text.lines().any(|line| in_page(line).starts_with(headline))
 }
 
@@ -212,7 +212,7 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     terminal.wait("what happens to each task");
     terminal.press("\u{1b}");
     let last = terminal.follow_until(|text| text.contains("The session is over"));
-    assert!(last.contains("Loss") && last.contains("To do"), "{last}");
+    assert!(last.contains("Killed") && last.contains("To do"), "{last}");
     terminal.press("i");
     terminal.wait("nothing is left to undo");
     terminal.press("i");
@@ -246,7 +246,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
         .collect();
     assert!(damaged.iter().any(|(_, tables)| !tables.is_empty()));
     terminal.follow_until(is_moved);
-    if terminal.text().contains("type to confirm: ") {
+    if terminal.text().contains("type to confirm:") {
         terminal.leave_field();
     }
     // A pause starts nothing new. An abort then continues the session.
@@ -283,7 +283,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
 }
 
 /// The most words that a tired engineer can be expected to read.
-const WORDS_MAX: usize = 700;
+const WORDS_MAX: usize = 550;
 
 /// Simulates a new user who follows every recommendation.
 #[test]
@@ -296,7 +296,7 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
             [
                 "and starts the session",
                 "[Enter] choose",
-                "type to confirm: ",
+                "type to confirm:",
                 "The session is over",
             ]
             .iter()
@@ -305,30 +305,20 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
         if text.contains("The session is over") {
             break;
         }
-        // Without the lines about the cluster, the table of hosts and the keys.
+        // Without the lines about the cluster, the checklist and the keys.
         let body = text
             .lines()
-            .skip(if pages.is_empty() { 2 } else { 3 })
-            .take_while(|line| !line.starts_with('╭') && !line.starts_with(" ["));
-        // Nor the checks, and the reasons that only a practice has.
-        let mut is_extra = false;
-        let body = body.filter(|line| {
-            is_extra = is_extra && line.starts_with("    ")
-                || ["  why ", "  done ", "  ✓", "  ·"]
-                    .iter()
-                    .any(|start| line.starts_with(start));
-            !is_extra
-        });
+            .skip(2)
+            .take_while(|line| !line.starts_with(" ["))
+            .map(in_page)
+            .filter(|line| !line.contains("· Clean up"));
         let page = body.collect::<Vec<_>>().join("\n");
         if text.contains("[Enter] tick") {
             terminal.press("\r");
             terminal.wait("[x]");
             keys += 1;
         }
-        if let Some((_, phrase)) = text
-            .lines()
-            .find_map(|line| line.split_once("type to confirm: "))
-        {
+        if let Some(phrase) = crate::screen::asked_phrase(&text) {
             terminal.press(phrase.trim());
             terminal.wait(&format!("> {}", phrase.trim()));
         }
@@ -337,7 +327,7 @@ fn a_recovery_takes_few_decisions_keys_and_words() {
         let headline = page.trim().lines().next().unwrap().to_owned();
         terminal.until("it goes on", |text| {
             // The field keeps the typed phrase until the reply has arrived.
-            let has_typed = text.lines().any(|line| line.trim().starts_with("> "));
+            let has_typed = text.lines().any(|line| in_page(line).starts_with("> "));
             !text.contains(&headline) && !has_typed
         });
         pages.push(page);

@@ -132,7 +132,7 @@ impl RestoreImpact {
     }
 
     /// Says when the tasks of [`Self::kills`] are killed.
-    fn kill_time(&self) -> &'static str {
+    pub fn kill_time(&self) -> &'static str {
         match self.counts.sum(TaskFate::is_killed_early) {
             _ if !self.words().reconciles() => "by the GC executor, usually within an hour",
             0 => "at the first implicit reconciliation",
@@ -147,10 +147,10 @@ impl RestoreImpact {
         let when = self.kill_time();
         let kills = match (self.kills(), self.counts.get(TaskFate::PendingRuns)) {
             (0, 0) if self.is_complete() => return "No running task will be killed".to_owned(),
-            (0, 0) => return "The number of killed tasks is UNKNOWN".to_owned(),
-            (first, 0) => format!("{} will be KILLED {when}", counted(first, "running task")),
+            (0, 0) => return "The number of killed tasks is unknown".to_owned(),
+            (first, 0) => format!("{} will be killed {when}", counted(first, "running task")),
             (0, later) => format!(
-                "{} will be KILLED {}",
+                "{} will be killed {}",
                 counted(later, "running task"),
                 if self.words().reconciles() {
                     "after the first implicit reconciliation"
@@ -159,7 +159,7 @@ impl RestoreImpact {
                 }
             ),
             (first, later) => format!(
-                "{} will be KILLED: {first} {when}, {later} later",
+                "{} will be killed: {first} {when}, {later} later",
                 counted(first + later, "running task")
             ),
         };
@@ -207,7 +207,7 @@ impl RestoreImpact {
         if let tasks @ 1.. = self.counts.get(TaskFate::Orphaned) {
             let _ = write!(
                 text,
-                " If the other framework is this cluster's, {} will be ORPHANED, and killed when its failover timeout ends.",
+                " If the other framework is this cluster's, {} will be orphaned, and killed when its failover timeout ends.",
                 counted(tasks, "task")
             );
         }

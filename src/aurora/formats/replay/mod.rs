@@ -391,7 +391,7 @@ impl ReplayReport {
         );
         lines.extend(self.unknown_jobs.iter().map(|unknown| {
             let (job, tasks) = (&unknown.job, count(unknown.tasks, "task"));
-            let doubt = if unknown.is_in_doubt { ". IN DOUBT: the job may have been updated" } else { "" };
+            let doubt = if unknown.is_in_doubt { ". in doubt: the job may have been updated" } else { "" };
             match (unknown.is_adopted, unknown.can_adopt) {
                 (true, _) => ("adopted", format!("{tasks} of {job}: deploy this job again{doubt}")),
                 (_, true) => ("unknown", format!("{tasks} of {job}: Aurora kills them, unless they are adopted (in the list of plans, or with `backup replay --adopt {job}`){doubt}")),

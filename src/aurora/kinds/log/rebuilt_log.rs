@@ -349,7 +349,7 @@ fn describe_costs(
     if !excluded.is_empty() {
         let hosts = excluded.join(", ");
         costs.push(format!(
-            "{hosts} IS EXCLUDED AND MAY HAVE NEWER ENTRIES than this log: power it on first, if you can. Once the \
+            "{hosts} is excluded AND may have newer entries than this log: power it on first, if you can. Once the \
              schedulers run with this log, entries that only {hosts} has are lost"
         ));
     }

@@ -33,9 +33,11 @@ fields! {
     /// Outputs:
     /// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
     /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
+    /// - `advice`: the headline, and what to do with a healthy log that no scheduler has open
     /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
     /// - `way`, `way_back`: `restore a backup` or `recover the log`, and what that does
     /// - `elsewhere`: a warning if a host that was not read may have more; otherwise empty
+    /// - `orphans`: if orphaned tasks lead the diagnosis, that of the log, and what becomes of these tasks
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
     /// - `host`, `path`: the replica that the decision is about, and its log
@@ -235,6 +237,8 @@ impl Probe for Verdict {
             if_left: judged.describe_abort(context.env.inventory.blocks_every_start("scheduler")),
             because: reason.split(". ").next().unwrap_or_default().to_owned(),
             replicas: judged.replicas.iter().map(row).collect(),
+            orphans: None,
+            advice: Some(advice(&judged, &evidence)),
             seen: describe_evidence(&judged.answers),
             flapping,
             messages,
@@ -256,6 +260,15 @@ impl Probe for Verdict {
     }
 }
 
+fn advice(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
+    let none_runs = evidence.replicas.iter().all(|replica| !replica.is_running);
+    judged.headline()
+        + &text_if(
+            judged.decision == LogDecision::Healthy && none_runs,
+            ". If the schedulers are stopped, start them",
+        )
+}
+
 fn describe_in_detail(judged: &verdict::LogVerdict, is_survivor: bool) -> Vec<String> {
     let mut details = vec![judged.headline()];
     details.extend(is_survivor.then(|| MANUAL_BACKUP_NOTE.to_owned()));
@@ -274,15 +287,16 @@ impl VerdictOutputs {
     /// An intact log is no good news if it lacks the running tasks.
     fn led_by(mut self, orphans: Option<Orphans>, judged: &verdict::LogVerdict) -> Self {
         let Some(orphans) = orphans else { return self };
+        self.orphans = Some(format!("{}. {}", self.diagnosis, orphans.fate()));
         if judged.decision == LogDecision::Healthy {
-            self.diagnosis = orphans.headline();
             self.headline = format!("the log is intact, but {}", orphans.headline());
-            orphans.cause().clone_into(&mut self.because);
             "an intact log".clone_into(&mut self.seen);
         } else {
-            self.diagnosis = format!("{}. {}", orphans.headline(), self.diagnosis);
+            self.seen = format!("{}. {}", self.seen, self.diagnosis);
         }
         self.seen = format!("{}. {}", self.seen, orphans.fate().trim_end_matches('.'));
+        self.diagnosis = orphans.headline();
+        orphans.cause().clone_into(&mut self.because);
         self
     }
 }
@@ -360,13 +374,13 @@ fn logs_elsewhere(
     let excluded = evidence.excluded.join(" and ");
     Some(match evidence.excluded.as_slice() {
         [] if is_restore && unnamed > 0 => {
-            format!("{unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
+            format!("{unnamed} more, not in the inventory, may still have the log")
         }
-        [_, ..] if is_restore => format!("{excluded} (excluded) MAY STILL HAVE THE LOG"),
+        [_, ..] if is_restore => format!("{excluded} (excluded) may still have the log"),
         _ if !unread.is_empty()
             && matches!(judged.decision, LogDecision::DoNotTouchSurvivor { .. }) =>
         {
-            format!("{} (excluded) MAY HAVE NEWER ENTRIES", unread.join(" and "))
+            format!("{} (excluded) may have newer entries", unread.join(" and "))
         }
         _ => return None,
     })

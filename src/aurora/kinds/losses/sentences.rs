@@ -11,7 +11,17 @@ const NAMED_MAX: usize = 6;
 
 pub(super) fn say(loss: &TaskLoss, topic: Topic) -> String {
     let prediction = &loss.prediction;
+    let rows = prediction.rows.clone().unwrap_or_default();
     match (topic, &loss.source) {
+        (Topic::Restored, _) => rows.restores,
+        (Topic::Guessed, _) => rows.guesses,
+        (Topic::BesidesInShort, _) => rows.loses,
+        (Topic::Resumed, _) => rows.resumes,
+        (Topic::AsPredicted, Source::Count(outcome)) => {
+            describe_as_predicted(outcome).unwrap_or_default()
+        }
+        (Topic::Doubt, Source::Count(outcome)) => outcome.unknown.clone().unwrap_or_default(),
+        (Topic::AsPredicted | Topic::Doubt, _) => String::new(),
         (Topic::Unit, _) => "tasks".to_owned(),
         (Topic::Amount, Source::Count(outcome)) => describe_gone(outcome),
         (Topic::Amount, _) if prediction.killed.kills_text.is_empty() => {
@@ -47,13 +57,31 @@ pub(super) fn say(loss: &TaskLoss, topic: Topic) -> String {
             prediction.drain_commands.replace('\n', " `") + "`",
         ),
         (Topic::Owners, _) => describe_owners(loss, NAMED_MAX).joined(", "),
-        (Topic::StillToCome, _) => "these tasks WILL BE KILLED".to_owned(),
+        (Topic::StillToCome, _) => "these tasks will be killed".to_owned(),
         (Topic::Spared, _) => "these tasks will not be killed after all".to_owned(),
         (Topic::DespiteAbort, _) => format!("in any case: tasks of {}", say(loss, Topic::Owners)),
         (Topic::NotCommitted, _) => {
             "No backup was committed, so no task is killed for one.".to_owned()
         }
     }
+}
+
+/// `None` if a task is gone that the restore has not killed, or is still to be killed.
+fn describe_as_predicted(outcome: &OutcomeOutputs) -> Option<String> {
+    let counted = outcome.counted.as_ref()?;
+    if outcome.as_predicted == Some(false) || counted.gone_unpredicted + counted.killed_later > 0 {
+        return None;
+    }
+    let tasks = words::count(counted.gone(), "task");
+    Some(match (counted.gone(), &outcome.unknown) {
+        (0, None) => "no task".to_owned(),
+        (0, Some(_)) => "no task that Mesos had listed".to_owned(),
+        (_, unknown) => {
+            text_if(unknown.is_some(), "at least ")
+                + &tasks
+                + &phrase("; ", describe_restarts(counted), "")
+        }
+    })
 }
 
 /// The jobs that are gone, and the changes that are set back.
@@ -119,7 +147,7 @@ pub(super) fn describe_restarts(counted: &CountedTasks) -> Option<String> {
             "is not restarted yet",
             "are not restarted yet",
         ),
-        (counted.for_good?, "is GONE FOR GOOD", "are GONE FOR GOOD"),
+        (counted.for_good?, "is gone for good", "are gone for good"),
         (
             counted
                 .undecided
@@ -142,8 +170,8 @@ pub(super) fn describe_owners(loss: &TaskLoss, max: usize) -> impl Iterator<Item
     let owners = loss.totals.by_owner.iter().take(max).map(|sum| {
         let fate = match sum.gone_for_good {
             0 => &text_if(sum.restarted == sum.tasks, ", running again"),
-            gone if gone == sum.tasks => " GONE FOR GOOD",
-            gone => &format!(", {gone} of them GONE FOR GOOD"),
+            gone if gone == sum.tasks => " gone for good",
+            gone => &format!(", {gone} of them gone for good"),
         };
         format!("{} ({}{fate})", sum.owner, words::count(sum.tasks, "task"))
     });
@@ -158,7 +186,7 @@ fn describe_by_job(all: &TaskLoss) -> String {
         return format!("{} jobs", all.totals.jobs);
     }
     let mut groups = [
-        "GONE FOR GOOD: ",
+        "gone for good: ",
         "not restarted yet: ",
         "unknown whether restarted: ",
         "running again: ",

@@ -30,7 +30,8 @@ outputs! {
         never_recommended: Option<bool> as Flag,
         /// Only from `backup`.
         stale: Option<bool>,
-        /// Only the file of a plan has these five.
+        /// Only the file of a plan has these six.
+        plan: Option<PlanWords>,
         replayed: Option<String>,
         saves: Option<String>,
         amended: Option<Amendment>,
@@ -39,6 +40,13 @@ outputs! {
         kills: Option<u64>,
         impact: Option<String>,
         advised: Option<bool> as Flag,
+    }
+
+    /// Which state the file of a plan has, and what is uncertain about it.
+    pub struct PlanWords {
+        state: String,
+        guesses: String,
+        gap: String,
     }
 
     pub struct ComparedCounts {

@@ -45,7 +45,20 @@ outputs! {
         owners: Vec<String>,
     }
 
+    /// The costs of a restore, each in the words that follow its name. A row is empty if there is nothing to say.
+    pub struct CostRows {
+        restores: String,
+        guesses: String,
+        kills: String,
+        loses: String,
+        orphans: String,
+        resumes: String,
+        pauses: String,
+        tell: String,
+    }
+
     pub struct ImpactOutputs {
+        rows: Option<CostRows>,
         besides: String,
         gone: Vec<String>,
         gone_text: String,

@@ -124,6 +124,8 @@ outputs! {
         because: String,
         replicas: Vec<JudgedReplica>,
         seen: String,
+        orphans: Option<String>,
+        advice: Option<String>,
         flapping: Option<TriageAnswer> as AnswerWord,
         messages: Option<TriageAnswer> as AnswerWord,
         damaged: Option<TriageAnswer> as AnswerWord,

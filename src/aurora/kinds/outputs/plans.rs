@@ -3,7 +3,7 @@
 use super::BackupEntry;
 use actions::prelude::*;
 use logs::replog::Losses;
-use session::plans::AgreedLosses;
+use session::{plans::AgreedLosses, shared_outputs::TimeMark};
 
 output_words! {
     #[derive(Default)]
@@ -43,6 +43,7 @@ outputs! {
     /// A plan as the journal and the templates have it. No code decides on its texts.
     pub struct ShownPlan {
         name: String,
+        title: Option<String>,
         what: String,
         costs: String,
         /// `None` if the texts only say that no backup is usable.
@@ -78,6 +79,12 @@ outputs! {
     pub struct PlansOutputs {
         best: Option<Way> as OrNone,
         no_recommendation: Option<String>,
+        why_best: Option<String>,
+        backup_age: Option<String>,
+        timeline: Option<Vec<TimeMark>>,
+        /// Going back to before `mistake`, and the backup of `before_kills`.
+        undo: Option<ShownPlan>,
+        earlier: Option<ShownPlan>,
         first: ShownPlan,
         adopt: Option<ShownPlan>,
         log: Option<ShownPlan>,

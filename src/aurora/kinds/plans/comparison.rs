@@ -146,10 +146,14 @@ impl Comparison {
             && (offer.way == Way::Moment || offer.loses_nothing());
         let uses_base = !matches!(offer.way, Way::Log | Way::OtherBackup);
         (uses_base && now.sha256 != before.sha256 && !is_same_state).then(|| {
-            format!(
-                "Your plan had {}. It now has ANOTHER FILE: {}.",
-                before.what, now.what
-            )
+            if before.what == now.what {
+                format!("The file of your plan has changed: {}.", now.what)
+            } else {
+                format!(
+                    "Your plan had {}. It now has another file: {}.",
+                    before.what, now.what
+                )
+            }
         })
     }
 
@@ -176,12 +180,19 @@ impl Comparison {
         });
         let none = ShownPlan {
             name: "restore a backup".to_owned(),
-            what: "NONE IS USABLE".to_owned(),
+            title: Some("restore a backup".to_owned()),
+            what: "none is usable".to_owned(),
             costs: "first copy one to a host".to_owned(),
             facts: None,
         };
         PlansOutputs {
             best: self.best().map(|best| best.way),
+            why_best: self.best().map(|best| best.merit().to_owned()),
+            backup_age: self
+                .offers
+                .iter()
+                .find_map(|offer| offer.base.as_ref())
+                .map(super::offer::BaseBackup::age),
             no_recommendation: self.why_none_is_best(),
             first: first.map_or(none, Offer::shown),
             adopt: other(Way::Adopt),

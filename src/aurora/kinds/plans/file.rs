@@ -85,7 +85,7 @@ impl PlanFile {
         for job in self.report.unknown_jobs.iter().filter(|job| job.can_adopt) {
             let name = clean::line(&job.job);
             let doubt = if job.is_in_doubt {
-                "IN DOUBT: may be updated"
+                "in doubt: may be updated"
             } else {
                 "no sign of an update"
             };
@@ -156,6 +156,7 @@ impl PlanFile {
             replayed: Some(
                 offer.what() + &text_if(offer.has_holes, " (other changes are unknown)"),
             ),
+            plan: Some(offer.words(base.timestamp_ms)),
             made_from: base.sha256.clone(),
             saves: self.costs.saves(plain),
             amended: Some(Amendment {

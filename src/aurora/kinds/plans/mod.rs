@@ -10,6 +10,7 @@ mod offer;
 mod parked;
 mod recovery_plans;
 mod sources;
+mod timeline;
 
 pub use crate::outputs::{Chosen, Way};
 pub use chosen_plan::ChosenPlan;

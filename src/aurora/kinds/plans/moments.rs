@@ -105,10 +105,10 @@ pub(super) fn outputs(moments: &Moments, backups: &[BackupEntry]) -> RecentChang
         mistake,
         reach: since_ms.map(short_time),
         damage: moments.mass_kill.as_ref().map(|kill| {
-            let share = if kill.left == 0 { "ALL" } else { "MOST" };
+            let share = if kill.left == 0 { "All" } else { "Most" };
             let by = text_if(kill.user != aurora::author::ANONYMOUS, format!(" by the user {}", kill.user));
             format!(
-                "{share} TASKS WERE KILLED{by}, starting at {}",
+                "{share} tasks were killed{by}, starting at {}",
                 short_time(kill.first_ms)
             )
         }),
@@ -162,7 +162,7 @@ pub(super) fn describe_effects(offer: &Offer) -> EffectTexts {
     EffectTexts {
         comes_back: sentence("Comes back", effects.back.iter()),
         also_lost: sentence("Lost", changes.map(ToString::to_string).chain(tasks)),
-        stays_dead: sentence("Killed earlier, and STAYS DEAD", effects.stay_dead.iter()),
+        stays_dead: sentence("Killed earlier, and stays dead", effects.stay_dead.iter()),
     }
 }
 

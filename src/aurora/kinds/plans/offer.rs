@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    outputs::{Completeness, KillCount, PlanFacts, PlanRow, ShownPlan, Way},
-    tasks::frameworks::describe_orphans,
-};
+use super::sources::short_time;
+use crate::outputs::{Completeness, KillCount, PlanFacts, PlanRow, PlanWords, ShownPlan, Way};
 use actions::prelude::*;
 use aurora::replay::{Setback, UndoEffects};
 use session::plans::{AgreedLosses, NamedLosses, Soundness};
@@ -24,6 +22,15 @@ pub struct BaseBackup {
     pub age_ms: Option<i64>,
     /// True if the plan adds changes from the log.
     pub is_amended: bool,
+}
+
+impl BaseBackup {
+    pub(super) fn age(&self) -> String {
+        text::words::how_old(
+            self.age_ms
+                .map(|ms| if ms < 60_000 { ms } else { ms - ms % 60_000 }),
+        )
+    }
 }
 
 #[derive(Debug, Clone, Default)]
@@ -159,6 +166,7 @@ impl Offer {
         };
         ShownPlan {
             name: name.to_owned(),
+            title: Some(self.title()),
             what: self.what(),
             costs: self.costs(),
             facts: Some(PlanFacts {
@@ -183,6 +191,61 @@ impl Offer {
         }
     }
 
+    /// Its name in the list of plans.
+    fn title(&self) -> String {
+        match self.way {
+            Way::Log => "recover the log",
+            Way::Replay => "backup and later changes",
+            Way::Adopt => "backup, and adopt tasks",
+            Way::Backup | Way::OtherBackup => "the backup alone",
+            Way::Moment => "undo a mistake",
+        }
+        .to_owned()
+    }
+
+    /// The reason to recommend it, if it is the best plan.
+    pub(super) fn merit(&self) -> &'static str {
+        match self.way {
+            _ if self.loses_nothing() => "it loses nothing",
+            _ if self.orphans > 0 => "most running tasks then have a scheduler",
+            _ => "it keeps the most without guessing",
+        }
+    }
+
+    /// `backup_ms` is the time of the backup that it begins with.
+    pub(crate) fn words(&self, backup_ms: Option<i64>) -> PlanWords {
+        let backup = format!(
+            "the backup{}",
+            phrase(" of ", backup_ms.map(short_time), "")
+        );
+        let state = match self.way {
+            Way::Moment => format!("the cluster {}", self.source),
+            Way::Log => format!("the log {}", self.source),
+            Way::Replay | Way::Adopt => format!("{backup}, {}", self.source),
+            Way::Backup | Way::OtherBackup => format!("{backup}, without later changes"),
+        };
+        let guesses = text_if(
+            !self.adopts.is_empty(),
+            format!(
+                "the config of {}{}",
+                count(self.adopts.len() as u64, "job"),
+                phrase("; ", self.describe_doubts(), "")
+            ),
+        );
+        let gap = match self.holes_from_ms {
+            Some(ms) => format!("any change in the log's gap after {}", short_time(ms)),
+            None if self.way == Way::Adopt && self.is_uncompared => {
+                "any other change since the backup".to_owned()
+            }
+            None => text_if(self.has_holes, "any change in the log's gap"),
+        };
+        PlanWords {
+            state,
+            guesses,
+            gap,
+        }
+    }
+
     pub fn describe(&self) -> String {
         self.shown().describe()
     }
@@ -194,70 +257,61 @@ impl Offer {
     }
 
     fn describe_doubts(&self) -> Option<String> {
-        let more = self.doubts.len().saturating_sub(DOUBTS_MAX);
-        let names = self
-            .doubts
-            .iter()
-            .take(DOUBTS_MAX)
-            .map(clean::line)
-            .joined(", ");
-        (!names.is_empty()).then(|| {
-            format!(
-                "config IN DOUBT: {names}{}",
-                text_if(more > 0, format!(" and {more} more"))
-            )
-        })
+        let names = self.doubts.iter().map(clean::line).first_few(DOUBTS_MAX);
+        (!names.is_empty()).then(|| format!("config in doubt: {names}"))
     }
 
     fn costs(&self) -> String {
         if self.soundness == Soundness::Unsound {
-            return "the master REFUSES it".to_owned();
+            return "the master refuses it".to_owned();
         }
         format!(
             "kills {}{}",
             self.kills.total_with(self.kills_later),
-            self.other_costs()
+            phrase("; ", self.other_costs(), "")
         )
     }
 
-    /// Each part begins with a separator.
-    fn other_costs(&self) -> String {
-        let beyond = match (self.completeness(), &self.lacks) {
-            (Completeness::Whole, _) => String::new(),
-            (Completeness::Holes, Some(entries)) => format!("; lacks {entries}"),
+    fn other_costs(&self) -> Vec<String> {
+        let mut costs = Vec::new();
+        if self.orphans > 0 {
+            costs.push(format!("leaves {} orphaned", self.orphans));
+        }
+        costs.extend(describe_setbacks(&self.setbacks));
+        match (self.completeness(), &self.lacks) {
+            (Completeness::Whole, _) => {}
+            (Completeness::Holes, Some(entries)) => costs.push(format!("lacks {entries}")),
             (Completeness::Holes | Completeness::Unknown, _) => {
-                "; may lack other changes".to_owned()
+                costs.push("may lack other changes".to_owned())
             }
-        };
-        describe_orphans(self.orphans) + &describe_setbacks(&self.setbacks) + &beyond
+        }
+        costs
     }
 
     /// `None` if its costs need a sentence.
     fn row(&self) -> Option<PlanRow> {
         let backup = self.base.as_ref().map_or_else(
             || format!("none; {}", self.source),
-            |base| {
-                let age_ms = base
-                    .age_ms
-                    .map(|ms| if ms < 60_000 { ms } else { ms - ms % 60_000 });
-                text::words::how_old(age_ms) + &text_if(base.is_amended, " + changes")
-            },
+            |base| base.age() + &text_if(base.is_amended, " + changes"),
         );
-        let guesses = match (self.adopts.len() as u64, self.doubts.len() as u64) {
-            (0, _) => String::new(),
-            (jobs, 0) => format!("; guesses the config of {}", count(jobs, "job")),
-            (_, doubts) => format!("; config of {} IN DOUBT", count(doubts, "job")),
-        };
-        let also = guesses + &self.other_costs();
-        let also = if also.is_empty() {
-            "no other loss"
-        } else {
-            also.trim_start_matches([';', ',', ' '])
-        };
+        let mut also = self.other_costs();
+        if !self.adopts.is_empty() {
+            let doubts = text_if(
+                !self.doubts.is_empty(),
+                format!(", {} in doubt", self.doubts.len()),
+            );
+            also.insert(
+                0,
+                format!(
+                    "guesses {}{doubts}",
+                    count(self.adopts.len() as u64, "config")
+                ),
+            );
+        }
         Some(PlanRow {
             backup,
             kills: self.all_kills()?.to_string(),
-            also: also.to_owned(),
+            also: also.iter().joined_or("; ", "no other loss"),
         })
     }
 
@@ -299,7 +353,7 @@ impl Offer {
         let adopts = adopts.into_iter().take(DETAILS_MAX).map(|job| {
             format!(
                 "adopts {job}{}",
-                text_if(self.doubts.contains(job), ": config IN DOUBT")
+                text_if(self.doubts.contains(job), ": config in doubt")
             )
         });
         adopts
@@ -310,8 +364,8 @@ impl Offer {
     }
 }
 
-/// Such as `; loses 1 job and 2 other changes; revives 3 jobs`.
-fn describe_setbacks(setbacks: &BTreeSet<Setback>) -> String {
+/// Such as `loses 1 job and 2 other changes` and `revives 3 jobs`.
+fn describe_setbacks(setbacks: &BTreeSet<Setback>) -> Vec<String> {
     let nouns: Vec<_> = setbacks
         .iter()
         .filter_map(|setback| {
@@ -333,6 +387,12 @@ fn describe_setbacks(setbacks: &BTreeSet<Setback>) -> String {
         &text_if(more > 0, format!(" and {}", count(more, "other change"))),
     );
     let revived = (setbacks.len() - nouns.len()) as u64;
-    text_if(!lost.is_empty(), format!("; loses {lost}"))
-        + &text_if(revived > 0, format!("; revives {}", count(revived, "job")))
+    let mut parts = Vec::new();
+    if !lost.is_empty() {
+        parts.push(format!("loses {lost}"));
+    }
+    if revived > 0 {
+        parts.push(format!("revives {}", count(revived, "job")));
+    }
+    parts
 }

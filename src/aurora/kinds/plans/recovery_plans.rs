@@ -28,9 +28,9 @@ fields! {
     /// finds logs that this session has renamed. It changes nothing on a host.
     ///
     /// Outputs:
-    /// - `best`: `log`, `replay`, `backup` or `none`. `no_recommendation` says what to find out then
+    /// - `best`: `log`, `replay`, `backup` or `none`. `why_best` has the reason, or `no_recommendation` what to find out
     /// - `first`: the best plan, or else the likeliest. `adopt`, `log`, `replay` and `backup` are the others, if they exist. Each has
-    ///   `way`, `name`, `what`, `costs`, `kills`, `orphans`, `loses_nothing`, and in `updates` the jobs whose updates go on.
+    ///   `way`, `name`, `title`, `what`, `costs`, `kills`, `orphans`, `loses_nothing`, and in `updates` the jobs whose updates go on.
     ///   `row` has `backup`, `kills` and `also` for a table, if the kills can be counted.
     ///   `completeness` is `whole`, `holes` if it lacks entries of the log, or `unknown` if no log shows the later changes
     /// - `warning`: only if something limits the plans, or has changed. `page` has each plan's losses by name
@@ -42,7 +42,9 @@ fields! {
     /// - with `undo`: `moments`, a list of the changes that people have made. `reach` says how far back they go, and `offer`
     ///   describes them. `suspect` has the `position` and the `change` of the series that killed the most, and `mistake` the
     ///   same if it stands out. `damage` says that most tasks were just killed. If the log does not reach back to that,
-    ///   `beyond_reach` says so, and `before_kills` has the `path` of the last backup that does
+    ///   `beyond_reach` says so, and `before_kills` has the `path` of the last backup that does. `undo` and `earlier`
+    ///   are the plans for `mistake` and `before_kills`
+    /// - `backup_age`, and `timeline` for the key of that name in a decision
     /// - with `chosen`: `stands` is `yes` if that plan needs no new decision, and otherwise `differs` says why.
     ///   `survivor` is `copy`, `repair` or `restore`. `other_base` says if the plan now begins with another backup
     /// - `setbacks`: with `save`, a file that tells `impact` which known changes each file lacks
@@ -131,6 +133,17 @@ struct Built {
     warnings: Vec<String>,
 }
 
+impl Built {
+    fn timeline(&self) -> Option<Vec<session::shared_outputs::TimeMark>> {
+        let (backup, _) = self.plain.first()?;
+        let replay = self
+            .replay
+            .as_ref()
+            .filter(|file| file.has_later_changes() && !file.report.is_other_history)?;
+        Some(super::timeline::marks(backup.timestamp_ms?, &replay.report))
+    }
+}
+
 impl Probe for RecoveryPlans {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let chosen = context
@@ -192,6 +205,7 @@ impl Probe for RecoveryPlans {
                 .and_then(|chosen| comparison.other_base(chosen, base_file.as_ref()?)),
             base_file,
             page: page.clone(),
+            timeline: built.timeline(),
             seen: SeenSources {
                 master_lists: Some(lists_every_task(&sources.live)),
                 back: returned_hosts(context, self.back.as_ref()),
@@ -537,7 +551,25 @@ impl RecoveryPlans {
                         &self.replicas,
                         listed_backups(context, &self.backups),
                     );
-                    outputs.recent = Some(moments::outputs(&found, &backups));
+                    let recent = moments::outputs(&found, &backups);
+                    // If these fail, their rows have no costs. The step that records the choice then says why.
+                    if let Some((mistake, base)) = recent
+                        .mistake
+                        .as_ref()
+                        .zip(best_of(&backups, &sources.live))
+                    {
+                        let what = format!("to before “{}”", mistake.change);
+                        let file = sources.rewind(context, base, mistake.position, what).await;
+                        outputs.undo = file.ok().map(|file| file.costs.offer.shown());
+                    }
+                    if let Some(earlier) = &recent.before_kills
+                        && let Some(entry) =
+                            backups.iter().find(|entry| entry.sha256 == earlier.sha256)
+                    {
+                        let costs = sources.plain(context, Way::OtherBackup, entry).await;
+                        outputs.earlier = costs.ok().map(|costs| costs.offer.shown());
+                    }
+                    outputs.recent = Some(recent);
                 }
                 Err(why) => built
                     .warnings

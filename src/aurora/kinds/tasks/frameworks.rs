@@ -138,13 +138,13 @@ impl Orphans {
 
     pub fn headline(&self) -> String {
         let verb = if self.tasks() == 1 { "is" } else { "are" };
-        format!("{} {verb} ORPHANED", count(self.tasks(), "task"))
+        format!("{} {verb} orphaned", count(self.tasks(), "task"))
     }
 
     pub fn cause(&self) -> &'static str {
         match self.share {
             OrphanShare::Most => {
-                "Aurora has registered as a NEW FRAMEWORK, as after a start with an empty log"
+                "Aurora has registered as a new framework, as after a start with an empty log"
             }
             OrphanShare::Few | OrphanShare::Many => {
                 "another framework of this cluster runs without a scheduler"
@@ -227,7 +227,7 @@ impl ClusterFrameworks {
             .map(MesosFramework::alive_tasks)
             .sum();
         Report::fails(format!(
-            "Aurora has registered as a NEW FRAMEWORK, and has orphaned {}. Continue: any backup from before that has the old framework.",
+            "Aurora has registered as a new framework, and has orphaned {}. Continue: any backup from before that has the old framework.",
             count(orphans, "task")
         ))
     }
@@ -463,7 +463,7 @@ pub(crate) fn describe_left_orphaned(tasks: u64) -> String {
     text_if(
         tasks > 0,
         format!(
-            "{} of another framework will be ORPHANED.",
+            "{} of another framework will be orphaned.",
             count(tasks, "task")
         ),
     )
@@ -471,7 +471,7 @@ pub(crate) fn describe_left_orphaned(tasks: u64) -> String {
 
 /// The same for the costs of a plan.
 pub(crate) fn describe_orphans(tasks: u64) -> String {
-    text_if(tasks > 0, format!("; leaves {tasks} ORPHANED"))
+    text_if(tasks > 0, format!("; leaves {tasks} orphaned"))
 }
 
 #[cfg(test)]

@@ -54,6 +54,7 @@ fields! {
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
     ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
     /// - `total`: all killed tasks, for a phrase, such as `7 tasks`
+    /// - `rows`: for the `facts` of a decision: `restores`, `guesses`, `kills`, `loses`, `orphans`, `resumes`, `pauses`, `tell`
     /// - `messages`: a `text` for each owner (`to`), which the wizard offers; `messages_file` has all of them
     /// - `setbacks_text`: with `plans`, the releases, instances, quotas and cron jobs that go back
     /// - `orphans_text`: the tasks of this cluster's other frameworks, in a sentence; otherwise empty
@@ -204,6 +205,7 @@ impl Probe for Impact {
         }
         let orphans = live.orphans_with(side.framework_id.as_deref());
         let master_lists = crate::plans::lists_every_task(&live);
+        let taken_ms = side.timestamp_ms;
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (mut impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
@@ -224,9 +226,16 @@ impl Probe for Impact {
             .backups
             .into_iter()
             .find(|entry| entry.sha256.as_deref() == self.sha256.as_ref().map(Text::as_str));
-        let amended = made.and_then(|entry| entry.amended).unwrap_or_default();
+        let made = made.unwrap_or_default();
+        let amended = made.amended.unwrap_or_default();
+        let plan = made
+            .plan
+            .unwrap_or_else(|| crate::plans::Offer::default().words(taken_ms));
         let mut gone = lost_jobs(&impact);
         gone.retain(|job| !amended.undone.contains(job));
+        outputs.rows = Some(super::cost_rows::cost_rows(
+            &impact, plan, &gone, &setbacks, orphans,
+        ));
         outputs.gone_text = describe_lost_jobs(&gone);
         outputs.gone = gone.into_iter().take(GROUPS_MAX).collect();
         outputs.setbacks_text = describe_setbacks(&setbacks, amended.log_has_gap);

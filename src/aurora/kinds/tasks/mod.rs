@@ -1,6 +1,7 @@
 //! The running tasks, and what a restore does to them.
 
 pub(crate) mod aftermath;
+mod cost_rows;
 pub mod frameworks;
 pub(crate) mod impact;
 pub(crate) mod impact_table;

@@ -105,7 +105,7 @@ impl Probe for UnknownTasks {
         if let Some(var) = &self.flags_var {
             let when = match self.shortest_delay(context, var).await {
                 Ok(Duration::ZERO) => {
-                    "The first implicit reconciliation comes AS SOON AS a scheduler has registered."
+                    "The first implicit reconciliation comes as soon as a scheduler has registered."
                         .to_owned()
                 }
                 Ok(delay) => format!(
@@ -223,7 +223,7 @@ pub(crate) fn kills_at_start(
         .map(|other| other.tasks)
         .sum();
     let message =
-        format!("{reason}. NO RUNNING TASK IS ADOPTED: {others} continue without a scheduler");
+        format!("{reason}. No running task is adopted: {others} continue without a scheduler");
     uncounted(&message, "every owner")
 }
 

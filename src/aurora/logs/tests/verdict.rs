@@ -413,7 +413,7 @@ fn the_verdict_warns_that_an_excluded_host_may_have_the_log() {
     assert!(
         lost.reasons[0]
             .text
-            .contains("h3 (excluded) MAY STILL HAVE THE LOG"),
+            .contains("h3 (excluded) may still have the log"),
         "{lost:#?}"
     );
     // The same applies to a replica that is missing from the inventory.
@@ -428,7 +428,7 @@ fn the_verdict_warns_that_an_excluded_host_may_have_the_log() {
     assert!(
         lost.reasons[0]
             .text
-            .contains("1 more MAY STILL HAVE THE LOG"),
+            .contains("1 more may still have the log"),
         "{lost:#?}"
     );
     // Two replicas that agree are a quorum without the dead host. One of them may lack entries that only the other and

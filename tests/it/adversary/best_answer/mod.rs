@@ -208,6 +208,7 @@ impl<M: Model> Run<'_, M> {
         let offered: Vec<_> = ui::offers(&self.sim.state, input)
             .into_iter()
             .map(|offer| offer.value)
+            .filter(|value| value != "wait")
             .collect();
         let proposed = match RenderContext::local(&self.sim.state).proposed_answer(input) {
             Some(RecordedAnswer::Text(value) | RecordedAnswer::Picked { value, .. }) => value,

@@ -80,7 +80,7 @@ fn run_seed(starts: &[Sim<Healthy>; 2], seed: u64) -> bool {
     let is_split = is_restored && members[listed..].iter().any(|one| one.runs);
     let health = state.cluster_health().unwrap();
     assert_eq!(
-        health.reasons().contains("SECOND CLUSTER"),
+        health.reasons().contains("second cluster"),
         is_split,
         "{health:?}: {:#?}",
         run.story

@@ -761,12 +761,12 @@ impl<'e> VerdictBuilder<'e> {
         let unnamed = self.evidence.unlisted_replicas();
         let text = if !excluded.is_empty() {
             format!(
-                "no quorum of the other replicas is good. {excluded} (excluded) MAY STILL HAVE THE LOG. Power it on \
+                "no quorum of the other replicas is good. {excluded} (excluded) may still have the log. Power it on \
                  first, if you can. Firstlight notices when it is back"
             )
         } else if unnamed > 0 {
             format!(
-                "no quorum of the given replicas is good. {unnamed} more MAY STILL HAVE THE LOG: a quorum of {} \
+                "no quorum of the given replicas is good. {unnamed} more may still have the log: a quorum of {} \
                  means {} replicas. Find the others first",
                 self.quorum(),
                 total + unnamed

@@ -456,10 +456,10 @@ impl LogVerdict {
                 "The replicated log is damaged, but can be rebuilt".to_owned()
             }
             LogDecision::DoNotTouchSurvivor { host } if self.copy_first.len() < 2 => {
-                format!("{host} HAS THE ONLY GOOD COPY OF THE LOG")
+                format!("{host} has the only good copy of the log")
             }
             LogDecision::DoNotTouchSurvivor { .. } => {
-                format!("{} HAVE GOOD COPIES OF THE LOG", self.copy_first.join(", "))
+                format!("{} have good copies of the log", self.copy_first.join(", "))
             }
             LogDecision::OneReplicaOnly { host, then } if then.is_empty() => {
                 format!("Only the log of {host} is bad")

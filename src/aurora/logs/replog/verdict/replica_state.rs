@@ -192,7 +192,7 @@ fn sign_of_empty_start(summary: &ReplicaSummary, evidence: &VerdictInput) -> Opt
         Some("no task")
     } else {
         (is_new && !content.snapshots.iter().any(|one| one.restored))
-            .then_some("a NEW FRAMEWORK and none of the old tasks")
+            .then_some("a new framework and none of the old tasks")
     }
 }
 

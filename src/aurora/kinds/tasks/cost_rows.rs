@@ -1,0 +1,129 @@
+//! The costs of a restore as short rows, for the page that confirms it and for the last page.
+
+use std::collections::BTreeSet;
+
+use super::{aftermath::resumed, impact::jobs_with_kills};
+use crate::outputs::{CostRows, KillCount, PlanWords};
+use actions::prelude::*;
+use aurora::{
+    impact::{RestoreImpact, RevertedChange, TaskFate},
+    replay::Setback,
+};
+use text::words::count;
+
+/// A row counts the others. The pane and the report name them.
+const NAMED_MAX: usize = 3;
+
+/// `gone` are the jobs that the restored state lacks.
+pub(super) fn cost_rows(
+    impact: &RestoreImpact,
+    plan: PlanWords,
+    gone: &[String],
+    setbacks: &[Setback],
+    orphans: u64,
+) -> CostRows {
+    let jobs = gone.iter().map(|job| format!("the job {job}"));
+    let changes = setbacks
+        .iter()
+        .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
+    let drains = resumed(&impact.reverted.maintenance)
+        .iter()
+        .first_few(NAMED_MAX);
+    let mut resumes = parts([
+        updates(impact, RevertedChange::Resumes),
+        text_if(!drains.is_empty(), format!("the drain of {drains}")),
+    ]);
+    if !resumes.is_empty() {
+        resumes += ", which may kill more tasks";
+    }
+    let killed = jobs_with_kills(impact);
+    let mut owners: BTreeSet<_> = killed
+        .iter()
+        .flat_map(|(job, _)| job.owners.clone())
+        .collect();
+    for (job, _) in killed.iter().filter(|(job, _)| job.owners.is_empty()) {
+        owners.insert(format!("the role {}", role_of(&job.job)));
+    }
+    CostRows {
+        restores: plan.state,
+        guesses: plan.guesses,
+        kills: clean::line(kills(impact)),
+        loses: parts([
+            jobs.first_few(NAMED_MAX),
+            changes.first_few(NAMED_MAX),
+            plan.gap,
+        ]),
+        orphans: text_if(
+            orphans > 0,
+            format!("{} of another framework", count(orphans, "task")),
+        ),
+        resumes,
+        pauses: clean::line(updates(impact, RevertedChange::Stays)),
+        tell: clean::line(owners.iter().first_few(NAMED_MAX)),
+    }
+}
+
+fn parts<const N: usize>(all: [String; N]) -> String {
+    clean::line(all.iter().filter(|part| !part.is_empty()).joined("; "))
+}
+
+fn role_of(job: &str) -> &str {
+    job.split('/').next().unwrap_or_default()
+}
+
+fn kills(impact: &RestoreImpact) -> String {
+    let later = impact.counts.get(TaskFate::PendingRuns);
+    let total = KillCount::new(impact).total_with(later);
+    let killed = jobs_with_kills(impact);
+    let roles: BTreeSet<_> = killed.iter().map(|(job, _)| role_of(&job.job)).collect();
+    if roles.is_empty() {
+        return total;
+    }
+    let when = if later > 0 { " or later" } else { "" };
+    format!(
+        "{total} of {}, {}{when}",
+        roles.iter().first_few(NAMED_MAX),
+        impact.kill_time()
+    )
+}
+
+fn updates(impact: &RestoreImpact, change: RevertedChange) -> String {
+    let all = impact
+        .reverted
+        .updates
+        .items
+        .iter()
+        .filter(|item| item.change == change);
+    // The name of an update is its job and its id.
+    let jobs: Vec<_> = all.filter_map(|item| item.name.split(' ').next()).collect();
+    match jobs.as_slice() {
+        [] => String::new(),
+        [job] => format!("the update of {job}"),
+        _ => format!("the updates of {}", jobs.iter().first_few(NAMED_MAX)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use aurora::impact::{BackupSide, LiveSide, assess};
+
+    #[test]
+    fn every_kind_of_loss_has_its_words_and_unknown_kills_are_not_zero() {
+        let impact = assess(
+            &BackupSide::default(),
+            &LiveSide::without_answers(String::new()),
+        );
+        let gone = ["a/b/1", "a/b/2", "a/b/3", "a/b/4"].map(str::to_owned);
+        let plan = PlanWords {
+            gap: "a gap".to_owned(),
+            ..PlanWords::default()
+        };
+        let rows = cost_rows(&impact, plan, &gone, &[Setback::Quota("www".to_owned())], 2);
+        assert_eq!(rows.kills, "an unknown number of tasks");
+        assert_eq!(rows.orphans, "2 tasks of another framework");
+        for part in ["a/b/3 and 1 more", "quota of www", "a gap"] {
+            assert!(rows.loses.contains(part), "{}", rows.loses);
+        }
+    }
+}
