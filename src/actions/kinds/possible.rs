@@ -64,13 +64,15 @@ impl Probe for Possible {
             .flat_map(|(action, prediction)| detail_lines(action, prediction.as_ref()))
             .collect();
         let (mut finding, mut parts) = (Finding::Holds, Vec::new());
+        // Everyone who shows an unknown result says so.
+        let doubt = if refused.is_empty() { "" } else { "unknown: " };
         for (result, label, reasons) in [
-            (Finding::Fails, "not possible", refused),
-            (Finding::Unknown, "unknown", unknown),
+            (Finding::Fails, "not possible: ", refused),
+            (Finding::Unknown, doubt, unknown),
         ] {
             if !reasons.is_empty() {
                 finding = worse_finding(finding, result);
-                parts.push(format!("{label}: {}", reasons.join("; ")));
+                parts.push(format!("{label}{}", reasons.join("; ")));
             }
         }
         if finding == Finding::Holds {
@@ -83,7 +85,7 @@ impl Probe for Possible {
             .iter()
             .filter(|prediction| prediction.is_none())
             .count();
-        if unchecked > 0 {
+        if unchecked > 0 && finding == Finding::Holds {
             parts.push(format!(
                 "{unchecked} of {} actions cannot be checked yet",
                 results.len()

@@ -1468,6 +1468,23 @@ async fn possible_check_reports_all_problems_of_later_steps() {
     assert!(!report.seen.contains("Move"), "{}", report.seen);
 }
 
+#[tokio::test]
+#[ignore = "long"]
+async fn a_slow_shell_does_not_make_an_edit_of_the_flags_impossible() {
+    let bench = Bench::new();
+    let script = "#!/bin/bash\nwhile [ $SECONDS -lt 20 ]; do :; done\nexec aurora-scheduler -cluster_name=west -mesos_master_address=m:5050\n";
+    fs::write(bench.path("start"), script).unwrap();
+    let edit = json!({ "flags": { "edit": { "file": bench.text("start"), "set": { "cluster_name": "east" } } } });
+    let actions = json!([{ "step": "Flag", "known": { "whole": edit } }]);
+    let report = bench
+        .check(kind(
+            json!({ "possible": { "steps": ["a"], "actions": actions } }),
+        ))
+        .await;
+    assert_eq!(report.finding, Finding::Unknown, "{report:?}");
+    assert!(report.seen.contains("bash did not finish"), "{report:?}");
+}
+
 /// The original is restored byte for byte, but never over a later change by someone else.
 #[tokio::test]
 async fn line_edit_is_undone_unless_someone_changed_the_file() {

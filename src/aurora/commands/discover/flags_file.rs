@@ -199,6 +199,7 @@ impl FlagsFileSearch<'_> {
             path,
             timeout: COMMAND_TIMEOUT,
             finds_guesses: true,
+            has_timed_out: &false.into(),
         };
         let flags = evaluation.of_file(&file).await?;
         flags

@@ -288,6 +288,20 @@ fn report_conflict(
 }
 
 pub(super) async fn predict_edit(store: &FlagsStore<'_>, flags: &Flags) -> PredictResult {
+    match try_edit(store, flags).await {
+        Err(why)
+            if store
+                .has_timed_out
+                .load(std::sync::atomic::Ordering::Relaxed) =>
+        {
+            Err(ActionError::Unreadable(why.into()))
+        }
+        other => other,
+    }
+}
+
+/// Edits only a copy in memory.
+async fn try_edit(store: &FlagsStore<'_>, flags: &Flags) -> PredictResult {
     let path = store.path;
     let Some(current) = store.read().await? else {
         return failed(format!("{path} does not exist"));

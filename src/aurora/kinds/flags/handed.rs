@@ -2,7 +2,11 @@
 //!
 //! The shell there evaluates the script. Nothing is started or written.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 
 use super::environment::{ServiceEnvironment, ServiceOnHost};
 use actions::program_cache::{ProgramCache, ProgramOutput};
@@ -30,6 +34,8 @@ pub struct FlagsEvaluation<'a> {
     pub timeout: Duration,
     /// True to fill in `guessed`, which costs one more run for each unknown variable.
     pub finds_guesses: bool,
+    /// Set if the shell ran out of time. An error then says nothing about the file.
+    pub has_timed_out: &'a AtomicBool,
 }
 
 impl FlagsEvaluation<'_> {
@@ -128,7 +134,7 @@ impl FlagsEvaluation<'_> {
         if let Some(answer) = self.cache.get(&call) {
             return Ok(answer);
         }
-        let answer = ask_shell(self.host, script, question.clone(), self.timeout).await?;
+        let answer = ask_shell(self, script, question.clone()).await?;
         if question.is_deterministic {
             self.cache.insert(call, answer.clone());
         }
@@ -137,16 +143,16 @@ impl FlagsEvaluation<'_> {
 }
 
 async fn ask_shell(
-    host: &dyn Host,
+    evaluation: &FlagsEvaluation<'_>,
     path: &str,
     question: ShellProbe,
-    timeout: Duration,
 ) -> Result<ProgramOutput, String> {
-    let mut run = Run::new(question.argv, timeout.min(SHELL_TIMEOUT));
+    let mut run = Run::new(question.argv, evaluation.timeout.min(SHELL_TIMEOUT));
     run.stdin = Some(question.input);
     run.stdout_limit = ANSWER_BYTES_MAX;
     run.cwd = Some("/".to_owned());
-    let ran = host
+    let ran = evaluation
+        .host
         .exec(&run, &DiscardOutput, &StopSignal::never())
         .await?;
     let why = match ran.end {
@@ -159,7 +165,10 @@ async fn ask_shell(
         }
         ProgramEnd::Exited(_) if ran.stdout_truncated => "the answer is longer than a megabyte",
         ProgramEnd::Exited(_) => return Ok((ran.stdout, ran.stderr)),
-        ProgramEnd::TimedOut => "bash did not finish in time",
+        ProgramEnd::TimedOut => {
+            evaluation.has_timed_out.store(true, Ordering::Relaxed);
+            "bash did not finish in time"
+        }
         ProgramEnd::Signalled(signal) => &format!("bash was killed by signal {signal}"),
         ProgramEnd::Stopped => "stopped on request",
     };

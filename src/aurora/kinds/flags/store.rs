@@ -48,6 +48,7 @@ pub(super) struct FlagsStore<'a> {
     evaluated: Mutex<Vec<(Vec<u8>, EvaluatedFlags)>>,
     /// The script that reads the file at a start.
     script: OnceCell<Option<StartScript>>,
+    pub has_timed_out: std::sync::atomic::AtomicBool,
 }
 
 enum FlagsBackend {
@@ -119,6 +120,7 @@ impl<'a> FlagsStore<'a> {
             managed: service.and_then(|service| service.managed.as_ref()),
             evaluated: Mutex::default(),
             script: OnceCell::new(),
+            has_timed_out: false.into(),
         })
     }
 
@@ -209,6 +211,7 @@ impl<'a> FlagsStore<'a> {
             path: self.path,
             timeout: self.context.time_left(),
             finds_guesses,
+            has_timed_out: &self.has_timed_out,
         };
         let mut flags = evaluation.of_file(&file).await?;
         if let Some(script) = script
