@@ -181,7 +181,7 @@ fn program(place: &Path, table: &Table) -> Result<()> {
     }
     report("a letter of a filter to frame", times);
     pty.send("\r")?;
-    pty.shows("[g] group")?;
+    pty.shows("[/] filter")?;
     for (keys, what) in [
         ("ssssssssS", "sort"),
         ("gggggg", "group"),

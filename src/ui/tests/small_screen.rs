@@ -171,7 +171,12 @@ fn the_checklist_gives_way_before_a_loss_of_the_commit_is_cut() {
         "restores", "guesses", "kills", "loses", "orphans", "resumes", "pauses", "tell",
     ];
     for (words, has_checklist) in [(2, true), (18, false)] {
-        let text = |row| format!("{}end-of-{row}", "word ".repeat(words));
+        let text = |row| {
+            format!(
+                "{}end-of-{row}",
+                "word ".repeat(if row == "tell" { 0 } else { words })
+            )
+        };
         let rows: Value = ROWS.map(|row| (row, text(row))).into_iter().collect();
         let doomed =
             json!({ "kills": 120, "total": "134 tasks", "orphans_text": "", "rows": rows });

@@ -248,6 +248,7 @@ fn the_ticks_of_a_leader_are_in_doubt_once_another_host_is_elected() {
 fn the_status_line_does_not_lag_behind_the_check_that_saw_the_cluster_serve() {
     story([Some(Damaged); 3], |walk| {
         walk.reach(&answers(Scenario::CorruptLog), "reconciled");
+        walk.sim.now = walk.sim.state.gate_saw_serving_at.unwrap();
         let mut wizard = ScriptedWizard::default();
         wizard.leader = Some(engine::LeaderDisplay::without_leader(
             String::new(),

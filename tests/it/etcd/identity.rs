@@ -367,7 +367,10 @@ fn leaving_before_the_phrase_leaves_nothing_on_the_hosts() {
     terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
     let page = terminal.follow_until(|text| text.contains("type to confirm"));
-    assert!(page.contains("you lose nothing"), "{page}");
+    assert!(
+        crate::screen::flowed(&page).contains("you lose nothing"),
+        "{page}"
+    );
     terminal.signal(rustix::process::Signal::TERM);
     terminal.code();
     drill.shell("ls -A m1 m2 m3 | diff before - >&2");

@@ -16,7 +16,8 @@ use ui::{ScriptedSession, ScriptedWizard};
 
 const DATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/book");
 const OVER: &str = "The session is over";
-const RECORDED_AT_ONCE: usize = 6;
+/// With more, checks run out of time on two cores.
+const RECORDED_AT_ONCE: usize = 4;
 
 #[derive(Serialize, Deserialize)]
 struct Recording {

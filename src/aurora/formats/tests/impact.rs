@@ -1432,7 +1432,7 @@ fn tasks_of_unreachable_agents_are_named_whatever_their_state() {
             ["www-prod-web-0-aaaa", "www-prod-web-1-bbbb"]
         );
         assert!(impact.headline().contains("are back: www/prod/web."));
-        assert!(impact.describe_kills().contains("UNKNOWN"));
+        assert!(impact.describe_kills().contains("unknown"));
     }
 
     let before = with_counters(&recorded_state("1.11/plain-recovered"), 1, 2);

@@ -229,7 +229,7 @@ impl RouteFacts {
         let only_direct = official_fails.clone().filter(|_| direct_passes);
         let is_exposed = self.is_managed && !self.block_holds;
         let direct = match (&direct_fails, &only_direct) {
-            (Some(_), _) => "it FAILS its checks",
+            (Some(_), _) => "it fails its checks",
             _ if is_exposed => "UNSAFE while configuration management can start a scheduler",
             _ if !direct_passes => "one of its checks had no result",
             (_, Some(_)) => "the official one fails its checks",
@@ -280,7 +280,7 @@ impl RouteFacts {
             obstacle: obstacle
                 .map(|why| format!("{lead}: {}", text::truncate(&why, OBSTACLE_WIDTH, '…'))),
             official: if official_fails.is_some() {
-                "it FAILS its checks"
+                "it fails its checks"
             } else {
                 "Aurora's own procedure"
             }

@@ -773,7 +773,7 @@ impl<'e> VerdictBuilder<'e> {
             )
         } else if poisoned >= self.quorum() {
             format!(
-                "Aurora cannot replay the log on {poisoned} of {total} replicas, although Mesos can read it: a \
+                "on {poisoned} of {total} replicas, Mesos can read the log, but Aurora cannot. A \
                  leader crashes, or starts without the old state"
             )
         } else if empty == total {
