@@ -77,7 +77,9 @@ impl State {
             since,
             checked_at: at,
         });
-        if let Some(serves) = gate_state.rendered.kind.finds_serving(outputs) {
+        if *finding == Finding::Holds
+            && let Some(serves) = gate_state.rendered.kind.finds_serving(outputs)
+        {
             self.gate_saw_serving_at = serves.then_some(at);
         }
         Ok(())

@@ -145,7 +145,7 @@ impl State {
     pub(crate) fn follow_restart_after_leave(&mut self, event: &crate::Event) {
         match event {
             crate::Event::Confirmed { step, .. } if self.own_stop().is_some() => {
-                self.restart_after_leave = Some(step.clone())
+                self.restart_after_leave = Some(step.clone());
             }
             crate::Event::StepReady { step } if self.restart_after_leave.is_some() => {
                 let asks = self.runbook_step(step).is_some_and(|model| {

@@ -123,7 +123,7 @@ fn consequences(state: &State) -> String {
     }
     lines.extend(messages::left_stopped(state).filter(|_| down.is_none()));
     if state.inventory().practice && state.has_changed_anything() {
-        lines.push("If you began with `firstlight practice`, the cluster stops, too. A resume then repeats some steps.".to_owned());
+        lines.push("If you began with `practice` or `drill`, the cluster stops, too. A resume then repeats some steps.".to_owned());
     }
     lines.join("\n")
 }

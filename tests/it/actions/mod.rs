@@ -1476,11 +1476,8 @@ async fn a_slow_shell_does_not_make_an_edit_of_the_flags_impossible() {
     fs::write(bench.path("start"), script).unwrap();
     let edit = json!({ "flags": { "edit": { "file": bench.text("start"), "set": { "cluster_name": "east" } } } });
     let actions = json!([{ "step": "Flag", "known": { "whole": edit } }]);
-    let report = bench
-        .check(kind(
-            json!({ "possible": { "steps": ["a"], "actions": actions } }),
-        ))
-        .await;
+    let possible = json!({ "possible": { "steps": ["a"], "actions": actions } });
+    let report = bench.look_for(kind(possible), 60_000).await;
     assert_eq!(report.finding, Finding::Unknown, "{report:?}");
     assert!(report.seen.contains("bash did not finish"), "{report:?}");
 }

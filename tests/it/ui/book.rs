@@ -101,7 +101,8 @@ fn record_all(file: &str, command: &[&str], scenarios: &[&str]) {
             all.extend(running.into_iter().map(|one| one.join().unwrap()));
         });
     }
-    std::fs::write(file, serde_json::to_vec(&all).unwrap()).unwrap();
+    let text = serde_json::to_string(&all).unwrap();
+    std::fs::write(file, text.replace(crate::binary(), "firstlight")).unwrap();
     assert!(
         Process::new("xz")
             .args(["-f", file])

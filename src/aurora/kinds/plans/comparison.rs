@@ -150,7 +150,7 @@ impl Comparison {
                 format!("The file of your plan has changed: {}.", now.what)
             } else {
                 format!(
-                    "Your plan had {}. It now has another file: {}.",
+                    "Your plan began with {}. It would now begin with another file: {}.",
                     before.what, now.what
                 )
             }

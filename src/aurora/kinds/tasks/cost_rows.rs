@@ -21,6 +21,7 @@ pub(super) fn cost_rows(
     gone: &[String],
     setbacks: &[Setback],
     orphans: u64,
+    owners: &[&str],
 ) -> CostRows {
     let jobs = gone.iter().map(|job| format!("the job {job}"));
     let changes = setbacks
@@ -35,14 +36,6 @@ pub(super) fn cost_rows(
     ]);
     if !resumes.is_empty() {
         resumes += ", which may kill more tasks";
-    }
-    let killed = jobs_with_kills(impact);
-    let mut owners: BTreeSet<_> = killed
-        .iter()
-        .flat_map(|(job, _)| job.owners.clone())
-        .collect();
-    for (job, _) in killed.iter().filter(|(job, _)| job.owners.is_empty()) {
-        owners.insert(format!("the role {}", role_of(&job.job)));
     }
     CostRows {
         restores: plan.state,
@@ -119,7 +112,14 @@ mod tests {
             gap: "a gap".to_owned(),
             ..PlanWords::default()
         };
-        let rows = cost_rows(&impact, plan, &gone, &[Setback::Quota("www".to_owned())], 2);
+        let rows = cost_rows(
+            &impact,
+            plan,
+            &gone,
+            &[Setback::Quota("www".to_owned())],
+            2,
+            &[],
+        );
         assert_eq!(rows.kills, "an unknown number of tasks");
         assert_eq!(rows.orphans, "2 tasks of another framework");
         for part in ["a/b/3 and 1 more", "quota of www", "a gap"] {

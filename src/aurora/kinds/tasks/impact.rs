@@ -233,14 +233,19 @@ impl Probe for Impact {
             .unwrap_or_else(|| crate::plans::Offer::default().words(taken_ms));
         let mut gone = lost_jobs(&impact);
         gone.retain(|job| !amended.undone.contains(job));
-        outputs.rows = Some(super::cost_rows::cost_rows(
-            &impact, plan, &gone, &setbacks, orphans,
-        ));
         outputs.gone_text = describe_lost_jobs(&gone);
-        outputs.gone = gone.into_iter().take(GROUPS_MAX).collect();
+        outputs.gone = gone.iter().take(GROUPS_MAX).cloned().collect();
         outputs.setbacks_text = describe_setbacks(&setbacks, amended.log_has_gap);
         let messages =
             OwnerMessages::new(&context.env.inventory.cluster, &impact, &amended, &setbacks);
+        outputs.rows = Some(super::cost_rows::cost_rows(
+            &impact,
+            plan,
+            &gone,
+            &setbacks,
+            orphans,
+            &messages.owners(),
+        ));
         (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
         // A staged backup no longer needs the host that it came from.
         outputs.file_on = self.staged.as_ref().map(|_| Vec::new());

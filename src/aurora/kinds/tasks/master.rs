@@ -140,6 +140,10 @@ impl Spec for Master {
     }
 
     fn finds_serving(&self, outputs: &Value) -> Option<bool> {
+        // A passed gate without a register keeps no outputs.
+        if outputs.is_null() {
+            return self.registered;
+        }
         let outputs = MasterOutputs::from_json(outputs)?;
         // Without a count, the master may not have answered.
         (outputs.registered || outputs.tasks.is_some()).then_some(outputs.registered)

@@ -170,6 +170,11 @@ impl<'a> OwnerMessages<'a> {
         )
     }
 
+    /// Everyone who gets a message.
+    pub fn owners(&self) -> Vec<&str> {
+        self.by_owner.keys().map(String::as_str).collect()
+    }
+
     /// The output `messages`.
     pub fn listed(&self) -> Vec<Message> {
         let first = self.by_owner.iter().take(LISTED_MAX);
