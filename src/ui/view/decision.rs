@@ -213,13 +213,13 @@ fn write_situation(
     match room {
         _ if is_brief => {}
         Room::Tight if pending.model.danger == Danger::Reads => {
-            decision_table::write_in_a_line(state, pending.decision, doc)
+            decision_table::write_in_a_line(state, pending.decision, doc);
         }
         Room::Tight | Room::Small => {
-            decision_table::write_decision_table(state, pending.decision, 2, doc)
+            decision_table::write_decision_table(state, pending.decision, 2, doc);
         }
         Room::Usual | Room::Ample => {
-            decision_table::write_decision_table(state, pending.decision, 6, doc)
+            decision_table::write_decision_table(state, pending.decision, 6, doc);
         }
     }
 }

@@ -42,7 +42,7 @@ pub fn offers_text(state: &State, input: &Input, width: u16, max_entries: usize)
     let offers = pending_decision::offers(state, input);
     Doc::render_text(width, |doc| match &input.kind {
         InputKind::Pick { show, .. } => {
-            write_pick_list(state, doc, input, show, &offers, max_entries)
+            write_pick_list(state, doc, input, show, &offers, max_entries);
         }
         _ => write_rows(doc, 1, &offer_rows(input, &offers)),
     })

@@ -282,7 +282,7 @@ impl Offer {
             (Completeness::Whole, _) => {}
             (Completeness::Holes, Some(entries)) => costs.push(format!("lacks {entries}")),
             (Completeness::Holes | Completeness::Unknown, _) => {
-                costs.push("may lack other changes".to_owned())
+                costs.push("may lack other changes".to_owned());
             }
         }
         costs
