@@ -203,7 +203,7 @@ fn a_removed_framework_comes_with_the_diagnosis_and_blocks_the_stop() {
         .env("XDG_STATE_HOME", rig.state());
     let (_, said) = answered_seeing(&mut command, |said| {
         // After one more try, the question comes again.
-        (said.matches("  Abort").count() > 1).then_some(":quit")
+        (said.matches(" Abort  ").count() > 1).then_some(":quit")
     });
     let (_, rest) = said
         .split_once("To repair before the stop: no backup can be restored")

@@ -126,7 +126,7 @@ fn members_that_cannot_start_are_not_counted_and_a_foreign_snapshot_is_not_taken
     for text in [
         "older than its last raft snapshot",
         "log is damaged",
-        "their data: 1 of 3",
+        "data on 1 of 3",
         "1 of ANOTHER CLUSTER",
     ] {
         assert!(said.contains(text), "{text}: {said}");

@@ -222,7 +222,7 @@ fn silent_unlisted_voters_have_to_be_excluded_by_name() {
             &format!("{restore}leave_out: {{ {names} }}\n"),
         );
         assert!(
-            said.contains(says) && said.contains("1 of 3; needed: 2"),
+            said.contains(says) && said.contains("1 of 3 members, 2 needed"),
             "{said}"
         );
         assert_eq!(
@@ -235,7 +235,7 @@ fn silent_unlisted_voters_have_to_be_excluded_by_name() {
     assert!(drill.service("stop", "m1"));
     let (_, said) = drill.run_runbook("etcd-restore", "inputs: { course: leave it }\n");
     assert!(
-        said.contains("1 of 1; needed: 1") && !said.contains("Not in the inventory"),
+        said.contains("1 of 1 members, 1 needed") && !said.contains("Not in the inventory"),
         "{said}"
     );
 }
