@@ -83,7 +83,7 @@ pub struct State {
     pub(crate) restart_after_leave: Option<StepId>,
     /// Whether any action has found the cluster serving; `None` until one has looked.
     pub(crate) was_seen_serving: Option<bool>,
-    /// When a gate last found it serving, unless a later one found otherwise.
+    /// When a passing gate last found it serving.
     pub gate_saw_serving_at: Option<Stamp>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,
     /// Only the copy of a state that a prediction works on has this.

@@ -98,14 +98,7 @@ impl ClusterHealth {
             if host.is_some_and(|host| reasons.iter().any(|(hosts, _)| hosts.contains(&host))) {
                 continue;
             }
-            // The report has the details in brackets.
-            let details = check
-                .message
-                .strip_suffix(')')
-                .and_then(|message| message.split_once(" ("));
-            let details = details
-                .filter(|(_, details)| check.finding == Finding::Fails && !details.contains('('));
-            let message = details.map_or(check.message.as_str(), |(message, _)| message);
+            let message = check.message.as_str();
             match reasons
                 .iter_mut()
                 .find(|(hosts, reason)| !hosts.is_empty() && *reason == message)

@@ -510,7 +510,7 @@ impl State {
     }
 
     /// False if this session has read the data of this host and found it useless.
-    pub(crate) fn may_have_best_data(&self, host: &HostName) -> bool {
+    pub fn may_have_best_data(&self, host: &HostName) -> bool {
         !self
             .data_locations()
             .any(|found| found.useless.contains(host))

@@ -69,7 +69,7 @@ outputs! {
         changes_nothing: bool as Flag,
     }
 
-    /// What people are told about an entry.
+    /// The texts that describe an entry.
     pub struct EntryNotes {
         problems: Vec<Scalar>,
         /// What it keeps that the first entry loses.

@@ -12,7 +12,7 @@ use crate::{
 use engine::WriteAccess;
 use runbook::model::{Danger, HostName, Step, StepId};
 use session::{
-    EndReason, RenderContext, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState,
+    EndReason, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState,
     StepStatus, block_reasons, display_status, steps_confirmed_with,
 };
 use text::compose::JoinExt;
@@ -246,16 +246,23 @@ pub fn write_resolved_doubts(state: &State, doc: &mut Doc) {
 /// Warns if an excluded host is back, unless the page already does.
 fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: &StepId) {
     let state = scene.state();
-    let is_named = |host: &str| {
-        matches!(page, PageKind::Decision(pending) if RenderContext::local(state)
-            .render_known_lines(pending.decision.costs.as_ref())
-            .is_some_and(|costs| costs.contains(host)))
+    let costs = match page {
+        PageKind::Decision(pending) => pending.decision.costs.as_ref(),
+        _ => None,
     };
+    let names_unread_hosts = costs
+        .and_then(|costs| runbook::template::names(costs.as_str()).ok())
+        .is_some_and(|names| {
+            names
+                .iter()
+                .any(|name| name.parts() == ["session", "unread"])
+        });
+    let is_named = |host| names_unread_hosts && state.may_have_best_data(host);
     for excluded in &state.excluded_hosts {
         if let (PageKind::Decision(_), Some(back)) =
             (page, excluded.describe_return(state.main_service()))
             && excluded.last_finding() == session::Finding::Holds
-            && !is_named(excluded.host.as_str())
+            && !is_named(&excluded.host)
         {
             doc.warning("! ", &format!("{back}. It is still excluded"));
         }
@@ -268,7 +275,7 @@ fn write_returned_host(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc, id: 
     };
     let is_shown = match page {
         PageKind::Progress => true,
-        PageKind::Decision(_) => is_named(returned.host.as_str()),
+        PageKind::Decision(_) => is_named(&returned.host),
         _ => block_reasons(state, id, scene.situation.now)
             .iter()
             .any(|(_, why)| *why == text),

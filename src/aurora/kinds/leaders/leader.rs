@@ -141,7 +141,7 @@ impl Probe for Leader {
                     !refusing.is_empty(),
                     format!("; nothing listens on {}", refusing.join(", ")),
                 );
-                Report::fails(format!("no scheduler leads{refusing} ({answers})"))
+                Report::fails(format!("no scheduler leads{refusing}"))
             }
             LeaderAgreement::Unknown(why) => Report::unknown(format!("{why} ({answers})")),
         };

@@ -235,7 +235,11 @@ impl Probe for Verdict {
             unnamed: Some(Digits(evidence.unlisted_replicas() as u64)).filter(|count| count.0 > 0),
             copy_loses: judged.describe_copy_loss(),
             if_left: judged.describe_abort(context.env.inventory.blocks_every_start("scheduler")),
-            because: reason.split(". ").next().unwrap_or_default().to_owned(),
+            because: judged
+                .reasons
+                .first()
+                .map_or(reason, |first| &first.finding)
+                .to_owned(),
             replicas: judged.replicas.iter().map(row).collect(),
             orphans: None,
             advice: Some(advice(&judged, &evidence)),

@@ -53,9 +53,13 @@ fn three_replicas_with_quorum_two_get_the_right_verdict() {
         assert_eq!(verdict.decision, want, "{replicas:?}: {verdict:#?}");
         assert!(verdict.reasons.len() >= 3, "{verdict:#?}");
         let json = serde_json::to_string(&verdict).unwrap();
-        assert_eq!(
-            serde_json::from_str::<logs::replog::verdict::LogVerdict>(&json).unwrap(),
-            verdict
+        let read: logs::replog::verdict::LogVerdict = serde_json::from_str(&json).unwrap();
+        assert_eq!(serde_json::to_string(&read).unwrap(), json);
+        let first = &verdict.reasons[0];
+        assert!(first.text.starts_with(&first.finding), "{first:?}");
+        assert!(
+            !first.finding.contains(". "),
+            "a headline has one sentence: {first:?}"
         );
     };
     check(GOOD, LogDecision::Healthy);

@@ -1,7 +1,7 @@
 //! Finds positions that every replica has lost.
 
 use super::judge::{VerdictBuilder, pointers};
-use super::model::LogDecision;
+use super::model::{LogDecision, explained};
 use super::replica_state::ReplicaState;
 use crate::replog::positions::{PositionSpan, describe_counted, subtract_from_all, union};
 
@@ -39,11 +39,13 @@ impl VerdictBuilder<'_> {
 
     /// Decides what to do if every replica opens, but all lost the same positions.
     pub fn decide_lost_everywhere(&mut self, lost: &[PositionSpan]) -> LogDecision {
-        let text = format!(
-            "{} missing on every replica, although all have later ones: this data is lost. A scheduler starts \
-             without it and reports no error. Back up the log directories first: the rest may be newer than the \
-             backup",
-            describe_counted(lost)
+        let text = explained(
+            format!(
+                "{} missing on every replica, although all have later ones: this data is lost",
+                describe_counted(lost)
+            ),
+            "A scheduler starts without it and reports no error. Back up the log directories first: the rest may \
+                 be newer than the backup",
         );
         let good = self.good_replicas();
         self.add_decisive_reason(text, pointers(&good, "holes", lost));

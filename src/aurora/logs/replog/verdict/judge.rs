@@ -3,7 +3,7 @@
 use super::digests::positions_below_quorum;
 use super::model::{
     EvidencePointer, LeaderStability, LogDecision, LogVerdict, TriageAnswer, TriageAnswers,
-    VerdictInput, VerdictMode, VerdictReason,
+    VerdictInput, VerdictMode, VerdictReason, explained,
 };
 use super::replica_state::{
     FILE_PACKED, ReplicaState, describe_replica, essential_missing_files, not_aurora_log_reason,
@@ -158,22 +158,31 @@ impl<'e> VerdictBuilder<'e> {
         (self.evidence.quorum as usize).max(1)
     }
 
-    pub fn add_reason(&mut self, text: impl Into<String>, evidence: Vec<EvidencePointer>) {
+    pub fn add_reason(&mut self, text: impl Into<VerdictReason>, evidence: Vec<EvidencePointer>) {
         self.reasons.push(VerdictReason {
-            text: text.into(),
             evidence,
+            ..text.into()
         });
     }
 
     /// Adds a reason without evidence.
-    pub fn add_remark(&mut self, text: impl Into<String>) {
+    pub fn add_remark(&mut self, text: impl Into<VerdictReason>) {
         self.add_reason(text, Vec::new());
     }
 
     /// Adds the decisive reason, which comes first.
-    pub fn add_decisive_reason(&mut self, text: impl Into<String>, evidence: Vec<EvidencePointer>) {
-        let text = text.into();
-        self.reasons.insert(0, VerdictReason { text, evidence });
+    pub fn add_decisive_reason(
+        &mut self,
+        text: impl Into<VerdictReason>,
+        evidence: Vec<EvidencePointer>,
+    ) {
+        self.reasons.insert(
+            0,
+            VerdictReason {
+                evidence,
+                ..text.into()
+            },
+        );
     }
 
     /// Notes that the log directories of these replicas must be backed up first.
@@ -284,7 +293,7 @@ impl<'e> VerdictBuilder<'e> {
                 .then_some(VerdictReason::TOO_MANY_HOLES);
             let codes = [VerdictReason::OLDER_THAN_RESTORE].into_iter().chain(holes);
             self.add_reason(
-                format!("{}. {}", old.description, old.advice),
+                explained(&old.description, &old.advice),
                 codes
                     .map(|code| EvidencePointer::on_host(&old.host, code, &[]))
                     .collect(),
@@ -323,7 +332,10 @@ impl<'e> VerdictBuilder<'e> {
                 describe_counted(&spans)
             );
             let evidence = pointers(&[reference, replica], VerdictReason::VALUES_DIFFER, &spans);
-            self.reasons.push(VerdictReason { text, evidence });
+            self.reasons.push(VerdictReason {
+                evidence,
+                ..text.into()
+            });
         }
     }
 
@@ -354,9 +366,12 @@ impl<'e> VerdictBuilder<'e> {
             return self.decide_with_quorum(unknown);
         }
         if unknown > 0 {
-            let text = format!(
-                "{unknown} of {} replicas could not be read (good: {good}). One of them may have the only good copy",
-                self.replica_states.len()
+            let text = explained(
+                format!(
+                    "{unknown} of {} replicas could not be read (good: {good})",
+                    self.replica_states.len()
+                ),
+                "One of them may have the only good copy",
             );
             self.add_remark(text);
             self.add_remark(
@@ -383,10 +398,15 @@ impl<'e> VerdictBuilder<'e> {
             return None;
         }
         let (new, old) = (host_list(&begun), host_list(&good));
-        let text = format!(
-            "a restore was started on {new} (the log begins at position {first_position}), but no backup is restored yet. The log \
-             on {old} is from before: keep it, but do not copy it to the other hosts. It cannot win an election \
-             against the new log"
+        let text = explained(
+            format!(
+                "a restore was started on {new} (the log begins at position {first_position}), but no backup is \
+                 restored yet"
+            ),
+            format!(
+                "The log on {old} is from before: keep it, but do not copy it to the other hosts. It cannot win an \
+                 election against the new log"
+            ),
         );
         self.add_decisive_reason(text, pointers(&begun, "mesos-view", &[]));
         self.require_backup(&good);
@@ -419,10 +439,9 @@ impl<'e> VerdictBuilder<'e> {
             .find(|replica| starts_from_snapshot(replica))
             .filter(|_| !agreeing.iter().any(|replica| starts_from_snapshot(replica)));
         if let Some(replica) = alone {
-            let text = format!(
-                "only {} has a snapshot of Aurora's state. The others were initialized later, and their entries will \
-                 replace it",
-                replica.host
+            let text = explained(
+                format!("only {} has a snapshot of Aurora's state", replica.host),
+                "The others were initialized later, and their entries will replace it",
             );
             return Some(self.decide_survivor(replica, text, "snapshot-only-here", &[]));
         }
@@ -434,18 +453,20 @@ impl<'e> VerdictBuilder<'e> {
         self.require_backup(&diverged);
         let unread = self.replicas_in(&[ReplicaState::Unknown]);
         if !unread.is_empty() {
-            let text = format!(
-                "no quorum of replicas agrees, and {} could not be read. Read the log there before you initialize \
-                 any: it may show which state is right",
-                host_list(&unread)
+            let text = explained(
+                format!(
+                    "no quorum of replicas agrees, and {} could not be read",
+                    host_list(&unread)
+                ),
+                "Read the log there before you initialize any: it may show which state is right",
             );
             self.add_decisive_reason(text, Vec::new());
             return Some(LogDecision::CannotTell);
         }
-        self.add_remark(
-            "no quorum of replicas agrees. Only the backups can show which one is right. Back up every log directory \
-             first",
-        );
+        self.add_remark(explained(
+            "no quorum of replicas agrees",
+            "Only the backups can show which one is right. Back up every log directory first",
+        ));
         Some(LogDecision::Reinitialize)
     }
 
@@ -453,7 +474,7 @@ impl<'e> VerdictBuilder<'e> {
     pub fn decide_survivor(
         &mut self,
         replica: &ReplicaEvidence,
-        text: String,
+        text: VerdictReason,
         code: &str,
         spans: &[PositionSpan],
     ) -> LogDecision {
@@ -465,10 +486,15 @@ impl<'e> VerdictBuilder<'e> {
         self.report_losses(replica);
         if let Some(stray) = replica.finding("wal-stray") {
             let file = stray.file.as_deref().unwrap_or_default();
-            let text = format!(
-                "what only {0} has may come from another log: this directory never used the number of {file}. \
-                 Inspect a copy of the directory on {0} without that file",
-                replica.host
+            let text = explained(
+                format!(
+                    "what only {} has may come from another log: this directory never used the number of {file}",
+                    replica.host
+                ),
+                format!(
+                    "Inspect a copy of the directory on {} without that file",
+                    replica.host
+                ),
             );
             self.add_decisive_reason(
                 text,
@@ -477,11 +503,16 @@ impl<'e> VerdictBuilder<'e> {
             return LogDecision::CannotTell;
         }
         if let Some(other) = self.replica_with_other_restore(replica) {
-            let text = format!(
-                "a backup was restored on {1}, but not on {0}. If {0} was down at that time, its state is old, \
-                 and copying its log would undo the restore. Find out what was restored when. Back up both log \
-                 directories before you change anything",
-                replica.host, other.host
+            let text = explained(
+                format!(
+                    "a backup was restored on {}, but not on {}",
+                    other.host, replica.host
+                ),
+                format!(
+                    "If {} was down at that time, its state is old, and copying its log would undo the restore. Find out \
+                 what was restored when. Back up both log directories before you change anything",
+                    replica.host
+                ),
             );
             self.require_backup(&[other]);
             self.add_decisive_reason(
@@ -517,11 +548,15 @@ impl<'e> VerdictBuilder<'e> {
             .good_replicas()
             .into_iter()
             .max_by_key(|replica| (self.recency(replica), replica.end()))?;
-        let text = format!(
-            "the state is on only {good} of {total} replicas (quorum: {}). Initializing the log would destroy it. \
-             Back up the log directory on {} first",
-            self.quorum(),
-            best.host
+        let text = explained(
+            format!(
+                "the state is on only {good} of {total} replicas (quorum: {})",
+                self.quorum()
+            ),
+            format!(
+                "Initializing the log would destroy it. Back up the log directory on {} first",
+                best.host
+            ),
         );
         self.require_backup(&self.good_replicas());
         let mut damaged = self.rebuildable_replicas().into_iter();
@@ -534,10 +569,12 @@ impl<'e> VerdictBuilder<'e> {
     /// Decides what to do if a quorum is good.
     fn decide_with_quorum(&mut self, unknown: usize) -> LogDecision {
         for replica in self.replicas_in(&[ReplicaState::CatchingUp]) {
-            let text = format!(
-                "{} stopped while it was copying the log from the others. Start its scheduler: it continues. Delete \
-                 nothing there",
-                replica.host
+            let text = explained(
+                format!(
+                    "{} stopped while it was copying the log from the others",
+                    replica.host
+                ),
+                "Start its scheduler: it continues. Delete nothing there",
             );
             self.add_reason(
                 text,
@@ -555,23 +592,27 @@ impl<'e> VerdictBuilder<'e> {
             if let Some(decision) = self.detect_stale_leader(replica, &spans) {
                 return decision;
             }
-            let text = format!(
-                "{} found on {}, but on fewer than {} replicas: the others lost this data, and if one of them is \
-                 elected leader, it overwrites this data. Back up the log directory on {} first",
-                describe_counted(&spans),
-                replica.host,
-                self.quorum(),
-                replica.host
+            let text = explained(
+                format!(
+                    "{} found on {}, but on fewer than {} replicas: the others lost this data, and if one of them is \
+                 elected leader, it overwrites this data",
+                    describe_counted(&spans),
+                    replica.host,
+                    self.quorum()
+                ),
+                format!("Back up the log directory on {} first", replica.host),
             );
             return self.decide_survivor(replica, text, "below-quorum", &spans);
         }
         if let Some((replica, spans)) = self.damaged_replica_ahead() {
-            let text = format!(
-                "{} is damaged, but its files contain {} after the end of every good replica: the others lost this \
-                 data. Back up the log directory on {} first",
-                replica.host,
-                describe_counted(&spans),
-                replica.host
+            let text = explained(
+                format!(
+                    "{} is damaged, but its files contain {} after the end of every good replica: the others lost this \
+                 data",
+                    replica.host,
+                    describe_counted(&spans)
+                ),
+                format!("Back up the log directory on {} first", replica.host),
             );
             return self.decide_survivor(replica, text, "salvage-ahead", &spans);
         }
@@ -588,14 +629,17 @@ impl<'e> VerdictBuilder<'e> {
         };
         let then: Vec<String> = hosts.collect();
         let text = if !then.is_empty() {
-            format!(
-                "a quorum is good, but {} are not. Repair one after another, {host} first, and wait until each one \
-                 votes",
-                host_list(&bad)
+            explained(
+                format!("a quorum is good, but {} are not", host_list(&bad)),
+                format!("Repair one after another, {host} first, and wait until each one votes"),
             )
         } else if old.is_empty() {
-            format!(
-                "a quorum is good without {host}: rename its log directory, do not initialize a new one, and start its scheduler. It copies the log from the others"
+            explained(
+                format!(
+                    "a quorum is good without {host}: rename its log directory, do not initialize a new one, and start \
+                 its scheduler"
+                ),
+                "It copies the log from the others",
             )
         } else {
             // The reason about the old replica already says what to do.
@@ -693,7 +737,10 @@ impl<'e> VerdictBuilder<'e> {
             }
             LeaderStability::Stable | LeaderStability::Unknown => return self.decide_healthy(),
         };
-        let text = format!("every replica that was read is healthy, but {problem}. {advice}");
+        let text = explained(
+            format!("every replica that was read is healthy, but {problem}"),
+            advice,
+        );
         self.add_reason(text, vec![EvidencePointer::new("leadership")]);
         LogDecision::NotTheLog
     }
@@ -760,29 +807,38 @@ impl<'e> VerdictBuilder<'e> {
         let excluded = self.evidence.excluded.join(", ");
         let unnamed = self.evidence.unlisted_replicas();
         let text = if !excluded.is_empty() {
-            format!(
-                "no quorum of the other replicas is good. {excluded} (excluded) may still have the log. Power it on \
-                 first, if you can. Firstlight notices when it is back"
+            explained(
+                "no quorum of the other replicas is good",
+                format!(
+                    "{excluded} (excluded) may still have the log. Power it on first, if you can. Firstlight notices when \
+                 it is back"
+                ),
             )
         } else if unnamed > 0 {
-            format!(
-                "no quorum of the given replicas is good. {unnamed} more may still have the log: a quorum of {} \
-                 means {} replicas. Find the others first",
-                self.quorum(),
-                total + unnamed
+            explained(
+                "no quorum of the given replicas is good",
+                format!(
+                    "{unnamed} more may still have the log: a quorum of {} means {} replicas. Find the others first",
+                    self.quorum(),
+                    total + unnamed
+                ),
             )
         } else if poisoned >= self.quorum() {
-            format!(
-                "on {poisoned} of {total} replicas, Mesos can read the log, but Aurora cannot. A \
-                 leader crashes, or starts without the old state"
+            explained(
+                format!(
+                    "on {poisoned} of {total} replicas, Mesos can read the log, but Aurora cannot"
+                ),
+                "A leader crashes, or starts without the old state",
             )
         } else if empty == total {
-            "no replica has any state, so only a backup can restore it".to_owned()
+            "no replica has any state, so only a backup can restore it".into()
         } else {
             let quorum = self.quorum();
             match self.count(ReplicaState::Good) {
-                0 => format!("none of {total} replicas is good (quorum: {quorum})"),
-                good => format!("only {good} of {total} replicas are good (quorum: {quorum})"),
+                0 => format!("none of {total} replicas is good (quorum: {quorum})").into(),
+                good => {
+                    format!("only {good} of {total} replicas are good (quorum: {quorum})").into()
+                }
             }
         };
         let mut evidence = Vec::new();

@@ -273,6 +273,35 @@ pub struct VerdictReason {
     pub text: String,
     /// The places at which to see it.
     pub evidence: Vec<EvidencePointer>,
+    /// The text without its explanation and advice, for a headline.
+    #[serde(skip)]
+    pub finding: String,
+}
+
+impl From<String> for VerdictReason {
+    fn from(finding: String) -> Self {
+        Self {
+            text: finding.clone(),
+            evidence: Vec::new(),
+            finding,
+        }
+    }
+}
+
+impl From<&str> for VerdictReason {
+    fn from(finding: &str) -> Self {
+        finding.to_owned().into()
+    }
+}
+
+/// A finding, followed by its explanation or by advice.
+pub(super) fn explained(finding: impl Into<String>, more: impl std::fmt::Display) -> VerdictReason {
+    let finding = finding.into();
+    VerdictReason {
+        text: format!("{finding}. {more}"),
+        evidence: Vec::new(),
+        finding,
+    }
 }
 
 impl VerdictReason {

@@ -2,7 +2,7 @@
 
 use super::ReplicaEvidence;
 use super::judge::{VerdictBuilder, host_list, pointers};
-use super::model::{EvidencePointer, LogDecision, VerdictReason};
+use super::model::{EvidencePointer, LogDecision, VerdictReason, explained};
 use super::replica_state::ReplicaState;
 use crate::replog::{PositionSpan, positions::describe_counted};
 
@@ -35,18 +35,25 @@ impl<'e> VerdictBuilder<'e> {
                     .is_some_and(|newest| Some(newest.positions.first) > end)
         });
         let text = if may_have_continued {
-            format!(
-                "the newest snapshot on {few} is a restored backup, but {most} have a later snapshot, and can elect \
-                 a leader. Either {few} was down while the others continued after that restore: then the others are \
-                 good. Or the others never had the backup: then starting them undoes the restore. Read in the \
-                 scheduler logs what was restored when. Back up every log directory, and start no scheduler before \
-                 you know"
+            explained(
+                format!(
+                    "the newest snapshot on {few} is a restored backup, but {most} have a later snapshot, and can elect a \
+                 leader"
+                ),
+                format!(
+                    "Either {few} was down while the others continued after that restore: then the others are good. Or \
+                 the others never had the backup: then starting them undoes the restore. Read in the scheduler logs \
+                 what was restored when. Back up every log directory, and start no scheduler before you know"
+                ),
             )
         } else {
-            format!(
-                "a backup was restored on {few}, but not on {most}, and those can elect a leader: if you start them, \
-                 the old state replaces the restored one. Find out which state is right. Back up every log \
-                 directory, and start no scheduler before all have the same log"
+            explained(
+                format!(
+                    "a backup was restored on {few}, but not on {most}, and those can elect a leader: if you start them, \
+                 the old state replaces the restored one"
+                ),
+                "Find out which state is right. Back up every log directory, and start no scheduler before all have \
+                 the same log",
             )
         };
         self.require_backup(&stopped);
@@ -74,13 +81,16 @@ impl<'e> VerdictBuilder<'e> {
                     .is_some_and(|theirs| theirs.matches_at(values, spans))
             })?
             .host;
-        let text = format!(
-            "the scheduler on {old} became leader with its old log after the restore: it wrote {} on {} over the \
-             restored state. Find out which state is right: see the scheduler logs and the running tasks. Back up \
-             every log directory, and start no scheduler before you have decided. To get the restored state back for \
-             sure, restore the backup again",
-            describe_counted(spans),
-            replica.host
+        let text = explained(
+            format!(
+                "the scheduler on {old} became leader with its old log after the restore: it wrote {} on {} over the \
+                 restored state",
+                describe_counted(spans),
+                replica.host
+            ),
+            "Find out which state is right: see the scheduler logs and the running tasks. Back up every log \
+                 directory, and start no scheduler before you have decided. To get the restored state back for sure, \
+                 restore the backup again",
         );
         self.require_backup(&Vec::from_iter(&self.evidence.replicas));
         self.add_decisive_reason(

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::ReplicaEvidence;
 use super::judge::{VerdictBuilder, host_list};
-use super::model::{EvidencePointer, LogDecision, TriageAnswer, VerdictReason};
+use super::model::{EvidencePointer, LogDecision, TriageAnswer, VerdictReason, explained};
 use super::replica_state::{ReplicaState, files_missing_everywhere};
 use crate::replog::HistorySummary;
 use crate::replog::positions::{PositionSpan, describe_counted};
@@ -58,10 +58,13 @@ impl<'e> VerdictBuilder<'e> {
         let range = PositionSpan::new(begin, salvage.end.unwrap_or(begin));
         let mut current = damaged.clone();
         current.retain(|replica| !self.is_later(best, replica));
-        let text = format!(
-            "the data still exists: no replica can start with it, but the files on {} contain entries of positions \
-             {range}. Build a new log from them, and do not initialize an empty one",
-            host_list(&current)
+        let text = explained(
+            format!(
+                "the data still exists: no replica can start with it, but the files on {} contain entries of \
+                 positions {range}",
+                host_list(&current)
+            ),
+            "Build a new log from them, and do not initialize an empty one",
         );
         self.require_backup(&damaged);
         if let Some(files) = files_missing_everywhere(self.evidence) {
@@ -88,9 +91,12 @@ impl<'e> VerdictBuilder<'e> {
         let mut later = self.replicas_in(&[ReplicaState::Damaged, ReplicaState::Unreplayable]);
         later.retain(|replica| self.is_later(replica, survivor));
         if !later.is_empty() {
-            self.add_remark(format!(
-                "the log on {host} is outdated. What is left on {} is newer, and so may a backup be",
-                host_list(&later)
+            self.add_remark(explained(
+                format!("the log on {host} is outdated"),
+                format!(
+                    "What is left on {} is newer, and so may a backup be",
+                    host_list(&later)
+                ),
             ));
             self.lacks_end = TriageAnswer::Yes;
         } else if history.is_none_or(|history| history.end_may_be_lost) {

@@ -171,8 +171,8 @@ pub(super) fn replica_states(
                 replica.host
             );
             reasons.push(VerdictReason {
-                text,
                 evidence: vec![EvidencePointer::on_host(&replica.host, "mesos-view", &[])],
+                ..text.into()
             });
             state = ReplicaState::Blank;
         }

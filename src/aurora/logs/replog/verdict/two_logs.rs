@@ -1,7 +1,7 @@
 //! Detects replicas that belong to two different logs, so that they cannot show which state is right.
 
 use super::judge::{VerdictBuilder, pointers};
-use super::model::VerdictReason;
+use super::model::{VerdictReason, explained};
 use super::replica_state::ReplicaState;
 
 /// Maximum difference between the clocks of schedulers, in milliseconds.
@@ -26,10 +26,14 @@ impl VerdictBuilder<'_> {
         });
         let Some(both) = pair else { return false };
         let [new, old] = both.map(|replica| &replica.host);
-        let text = format!(
-            "{new} has a newer state than {old}, but at an earlier position: these are two different logs. If the \
-             others win an election, what only {new} has is lost. Back up both log directories, and find out what \
-             was restored when"
+        let text = explained(
+            format!(
+                "{new} has a newer state than {old}, but at an earlier position: these are two different logs"
+            ),
+            format!(
+                "If the others win an election, what only {new} has is lost. Back up both log directories, and find \
+                 out what was restored when"
+            ),
         );
         self.add_decisive_reason(text, pointers(&both, VerdictReason::VALUES_DIFFER, &[]));
         self.require_backup(&both);
