@@ -68,10 +68,11 @@
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
   checks: [no_old_data_is_left]
   on_return: >-
-    Its scheduler must not run with a log from before the recovery. Stop it if it runs, and rename that log;
-    do not initialize a new one. Without a log, the scheduler copies it from the others:
+    Its scheduler must not run with a log from before the recovery. Stop it if it runs:
 
-    {{ service.scheduler.stop }} ;
+    {{ service.scheduler.stop }}
+
+    Only when its process is gone, rename that log. Do not initialize a new one: the scheduler copies it from the others.
 
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
 
@@ -133,10 +134,11 @@
       register: aside
   checks: [no_old_data_is_left]
   on_return: >-
-    Its scheduler must not run with a log from before the recovery. Stop it if it runs, and rename that log;
-    do not initialize a new one. Without a log, the scheduler copies it from the others:
+    Its scheduler must not run with a log from before the recovery. Stop it if it runs:
 
-    {{ service.scheduler.stop }} ;
+    {{ service.scheduler.stop }}
+
+    Only when its process is gone, rename that log. Do not initialize a new one: the scheduler copies it from the others.
 
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
 

@@ -78,7 +78,7 @@ steps:
 
 - id: reconciled
   title: Wait for the first implicit reconciliation
-  why: It kills the tasks that are not in the backup. Only afterwards is it clear what was lost.
+  why: It kills any task that the restored state lacks. Only afterwards is it clear what was lost.
   expect: >-
     The top line counts down to it, if its time is known. You may stop waiting if you give a reason. The report then
     does not say what was lost.

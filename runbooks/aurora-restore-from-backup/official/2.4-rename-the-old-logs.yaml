@@ -50,10 +50,11 @@
         The logs are empty. If Puppet or a colleague starts the schedulers with their usual flags, Aurora forgets every job,
         and all running tasks are orphaned.
   on_return: >-
-    Its scheduler must not run with its old log. Stop it if it runs, and rename that log;
-    do not initialize a new one. Without a log, the scheduler copies it from the others:
+    Its scheduler must not run with its old log. Stop it if it runs:
 
-    {{ service.scheduler.stop }} ;
+    {{ service.scheduler.stop }}
+
+    Only when its process is gone, rename that log. Do not initialize a new one: the scheduler copies it from the others.
 
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
 

@@ -57,7 +57,7 @@ pub(crate) fn drain_commands(words: ReleaseWords, cluster: &str, hosts: &[String
     text_if(
         !hosts.is_empty(),
         format!(
-            "To end the drains that resumed:\n{} --hosts={hosts} {cluster}",
+            "Only if the drains are no longer wanted:\n{} --hosts={hosts} {cluster}",
             words.end_drain()
         ),
     )
