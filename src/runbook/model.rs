@@ -614,8 +614,8 @@ pub struct Input {
     /// True if the step can run without an answer.
     #[serde(default)]
     pub optional: bool,
-    /// For a `choice` with a `default`, after the question of a decision: true if it is one line below that question's
-    /// answers, instead of a question of its own.
+    /// True if this `choice` is shown as one line below the answers of a decision. It needs a `default`, and must follow
+    /// the question of that decision.
     #[serde(default)]
     pub switch: bool,
     /// Not asked unless this is true.

@@ -42,7 +42,16 @@ pub fn resumed(state: &State) -> String {
     let place = crate::content::model::steps(state)
         .filter(|(step, model)| step.is_done() && !model.may_be_agreed())
         .last()
-        .map(|(_, model)| format!(" after “{}”", model.title));
+        .map(|(_, model)| {
+            match state
+                .runbook()
+                .item_of(&model.id)
+                .and_then(|item| item.outline)
+            {
+                Some(item) => format!(" in “{}”", item.title),
+                None => format!(" after “{}”", model.title),
+            }
+        });
     let is_reopened = state
         .current_step()
         .is_some_and(|step| step.reopen_reason.is_some());

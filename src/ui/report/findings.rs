@@ -1,5 +1,5 @@
 //! One list of what a session has restored and lost, and of the work that is left. The last page, the brief and the
-//! report lay it out, and add no words of their own to it.
+//! report only format this list.
 
 use super::{
     impact,

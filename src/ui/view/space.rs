@@ -38,7 +38,7 @@ pub enum ChecklistPlace {
     Nowhere,
 }
 
-/// The checklist gives way only to a page with commands or a wide list, and to one that would be cut off beside it.
+/// The checklist shrinks to one line if the page has a wide list, or would be cut off beside it. The first page has its own list.
 pub fn place_of_checklist(scene: Scene<'_>, page: PageKind<'_>, area: Rect) -> ChecklistPlace {
     let (place, width, border) = match page {
         _ if area.height < CHECKLIST_HEIGHT_MIN => return ChecklistPlace::Nowhere,
@@ -47,7 +47,12 @@ pub fn place_of_checklist(scene: Scene<'_>, page: PageKind<'_>, area: Rect) -> C
             (ChecklistPlace::Panel(width), width, 2)
         }
         PageKind::Plan | PageKind::Debrief(_) => return ChecklistPlace::Nowhere,
-        PageKind::Step | PageKind::Lesson if scene.problem_page().is_none() => {
+        // The person has asked for the whole step, with its commands.
+        PageKind::Step
+            if scene.ui.shows_details
+                || scene.ui.viewing.is_some()
+                || scene.ui.dismissed_problem.is_some() =>
+        {
             return ChecklistPlace::Line;
         }
         _ if area.width >= COLUMN_WIDTH_MIN => {
@@ -89,6 +94,7 @@ fn fits(scene: Scene<'_>, page: PageKind<'_>, width: u16, height: u16) -> bool {
             summary::write_page(scene, &mut doc);
             doc.len()
         }
+        PageKind::Lesson => needed_height(scene, page, width, true),
         _ => 0,
     };
     needed <= height.into()

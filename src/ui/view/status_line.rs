@@ -53,6 +53,10 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         .filter(|(_, text)| !text.is_empty())
         .enumerate()
     {
+        // A few letters of the leader's name would say nothing.
+        if *role == TextRole::Dim && text.width() + " | ".len() > rest.width.into() {
+            break;
+        }
         if index > 0 {
             rest = canvas.write(
                 rest,
