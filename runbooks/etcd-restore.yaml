@@ -73,11 +73,18 @@ conditions:
     say: "there are only v2 keys, and no snapshot"
     all: [{ text: "{{ outputs.diagnosis.only_v2_keys }}", is: "yes" }, { text: "{{ outputs.early.some }}", is: "no" }]
   can-replay:
-    say: a damaged member's log continues a snapshot
+    say: the log of a damaged member can be replayed
     all:
-      - { not: { text: "{{ outputs.early.replay.host }}", is: "" } }
+      - { text: "{{ outputs.early.replay.host }}", known: true }
       - any: [{ not: { text: "{{ inputs.planned.what }}", known: true } }, { text: "{{ inputs.planned.what }}", is: surviving data }]
   has-the-log: { say: this member has that log, text: "{{ host.name }}", is: "{{ outputs.early.replay.host }}" }
+  base-is-a-snapshot: { say: the log continues a snapshot, not: { text: "{{ outputs.early.replay.sha256 }}", is: "" } }
+  base-is-a-database:
+    say: the log continues the database of a member
+    all: [{ not: base-is-a-snapshot }, { not: { text: "{{ outputs.early.replay.path }}", is: "" } }]
+  has-a-usable-log:
+    say: its log can be replayed
+    any: [{ text: "{{ outputs.member.data }}", is: ["yes", unknown] }, { all: [can-replay, has-the-log] }]
   can-choose: { say: the files can be compared before the stop, text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 defaults:
@@ -104,7 +111,7 @@ outline:
   - title: Assess the damage
     items:
       - title: Read what is left
-        from: survivors
+        from: logs
         why: The data of a stopped member may have writes that no snapshot has.
         without: The newest data would stay unused.
       - title: Check the chosen file
@@ -200,8 +207,9 @@ phases:
         danger: reads
         may_skip: true
         timeout: 20min
+        warning: "{{ outputs.early.without_logs }}"
         do:
-          - etcd_sources: { among: members, members: seen, plans_replay: true }
+          - etcd_sources: { among: members, members: seen, plans_replay: true, any_base: true }
             register: early
 
       - id: unlisted
@@ -228,6 +236,7 @@ phases:
           when:
             all:
               - { not: unlisted-member-runs }
+              - { not: { text: "{{ outputs.early.replay.host }}", known: true } }
               - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "1" }
               - { text: "{{ outputs.some.with_snapshots }}", less_than: "1" }
           outcome: >-
@@ -349,14 +358,13 @@ phases:
       - id: plan
         title: Choose what to restore
         why: Every member gets the same file. After the stop, Firstlight asks again if your file loses more or is no longer the best.
-        expect: >-
-          The data of a member has every write that the cluster confirmed, except perhaps those of the last tenth of a second. A snapshot
-          lacks every change that was made after it.
+        expect: The data of a member has every write in its log. A snapshot lacks every change that was made after it.
         by_hand: use the newest file that has what you need
         when: can-choose
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
           means: The numbers are objects or keys that differ from the newest data. Nothing is changed yet.
+          costs: "{{ outputs.early.without_logs }}"
         danger: reads
         confirm: key
         inputs:
@@ -484,6 +492,19 @@ phases:
           - service: { held: { service: etcd, beside: "{{ host.data_dir }}" } }
             say: a file next to its data says not to start it
 
+      - id: logs
+        title: Find the most up-to-date log
+        why: After a crash, the last confirmed writes are in the log, but not yet marked as committed.
+        expect: The term and the index of each last entry. The logs with the latest term are replayed to their end.
+        by_hand: etcd-dump-logs {{ host.data_dir }} | tail
+        on: members
+        danger: reads
+        timeout: 20min
+        do:
+          - etcd_restore: { log_end: {} }
+            when: has-a-usable-log
+            register: log
+
       - id: survivors
         title: Read the data of every member
         why: >-
@@ -506,18 +527,18 @@ phases:
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
         do:
-          - etcd_restore: { save_data: { had: "{{ outputs.member.data }}" } }
+          - etcd_restore: { save_data: { had: "{{ outputs.member.data }}", logs: log } }
             register: survivor
         gates:
           - process: { absent: etcd }
             say: the member itself was not started
 
       - id: replay
-        title: Add the log's later changes to the snapshot
+        title: Replay the log of a damaged member
         why: >-
-          The database of a member is damaged, but its write-ahead log continues a snapshot without a gap. etcd replays it on a
+          The member cannot start, but its write-ahead log continues a snapshot or a database without a gap. etcd replays it on a
           copy. The original data is not changed.
-        expect: A higher revision than that of the snapshot. If you skip this step, you can restore the snapshot alone.
+        expect: A higher revision than that of the base. If you skip this step, you can restore the base alone.
         by_hand: follow “A damaged database with an intact log” in firstlight manual etcd
         on: members
         when: can-replay
@@ -532,6 +553,7 @@ phases:
             say: etcd does not run
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.base.db" } }
+          - files: { remove: { path: "{{ host.data_dir }}.replayed.db" } }
         do:
           - files:
               copy:
@@ -539,8 +561,19 @@ phases:
                 from_host: "{{ outputs.early.replay.from_host }}"
                 to: "{{ host.data_dir }}.base.db"
                 sha256: "{{ outputs.early.replay.sha256 }}"
-            when: has-the-log
-          - etcd_restore: { replay: { file: "{{ host.data_dir }}.base.db", name: "{{ outputs.early.replay.name }}" } }
+            when: { all: [has-the-log, base-is-a-snapshot] }
+          - files:
+              copy:
+                from: "{{ outputs.early.replay.path }}"
+                from_host: "{{ outputs.early.replay.from_host }}"
+                to: "{{ host.data_dir }}.base.db"
+            when: { all: [has-the-log, base-is-a-database] }
+          - etcd_restore:
+              replay:
+                file: "{{ outputs.early.replay.copy }}"
+                name: "{{ outputs.early.replay.name }}"
+                to: "{{ outputs.early.replay.to }}"
+                logs: log
             when: has-the-log
             register: replayed
         gates:
@@ -555,7 +588,7 @@ phases:
         danger: reads
         timeout: 20min
         do:
-          - etcd_sources: { among: members, members: seen, saved: survivor, replayed: replayed, chosen: plan }
+          - etcd_sources: { among: members, members: seen, saved: survivor, replayed: replayed, chosen: plan, earlier: early }
             register: found
 
   - id: restore
@@ -564,14 +597,14 @@ phases:
       - id: choose
         title: Confirm what to restore
         why: Every member gets the same file. The list begins with the newest data of this cluster.
-        expect: >-
-          The data of a member has every write that the cluster confirmed, except perhaps those of the last tenth of a second. A snapshot
-          lacks every change that was made after it.
+        expect: The data of a member has every write in its log. A snapshot lacks every change that was made after it.
         by_hand: use the newest file that has what you need
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
           means: The numbers are objects or keys that differ from the newest data. The old data will be renamed and kept.
-          costs: "{{ outputs.found.differs }}"
+          costs: |-
+            {{ outputs.found.differs }}
+            {{ outputs.found.without_logs }}
         danger: reads
         confirm: key
         with: stop

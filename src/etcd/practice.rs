@@ -19,6 +19,7 @@ use session::{RecordedAnswer, RenderContext, State};
 
 const ALL_LOST: &str = "all-lost";
 const DELETED_NAMESPACE: &str = "deleted-namespace";
+const POWER_CUT: &str = "power-cut";
 const LOST_MEMBER: &str = "lost-member";
 
 pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
@@ -35,6 +36,7 @@ pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
         "lost-quorum.answers.yaml",
         "lost-member.answers.yaml",
         "all-lost.answers.yaml",
+        "power-cut.answers.yaml",
         "healthy.answers.yaml"
     ],
     runbook: |damage| match damage {
@@ -54,14 +56,18 @@ impl DrillRules for Etcd {
     fn faults(&self) -> Result<Vec<DrillFault>> {
         let mut faults = PRACTICE.faults()?;
         for fault in &mut faults {
-            fault.least_loss = if [ALL_LOST, DELETED_NAMESPACE].contains(&fault.name.as_str()) {
-                LeastLoss::Uncountable
-            } else {
-                LeastLoss::Nothing
-            };
+            fault.least_loss =
+                if [ALL_LOST, DELETED_NAMESPACE, POWER_CUT].contains(&fault.name.as_str()) {
+                    LeastLoss::Uncountable
+                } else {
+                    LeastLoss::Nothing
+                };
             if fault.name == DELETED_NAMESPACE {
                 fault.own_seed = Some(5_281_937_460);
                 fault.complaint = "The billing team reports that its namespace is gone.";
+            }
+            if fault.name == POWER_CUT {
+                fault.own_seed = Some(7_304_618_259);
             }
             fault.needs_newest_backup = fault.name == ALL_LOST;
             fault.needs_other_runbook = fault.name == LOST_MEMBER;

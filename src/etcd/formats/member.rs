@@ -171,7 +171,7 @@ pub struct EtcdMemberFacts {
     pub data: MemberData,
     /// Why it cannot start with its data.
     pub damage: Option<String>,
-    /// True if its database is damaged, and it has a write-ahead log.
+    /// True if it cannot start with its data, and has a write-ahead log.
     pub has_only_log: bool,
     pub obstacles: Vec<Obstacle>,
     /// Another reason why it does not start, with the repair. It says nothing about the need for a restore.

@@ -1,4 +1,4 @@
-//! Reads the first fields of a protobuf message without copying them.
+//! Reads the first fields of a protobuf message without copying them, and writes single fields.
 
 /// The messages that Firstlight needs have no field with a higher number.
 const FIELDS: usize = 14;
@@ -61,4 +61,22 @@ fn varint(rest: &mut &[u8]) -> Option<u64> {
         }
     }
     None
+}
+
+pub fn number_field(field: u8, number: u64) -> Vec<u8> {
+    tagged(field << 3, number)
+}
+
+pub fn bytes_field(field: u8, bytes: &[u8]) -> Vec<u8> {
+    [&tagged(field << 3 | 2, bytes.len() as u64), bytes].concat()
+}
+
+fn tagged(tag: u8, mut number: u64) -> Vec<u8> {
+    let mut bytes = vec![tag];
+    while number >= 0x80 {
+        bytes.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    bytes.push(number as u8);
+    bytes
 }

@@ -1,4 +1,4 @@
-//! Proves that a write-ahead log continues a snapshot without a gap.
+//! Proves that a write-ahead log continues a base without a gap. The base is a snapshot, or the database of a member.
 //!
 //! etcd does not check this. It applies the entries after the snapshot's index to any database.
 //!
@@ -74,11 +74,11 @@ impl KeyWrite {
 /// The reason why a log cannot be replayed. "It" in each message is the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum NoReplay {
-    #[error("it has a gap, or does not reach back to the snapshot")]
+    #[error("it has a gap, or does not reach back far enough")]
     Gap,
     #[error("it belongs to another history")]
     OtherHistory,
-    #[error("it lacks the snapshot's last write, so it may belong to another history")]
+    #[error("it lacks that file's last write, so it may belong to another history")]
     Unproven,
     #[error("it has no later change")]
     NothingLater,
@@ -88,19 +88,18 @@ pub enum NoReplay {
 pub struct ProvenReplay {
     /// The index of the only file `.snap` that etcd may see; 0 for none. It refuses a database that is older than that file.
     pub start: u64,
-    /// The last entry that is applied.
-    pub end: u64,
 }
 
-/// `files` has the whole log, from `WalReader::for_replay`.
-pub fn prove(files: &RaftFiles, snapshot: &Database) -> Result<ProvenReplay, NoReplay> {
+/// `files` has the whole log, from `WalReader::for_replay`. Without a base, it must have every write since the cluster was empty.
+pub fn prove(files: &RaftFiles, base: Option<&Database>) -> Result<ProvenReplay, NoReplay> {
     let log = || files.log.iter().map(|(_, file)| file);
-    if !log().all(|file| {
-        snapshot
-            .members
-            .iter()
-            .any(|member| member.id == file.member_id)
-    }) {
+    if let Some(base) = base
+        && !log().all(|file| {
+            base.members
+                .iter()
+                .any(|member| member.id == file.member_id)
+        })
+    {
         return Err(NoReplay::OtherHistory);
     }
     // The entries after the last gap.
@@ -113,7 +112,9 @@ pub fn prove(files: &RaftFiles, snapshot: &Database) -> Result<ProvenReplay, NoR
         entries.push((*index, writes));
     }
     let ((first, _), (last, _)) = entries.first().zip(entries.last()).ok_or(NoReplay::Gap)?;
-    let applied = snapshot.applied_index.ok_or(NoReplay::Unproven)?;
+    let applied = base
+        .map_or(Some(0), |base| base.applied_index)
+        .ok_or(NoReplay::Unproven)?;
     let recorded = || {
         log()
             .flat_map(|file| &file.snapshots)
@@ -124,18 +125,18 @@ pub fn prove(files: &RaftFiles, snapshot: &Database) -> Result<ProvenReplay, NoR
         .filter(|index| *index <= applied && files.snapshots.contains(index))
         .max()
         .unwrap_or(0);
-    let end = log().map(|file| file.committed).max().unwrap_or(0);
+    let committed = log().map(|file| file.committed).max().unwrap_or(0);
     if first.saturating_sub(1) > start
         || files
             .snapshots
             .iter()
-            .chain([&end])
+            .chain([&committed])
             .any(|index| index > last)
     {
         return Err(NoReplay::Gap);
     }
     let writing = || entries.iter().filter(|(_, writes)| !writes.is_empty());
-    if !writing().any(|(index, _)| *index > applied && *index <= end) {
+    if !writing().any(|(index, _)| *index > applied) {
         return Err(NoReplay::NothingLater);
     }
     // A restore records a raft snapshot before the first write.
@@ -143,14 +144,19 @@ pub fn prove(files: &RaftFiles, snapshot: &Database) -> Result<ProvenReplay, NoR
         && writing()
             .next()
             .is_some_and(|(index, _)| recorded().all(|at| at >= *index));
+    let Some(base) = base else {
+        return began_empty
+            .then_some(ProvenReplay { start })
+            .ok_or(NoReplay::Gap);
+    };
     compare(
         writing()
             .take_while(|(index, _)| *index <= applied)
             .flat_map(|(_, writes)| *writes),
-        snapshot,
+        base,
         began_empty,
     )?;
-    Ok(ProvenReplay { start, end })
+    Ok(ProvenReplay { start })
 }
 
 /// The possible states of a key, according to the log.

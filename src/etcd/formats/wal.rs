@@ -1,7 +1,9 @@
 //! Checks a file of etcd's write-ahead log, as a member does when it starts.
 
+use serde::{Deserialize, Serialize};
+
 use crate::{
-    protobuf::Message,
+    protobuf::{self, Message},
     raft_state::{RaftChange, RaftState},
     replay::KeyWrite,
 };
@@ -15,6 +17,26 @@ const SNAPSHOT: u64 = 5;
 const RECORD_BYTES_MAX: usize = 256 << 20;
 const SECTOR_BYTES: usize = 512;
 
+/// The last entry of a log. An election prefers the higher one: by its term, and then by its index.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LogEnd {
+    pub term: u64,
+    pub index: u64,
+    pub cluster_id: u64,
+}
+
+impl LogEnd {
+    /// True if this log has every confirmed write of the other one.
+    pub fn covers(self, other: Self) -> bool {
+        self.cluster_id == other.cluster_id && self >= other
+    }
+
+    /// True if a later leader may have replaced the entries after this log's commit mark.
+    pub fn is_overruled_by(self, other: Self) -> bool {
+        self.cluster_id == other.cluster_id && other.term > self.term
+    }
+}
+
 /// What a file has before its end, or before its first zeros.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct WalFile {
@@ -22,6 +44,12 @@ pub struct WalFile {
     /// The highest index of an entry or a snapshot.
     pub last_index: u64,
     pub committed: u64,
+    /// The member's last recorded term.
+    pub term: u64,
+    pub end: Option<LogEnd>,
+    /// The length of its intact records, and their checksum.
+    pub bytes: usize,
+    pub crc: u32,
     /// The indexes of the raft snapshots that it records.
     pub snapshots: Vec<u64>,
     /// The lowest index of an entry. From there on, it replaces the entries of earlier files.
@@ -45,6 +73,11 @@ impl WalFile {
             }
             ENTRY => {
                 let index = record.number(3);
+                self.end = self.cluster_id.map(|cluster_id| LogEnd {
+                    term: record.number(2),
+                    index,
+                    cluster_id,
+                });
                 self.last_index = self.last_index.max(index);
                 self.first_entry = Some(self.first_entry.unwrap_or(index).min(index));
                 if let Some(entries) = &mut self.entries {
@@ -54,7 +87,10 @@ impl WalFile {
                 self.changes
                     .extend(RaftChange::of_entry(record).map(|change| (index, change)));
             }
-            STATE => self.committed = record.number(3),
+            STATE => {
+                self.term = record.number(1);
+                self.committed = record.number(3);
+            }
             SNAPSHOT => {
                 self.snapshots.push(record.number(1));
                 self.last_index = self.last_index.max(record.number(1));
@@ -87,6 +123,42 @@ impl RaftFiles {
             .max()
             .copied()
             .unwrap_or(0)
+    }
+
+    pub fn end(&self) -> Option<LogEnd> {
+        self.log.iter().rev().find_map(|(_, file)| file.end)
+    }
+
+    /// A record that marks every entry as committed, and its offset in the last file. `None` if the log has such a mark.
+    ///
+    /// etcd confirms a write before the mark for it is on disk, and `--force-new-cluster` drops all entries after the mark.
+    pub fn commit_record(&self) -> Option<(usize, Vec<u8>)> {
+        let end = self.end()?;
+        let (_, last) = self.log.last()?;
+        if self.log.iter().any(|(_, file)| file.committed >= end.index) {
+            return None;
+        }
+        let state = [
+            protobuf::number_field(1, last.term.max(end.term)),
+            protobuf::number_field(3, end.index),
+        ]
+        .concat();
+        let crc = crc32c::crc32c_append(last.crc, &state);
+        let record = [
+            protobuf::number_field(1, STATE),
+            protobuf::number_field(2, crc.into()),
+            protobuf::bytes_field(3, &state),
+        ]
+        .concat();
+        let padding = record.len().next_multiple_of(8) - record.len();
+        let mut frame = record.len() as u64;
+        if padding > 0 {
+            frame |= (0x80 | padding as u64) << 56;
+        }
+        Some((
+            last.bytes,
+            [frame.to_le_bytes().to_vec(), record, vec![0; padding]].concat(),
+        ))
     }
 
     /// True if etcd needs no earlier file of the log.
@@ -216,9 +288,13 @@ impl WalReader {
 
     /// The error is the offset of the damage.
     pub fn finish(self) -> Result<WalFile, usize> {
-        Some(self.file)
-            .filter(|file| file.cluster_id.is_some() && !self.is_damaged)
-            .ok_or(self.offset)
+        Some(WalFile {
+            bytes: self.offset,
+            crc: self.crc,
+            ..self.file
+        })
+        .filter(|file| file.cluster_id.is_some() && !self.is_damaged)
+        .ok_or(self.offset)
     }
 }
 

@@ -1,11 +1,14 @@
 //! Judges the directories of a member: whether the inventory names the right ones, and whether it can start with them.
 
-use crate::member_host::{MemberHost, Printed};
+use crate::{
+    member_host::{MemberHost, Printed},
+    observe::{Depth, host_facts},
+};
 use etcd_formats::{
     database::ReadError,
     member::{EtcdMemberFacts, ListedMember, MemberData},
     raft_state::RaftState,
-    wal::{RaftFiles, WalReader, index_in_name},
+    wal::{RaftFiles, WalFile, WalReader, index_in_name},
 };
 
 /// Without v2 keys, such a file has some kilobytes.
@@ -86,8 +89,6 @@ fn logs<'a>(facts: &'a Printed, name: &'a str) -> Vec<(u64, &'a str)> {
 /// Reads the files of a member that does not answer, and makes the checks that etcd makes when it starts.
 pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
     let applied = read_database(host, facts, member).await;
-    member.has_only_log =
-        facts.has("wal") && (member.data == MemberData::Damaged || facts.has("empty-database"));
     let checked = read_raft_files(host, facts, applied, member).await;
     member.id = host.listed().find_in(&member.list).map(|listed| listed.id);
     if member.data == MemberData::Yes || member.has_v2_keys && member.revision.is_some() {
@@ -103,6 +104,16 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
                 .push(format!("its write-ahead log was not checked: {why}")),
         }
     }
+    // A start writes an empty database in place of a missing one, and then fails.
+    let last_snapshot = snapshot_files(facts).snapshots.into_iter().max();
+    if member.data == MemberData::None
+        && !member.has_v2_keys
+        && facts.has("wal")
+        && last_snapshot > applied
+    {
+        member.set_damage("its database is empty, but its log is not".to_owned());
+    }
+    member.has_only_log = facts.has("wal") && member.data.is_gone();
 }
 
 /// Adds what a running member does not tell: its v2 keys, and without a leader its list of members.
@@ -225,19 +236,41 @@ pub async fn cluster_id(host: &MemberHost<'_>, facts: &Printed) -> Result<u64, S
     id.ok_or_else(|| format!("{} has no write-ahead log", log_directory(host)))
 }
 
+/// Reads the last files of the log, back to its last entry.
+pub async fn read_log_end(host: &MemberHost<'_>) -> Result<RaftFiles, String> {
+    let facts = host_facts(host, Depth::Quick).await?;
+    let mut files = RaftFiles::default();
+    for (first, file) in logs(&facts, "wal").into_iter().rev() {
+        files.log.insert(
+            0,
+            (first, read_file(host, file, WalReader::default()).await?),
+        );
+        if files.end().is_some() {
+            break;
+        }
+    }
+    Ok(files)
+}
+
+async fn read_file(
+    host: &MemberHost<'_>,
+    file: &str,
+    mut reader: WalReader,
+) -> Result<WalFile, String> {
+    let path = format!("{}/{file}", log_directory(host));
+    host.stream(&path, |piece| reader.feed(piece)).await?;
+    reader
+        .finish()
+        .map_err(|offset| format!("it has a gap at byte {offset} of {file}"))
+}
+
 /// Reads every file of the log to its end, for a replay.
 pub async fn read_whole_log(host: &MemberHost<'_>, facts: &Printed) -> Result<RaftFiles, String> {
-    let (mut files, directory) = (snapshot_files(facts), log_directory(host));
+    let mut files = snapshot_files(facts);
     for (first, file) in logs(facts, "wal") {
-        let mut reader = WalReader::for_replay();
-        host.stream(&format!("{directory}/{file}"), |piece| reader.feed(piece))
-            .await?;
-        files.log.push((
-            first,
-            reader
-                .finish()
-                .map_err(|offset| format!("it has a gap at byte {offset} of {file}"))?,
-        ));
+        files
+            .log
+            .push((first, read_file(host, file, WalReader::for_replay()).await?));
     }
     Ok(files)
 }

@@ -10,6 +10,8 @@ pub(crate) struct SourceLoss<'a> {
     /// True if the members disagree, so that one side's writes are lost.
     pub has_other_side: bool,
     pub has_v2_keys: bool,
+    /// The hosts whose logs may have later writes.
+    pub unused_logs: String,
 }
 
 /// How far the differences of a source are its whole loss.
@@ -24,7 +26,7 @@ pub(crate) enum Extent<'a> {
     /// The writes after this revision were not read.
     UpToRevision(u64),
     Uncompared,
-    /// It has all that the log of its host has committed.
+    /// It has every write in the log of its host.
     EndOfLog,
     /// It may be of another cluster, and no member has data.
     PerhapsForeign,
@@ -49,11 +51,27 @@ impl JudgedSource<'_> {
         Some(names)
     }
 
+    /// A cell of the list. With an unused log, finding no difference does not prove that there is none.
+    pub(crate) fn brief_count(&self, change: KeyChange) -> Option<String> {
+        let all = self.differences.as_ref()?;
+        let is_known = self.loss.unused_logs.is_empty() || all.notable(change).next().is_some();
+        is_known.then(|| all.brief(change))
+    }
+
     /// Completes "You lose …".
     pub fn describe_loss(&self) -> String {
         let (source, revision) = (self.source, self.source.database.revision);
         let known = self.differences.iter().flat_map(describe_differences);
         let keys = match &self.loss.extent {
+            Extent::Complete { .. } | Extent::EndOfLog | Extent::UpToRevision(_)
+                if !self.loss.unused_logs.is_empty() =>
+            {
+                format!(
+                    "{}any later write in the log of {}",
+                    phrase("", known, " and "),
+                    self.loss.unused_logs
+                )
+            }
             Extent::Complete {
                 reference,
                 uncompared,
@@ -88,7 +106,7 @@ impl JudgedSource<'_> {
                 "every change after revision {revision}; and the snapshot may be of another cluster"
             ),
             Extent::EndOfLog => format!(
-                "no write that the log of {} confirms; it is unknown whether there were others",
+                "no write that the log of {} has; it is unknown whether there were others",
                 source.host
             ),
             Extent::Everything(keys) => format!(

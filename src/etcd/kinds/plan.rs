@@ -240,6 +240,7 @@ outputs! {
     pub struct Choice {
         id: String,
         is_best: bool as Flag,
+        is_replay: bool as Flag,
         file_on: Vec<String>,
         name: String,
         /// The digest of a snapshot. The data of a member changes until the stop.
@@ -284,6 +285,7 @@ impl Choice {
             Self {
                 id: entry_id(&source.host, &source.path),
                 is_best: rank == 0 && one.may_be_default,
+                is_replay: source.is_replay(),
                 file_on: copies
                     .map(|copy| copy.source.host.clone())
                     .collect::<BTreeSet<_>>()
@@ -308,15 +310,22 @@ impl Choice {
         now: &'a [Self],
         ranking: &SourceRanking<'_>,
     ) -> (Option<&'a Self>, Option<String>) {
-        let same = now.iter().find(|one| one.snapshot == self.snapshot);
+        // The best data of any member stands for the chosen one, unless the engineer has decided for or against the replay.
+        let is_same = |one: &Self| {
+            one.snapshot == self.snapshot && (self.is_best || one.is_replay == self.is_replay)
+        };
+        let same = now.iter().find(|one| is_same(one));
         let new_loss = || {
             let (_, judged) = now
                 .iter()
                 .zip(&ranking.sources)
-                .find(|(one, _)| one.snapshot == self.snapshot)?;
+                .find(|(one, _)| is_same(one))?;
             self.loses.as_ref()?.exceeded_by(&judged.lost_keys()?)
         };
         let (next, why) = match (same, now.iter().find(|one| one.is_best)) {
+            _ if self.is_replay && !now.iter().any(|one| one.is_replay) => {
+                (None, "The log was not replayed".to_owned())
+            }
             (None, _) => (None, "It is gone, or can no longer be read".to_owned()),
             (Some(same), Some(best)) if self.is_best && !same.is_best => {
                 (None, format!("Now {} is better", best.name))

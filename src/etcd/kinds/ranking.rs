@@ -21,10 +21,12 @@ const REVISION_MARGIN: u64 = 1_000_000_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SourceKind {
+    /// A planned replay of a log that is ahead of every member that can start.
+    LeadingReplay,
     MemberData,
     /// The database of a member, without the last writes in its write-ahead log.
     MemberDatabase,
-    /// A snapshot with the later changes in a member's log. Until it has run, its database is that of the snapshot.
+    /// A base with the later changes in a member's log. Until it has run, its database is the newest one that the log continues.
     Replay,
     Snapshot,
 }
@@ -45,6 +47,10 @@ pub struct RestoreSource {
 impl RestoreSource {
     pub fn is_snapshot(&self) -> bool {
         self.kind == SourceKind::Snapshot
+    }
+
+    pub fn is_replay(&self) -> bool {
+        matches!(self.kind, SourceKind::Replay | SourceKind::LeadingReplay)
     }
 
     /// True if it has the changes of the other one, or has replaced them. A higher revision alone may be of an earlier history.
@@ -424,7 +430,7 @@ impl<'a> Baseline<'a> {
                 .as_ref()
                 .and_then(KeyDifferences::volume_warning),
         );
-        if !source.has_keys && source.kind != SourceKind::Replay {
+        if !source.has_keys && !source.is_replay() {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
         let extent = match (reference, self.newer_snapshot) {
@@ -432,9 +438,7 @@ impl<'a> Baseline<'a> {
             _ if origin >= Origin::OtherMembers => {
                 Extent::Everything(reference.map(|reference| reference.database.keys.len() as u64))
             }
-            (_, None)
-                if source.kind == SourceKind::Replay && Some(database.revision) >= self.had =>
-            {
+            (_, None) if source.is_replay() && Some(database.revision) >= self.had => {
                 Extent::EndOfLog
             }
             (None, _) => Extent::Uncompared,
@@ -468,6 +472,7 @@ impl<'a> Baseline<'a> {
                 extent,
                 has_other_side: false,
                 has_v2_keys: false,
+                unused_logs: String::new(),
             },
             bump: highest
                 .max(database.revision)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{
     diagnosis::shrink_warning,
     etcdctl::Refusal,
-    kubernetes_ready, limits,
+    kubernetes_ready, limits, log_end,
     member_host::{MemberHost, VARS, visit_vars},
     observe,
     observe::MemberFacts,
@@ -59,6 +59,8 @@ fields! {
             /// The data directory. The programs go to `DATA_DIR.tools`.
             beside: Text,
         },
+        /// Read the term and the index of the last entry in the stopped member's log. Output: `end`.
+        LogEnd {},
         /// Write the data of the stopped member to `DATA_DIR.survived.db`, with the last writes from its log. Outputs:
         /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory. `old` is
         /// the directory to rename: only `member`, if other files are next to it. `old_log` is `yes` if the log is outside that.
@@ -67,14 +69,20 @@ fields! {
             /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data. If it is `damaged`, only the
             /// database is used.
             had: Text,
+            /// The register of `log_end`. The log is then replayed past its commit mark, unless another one has a later term.
+            logs: Option<String> = default,
         },
         /// Write a snapshot with the later changes in the stopped member's log to `DATA_DIR.survived.db`. Outputs `name`, or
         /// `problem` if the log has a gap or another history, or if etcd cannot replay it.
         Replay {
-            /// The snapshot, on this host.
+            /// The snapshot or database, on this host. Empty if the log has every write.
             file: Text,
             /// The name of the result in the list.
             name: Text,
+            /// Another file for the result.
+            to: Option<Text> = default,
+            /// As for `save_data`.
+            logs: Option<String> = default,
         },
         /// Give the member's directories to the user that etcd runs as. Files in them keep their owner.
         Own {
@@ -124,6 +132,7 @@ outputs! {
         revision: Option<Digits> as OrNone,
         found: String,
         replayed: bool,
+        without_log: Option<String>,
         apart: bool,
         old: Option<String> as OrNull,
         old_log: bool,
@@ -169,6 +178,7 @@ impl Spec for EtcdRestore {
         match self {
             Self::Possible {}
             | Self::ClusterId {}
+            | Self::LogEnd {}
             | Self::Room { .. }
             | Self::CommonCa { .. }
             | Self::Fits { .. }
@@ -201,6 +211,7 @@ impl Spec for EtcdRestore {
             Self::SaveData { .. } => OutputType::of::<SavedData>(),
             Self::Replay { .. } => OutputType::of::<crate::replay::Replayed>(),
             Self::Members { .. } => OutputType::of::<NewMembers>(),
+            Self::LogEnd {} => OutputType::of::<log_end::FoundEnd>(),
             Self::ClusterId {} => OutputType::of::<Founded>(),
             Self::Load { .. } => OutputType::of::<Loaded>(),
             Self::WaitForKubernetes { .. } => OutputType::of::<kubernetes_ready::Readiness>(),
@@ -242,6 +253,7 @@ impl Spec for EtcdRestore {
                     "restore {file} for the members {cluster}, with the token {token}; raise the revision by {bump} if the host's program can"
                 )
             }
+            Self::LogEnd {} => "read the last entry of the write-ahead log".to_owned(),
             Self::ClusterId {} => "read the cluster id in the write-ahead log".to_owned(),
             Self::Write {} => "etcdctl alarm disarm; etcdctl lease grant 10".to_owned(),
             Self::WaitForKubernetes { among } => {
@@ -277,6 +289,9 @@ impl Spec for EtcdRestore {
             Self::CommonCa { members, .. } | Self::Fits { members, .. } => {
                 read_as::<MemberFacts>([members])
             }
+            Self::SaveData { logs, .. } | Self::Replay { logs, .. } => {
+                read_as::<log_end::FoundEnd>(logs)
+            }
             _ => Vec::new(),
         }
     }
@@ -296,6 +311,7 @@ impl ActionImpl for EtcdRestore {
                     ),
                 })
             }
+            Self::LogEnd {} => log_end::check(context).await,
             Self::ClusterId {} => {
                 let host = MemberHost::own(context)?;
                 let facts = observe::host_facts(&host, observe::Depth::Quick).await?;
@@ -374,7 +390,10 @@ impl ActionImpl for EtcdRestore {
                     printed.all("copied").joined_or(", ", "nothing")
                 ))))
             }
-            Self::SaveData { had } => save_data(context, &host, had.as_str()).await,
+            Self::SaveData { had, logs } => {
+                let commit = log_end::commit_argument(context, &host, logs.as_ref()).await?;
+                save_data(context, &host, had.as_str(), &commit).await
+            }
             Self::Load {
                 file,
                 cluster,
@@ -402,8 +421,17 @@ impl ActionImpl for EtcdRestore {
                 Ok(Report::passes(clean::line(seen))
                     .with_outputs(Loaded { marked: is_raised }.into()))
             }
-            Self::Replay { file, name } => {
-                crate::replay::run(context, &host, file.as_str(), name.as_str()).await
+            Self::Replay {
+                file,
+                name,
+                to,
+                logs,
+            } => {
+                let commit = log_end::commit_argument(context, &host, logs.as_ref()).await?;
+                let to = to
+                    .as_ref()
+                    .map_or_else(|| host.saved_path(), |to| to.0.clone());
+                crate::replay::run(context, &host, file.as_str(), name.as_str(), to, &commit).await
             }
             Self::Own { user } => {
                 let printed = host
@@ -467,10 +495,19 @@ fn fits(members: &[EtcdMemberFacts], file: &FileNeeds) -> Report {
     }
 }
 
-async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> ActionResult {
+async fn save_data(
+    context: &Context<'_>,
+    host: &MemberHost<'_>,
+    had: &str,
+    commit: &str,
+) -> ActionResult {
     let had_data = had == "yes";
     let printed = host
-        .change(context, include_str!("scripts/save-data.sh"), &[had])
+        .change(
+            context,
+            include_str!("scripts/save-data.sh"),
+            &[&host.saved_path(), commit, had],
+        )
         .await;
     // Files vanish during the copy if somebody starts the member.
     if matches!(printed, Err(ActionError::Failed(_)))
@@ -535,6 +572,7 @@ async fn save_data(context: &Context<'_>, host: &MemberHost<'_>, had: &str) -> A
             revision: revision.map(Digits),
             found: revision.iter().joined_or("", without_revision),
             replayed: revision.is_some() && !printed.has("without-log"),
+            without_log: printed.get("without-log").map(clean::line),
             apart: printed.has("apart"),
             old: printed.get("old").map(str::to_owned),
             old_log: printed.has("old-log"),

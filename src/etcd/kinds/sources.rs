@@ -7,8 +7,9 @@ use crate::{
     observe::MemberFacts,
     plan::Choice,
     plan::Chosen,
-    ranking::{JudgedSource, SourceKind},
+    ranking::JudgedSource,
     replay::Replayed,
+    replay_plan::{ReplayPlan, UnusedLog},
     restore::SavedData,
     survey::data_name,
 };
@@ -37,6 +38,7 @@ fields! {
     ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title`, `restore.result` and `restore.note`. For
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
+    /// - `without_logs`: a warning, only if a log that may have later writes is not used. `unused_logs` lists them
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
     /// - `some`: `yes` if there is a snapshot
     /// - `from_elsewhere`: the name of a snapshot with other members, if no snapshot is ours
@@ -59,6 +61,11 @@ fields! {
         /// Without `saved`: true if it also offers a snapshot with the later changes in the log of a damaged member. The output
         /// `replay` then has that `host`, the entry's `name`, and the snapshot's `from_host`, `path` and `sha256`.
         pub plans_replay: bool = default,
+        /// With `plans_replay`: true if the log may also continue the database of a member, or begin with nothing. `replay` then
+        /// has an empty `sha256`. Its `copy` and `to` are for `file` and `to` of `etcd_restore: replay`.
+        pub any_base: bool = default,
+        /// With `saved`: the register of this check before the stop, which knows the logs that are not used.
+        pub earlier: Option<String> = default,
         /// With `saved`: the register of `etcd_restore: replay`.
         pub replayed: Option<String> = default,
     }
@@ -141,7 +148,9 @@ outputs! {
         members: Vec<ListedMember> as Serde,
         ahead: Option<String>,
         perhaps_ahead: Option<String>,
-        replay: Option<crate::replay::ReplayPlan>,
+        replay: Option<ReplayPlan>,
+        unused_logs: Vec<UnusedLog>,
+        without_logs: Option<String>,
         from_elsewhere: Option<String>,
     }
 }
@@ -185,6 +194,7 @@ impl Spec for EtcdSources {
         [
             read_as::<MemberFacts>([&self.members]),
             read_as::<SavedData>(&self.saved),
+            read_as::<SourcesOutputs>(&self.earlier),
             read_as::<Chosen>(&self.chosen),
             read_as::<Replayed>(&self.replayed),
         ]
@@ -208,12 +218,25 @@ impl Probe for EtcdSources {
         }
         let later = match &self.saved {
             Some(register) => {
+                let earlier: SourcesOutputs = context
+                    .optional_result(self.earlier.as_ref())
+                    .unwrap_or_default();
+                survey.unused_logs = earlier.unused_logs;
                 survey.add_saved(context, register).await?;
                 if let Some(register) = &self.replayed {
-                    survey.add_replayed(context, register).await?;
+                    survey
+                        .add_replayed(context, register, earlier.replay)
+                        .await?;
                 }
                 if survey.sources.is_empty() {
-                    let problems = phrase(" (", survey.problems.first(), ")");
+                    let problems = phrase(
+                        " (",
+                        survey
+                            .describe_unused_logs()
+                            .as_ref()
+                            .or(survey.problems.first()),
+                        ")",
+                    );
                     let place = context.hosts_of(&self.among).into_iter().find_map(|host| {
                         Some(format!(
                             "{} on {host}",
@@ -231,7 +254,7 @@ impl Probe for EtcdSources {
             None => {
                 survey.add_current(context).await;
                 if self.plans_replay {
-                    survey.plan_replay(context).await;
+                    survey.plan_replay(context, self.any_base).await;
                 }
                 later_entries(context, &survey)?
             }
@@ -342,7 +365,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
             .enumerate()
             .map(|(rank, (judged, choice))| {
                 let mut entry = entry(rank, judged, choice, ranking.is_first_a_last_resort);
-                if judged.source.kind == SourceKind::Replay {
+                if judged.source.is_replay() {
                     entry.made_from = survey.replayed_from.clone();
                 }
                 entry
@@ -353,6 +376,8 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         perhaps_ahead: ranking.perhaps_ahead.map(|source| source.name.clone()),
         highest: ranking.highest,
         replay: survey.replay.clone(),
+        unused_logs: survey.unused_logs.clone(),
+        without_logs: survey.describe_unused_logs(),
         from_elsewhere: snapshots()
             .next()
             .filter(|first| first.origin >= Origin::Unknown && first.source.has_keys)
@@ -371,6 +396,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         .problems
         .iter()
         .cloned()
+        .chain(survey.describe_unused_logs())
         .chain(losses)
         .take(100)
         .map(clean::line)
@@ -388,12 +414,12 @@ fn entry(
 ) -> SourceEntry {
     let (source, database) = (judged.source, &judged.source.database);
     let differences = judged.differences.as_ref();
-    let brief = |change| differences.map(|all| all.brief(change));
+    let brief = |change| judged.brief_count(change);
     let back = differences.and_then(|all| all.describe(KeyChange::Deleted));
     let keys = (!database.encryption_keys.is_empty())
         .then(|| database.encryption_keys.iter().joined(", "));
     let (what, title) = match (source.is_snapshot(), database.has_checksum) {
-        _ if source.kind == SourceKind::Replay => (
+        _ if source.is_replay() => (
             Content::SurvivingData,
             format!(
                 "the {}{}",
@@ -481,9 +507,7 @@ fn entry(
         // A replay has its revision only after it has run.
         detail_members: DETAILS
             .into_iter()
-            .filter(|member| {
-                *member != "revision" || source.has_keys || source.kind != SourceKind::Replay
-            })
+            .filter(|member| *member != "revision" || source.has_keys || !source.is_replay())
             .map(str::to_owned)
             .collect(),
         name: source.name.clone(),

@@ -10,6 +10,7 @@ use crate::{
     member_host::MemberHost,
     observe,
     ranking::{RestoreSource, SourceKind, SourceRanking, rank},
+    replay_plan::{ReplayPlan, UnusedLog},
 };
 use actions::prelude::*;
 use etcd_formats::{
@@ -33,14 +34,36 @@ pub struct SourceSurvey {
     pub packed: Option<(i64, String)>,
     pub members: Vec<EtcdMemberFacts>,
     pub inventory: Vec<ListedMember>,
-    pub replay: Option<crate::replay::ReplayPlan>,
+    pub replay: Option<ReplayPlan>,
+    /// The logs that may have writes which no source has.
+    pub unused_logs: Vec<UnusedLog>,
     /// The SHA-256 of the snapshot that a finished replay began with.
     pub replayed_from: Option<String>,
 }
 
 impl SourceSurvey {
     pub fn ranking(&self) -> SourceRanking<'_> {
-        rank(&self.sources, &self.members, &self.inventory)
+        let mut ranking = rank(&self.sources, &self.members, &self.inventory);
+        if !self.unused_logs.is_empty() {
+            for judged in &mut ranking.sources {
+                judged.lacks = None;
+                judged.loss.unused_logs = self.unused_logs.iter().map(|log| &log.host).joined(", ");
+            }
+        }
+        ranking
+    }
+
+    /// Logs with the same reason share a sentence.
+    pub(crate) fn describe_unused_logs(&self) -> Option<String> {
+        let groups = self.unused_logs.chunk_by(|one, other| one.why == other.why);
+        let sentences = groups.filter_map(|logs| {
+            let hosts = logs.iter().map(|log| &log.host).joined(", ");
+            Some(format!(
+                "The log of {hosts} is not used: {}.",
+                logs.first()?.why
+            ))
+        });
+        (!self.unused_logs.is_empty()).then(|| clean::line(sentences.joined(" ")))
     }
 
     /// The hosts whose data may be read after the stop.
@@ -227,6 +250,17 @@ impl SourceSurvey {
             let read = host.read_database(&path).await.map_err(|error| {
                 format!("{name}:{path} {error}. Go back, and read the data of the members again")
             })?;
+            // The plan has already judged the logs of the other members.
+            let could_start = self
+                .members
+                .iter()
+                .any(|member| member.host == name.as_str() && !member.data.is_gone());
+            if could_start && let Some(why) = outputs.without_log {
+                self.unused_logs.push(UnusedLog {
+                    host: name.0.clone(),
+                    why,
+                });
+            }
             let kind = if outputs.replayed {
                 SourceKind::MemberData
             } else {

@@ -12,8 +12,8 @@ use crate::{
 use engine::WriteAccess;
 use runbook::model::{Danger, HostName, Step, StepId};
 use session::{
-    EndReason, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState,
-    StepStatus, block_reasons, display_status, steps_confirmed_with,
+    EndReason, RowStatus, SessionLifecycle, State, StepDisplayStatus, StepState, StepStatus,
+    block_reasons, display_status, steps_confirmed_with,
 };
 use text::compose::JoinExt;
 use text::words::{count, duration};

@@ -3,6 +3,7 @@
 
 mod before_the_stop;
 mod clusters;
+mod confirmed_writes;
 mod contents;
 mod identity;
 mod judgement;

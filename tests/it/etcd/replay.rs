@@ -121,7 +121,7 @@ fn a_log_with_a_gap_or_of_another_history_is_refused() {
             log: vec![(0, file)],
             ..RaftFiles::default()
         };
-        assert_eq!(prove(&files, snapshot).err(), expected, "{missing:?}");
+        assert_eq!(prove(&files, Some(snapshot)).err(), expected, "{missing:?}");
     }
     let sector = bytes.windows(5).position(|key| key == b"/k/20").unwrap() / 512 * 512;
     bytes[sector..sector + 512].fill(0);

@@ -1,22 +1,29 @@
 #!/bin/sh
-# save-data.sh DATA [SNAPSHOT INDEX]: DATA is what the diagnosis said about it. SNAPSHOT takes the place of the database, and
-# etcd then starts from the file .snap with this INDEX.
-# Writes the data of a stopped member to DATA_DIR.survived.db. The last writes are only in the write-ahead log, so etcd starts on a
-# copy, isolated from the other members, and replays that log. If it cannot, the database is used alone.
+# save-data.sh TO COMMIT DATA [BASE INDEX]: writes the data of a stopped member to the file TO.
+# The last writes are only in the write-ahead log, so etcd starts on a copy, isolated from the other members, and replays that log.
+# If it cannot, the database is used alone.
+#   COMMIT  empty, or an offset in the last file of the log and the escaped bytes of a record for that place
+#   DATA    what the diagnosis said about the data
+#   BASE    takes the place of the database, and may be empty. etcd then starts from the file .snap with this INDEX
+to=$1 commit=$2 had=$3 base=${4:-} index=${5:-}
 . ./settings.sh
 . ./programs.sh
 . ./old-data.sh
 
 logs=${WAL_DIR:-$DATA_DIR/member/wal} copy=$DATA_DIR.replay pid=''
 case $logs in "$DATA_DIR"/*) ;; *) [ ! -d "$logs" ] || echo "apart yes" ;; esac
-rm -rf "$DATA_DIR.survived.db" "$copy"
-[ -s "${2:-$DATA_DIR/member/snap/db}" ] || exit 0
+rm -rf "$to" "$copy"
+[ -n "$index" ] || [ -s "$DATA_DIR/member/snap/db" ] || exit 0
 mkdir -m 700 "$copy" && cd "$copy" || exit 1
 # Only the etcd that starts here is stopped. Other members can run on this host.
 trap '[ -z "$pid" ] || kill "$pid" 2>/dev/null; cd /; rm -rf "$copy"' EXIT
 
 replay() {
   [ "$logs" = "$DATA_DIR/member/wal" ] || { rm -rf member/wal && cp -aL "$logs" member/wal; } || exit 1
+  if [ -n "$commit" ]; then
+    last=$(find member/wal -name '*.wal' -size +0 | LC_ALL=C sort | tail -n 1)
+    truncate -s "${commit%% *}" "$last" && printf %b "${commit#* }" >>"$last" || exit 1
+  fi
   echo "replaying the write-ahead log …" >&2
   # This etcd has no certificates.
   unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
@@ -36,22 +43,26 @@ replay() {
 
 echo "copying the data …" >&2
 # Through a link, etcd would change the original.
-cp -aL "$DATA_DIR/member" . || exit 1
-if [ -n "${2:-}" ]; then
-  find member/snap -mindepth 1 ! -name "*-$3.snap" -delete && gzip -dcf <"$2" >member/snap/db || exit 1
-  # That removes the checksum.
-  truncate -s /512 member/snap/db || exit 1
+[ ! -e "$DATA_DIR/member" ] || cp -aL "$DATA_DIR/member" . || exit 1
+if [ -n "$index" ]; then
+  mkdir -p member/snap && find member/snap -mindepth 1 ! -name "*-$index.snap" -delete || exit 1
+fi
+if [ -n "$base" ]; then
+  # The second command removes the checksum.
+  gzip -dcf <"$base" >member/snap/db && truncate -s /512 member/snap/db || exit 1
 fi
 if ! ls "$logs"/*.wal >/dev/null 2>&1; then problem="it is gone"
-elif [ "${1:-}" = damaged ]; then problem="etcd cannot use it"
+elif [ "$had" = damaged ]; then problem="etcd cannot use it"
 elif ! command -v etcd >/dev/null; then problem="this host has no etcd to read it"
 elif ! replay; then problem="etcd cannot read it"
 else problem=''; fi
-if [ -n "$pid" ]; then
-  kill "$pid" 2>/dev/null; wait "$pid" 2>/dev/null; pid=''
-  # A start that failed may have changed the copy.
-  [ -z "$problem" ] || cp "$DATA_DIR/member/snap/db" member/snap/db || exit 1
-fi
-mv member/snap/db "$DATA_DIR.survived.db" || exit 1
+[ -z "$pid" ] || { kill "$pid"; wait "$pid"; } 2>/dev/null
+started=$pid pid=''
 echo "without-log $problem"
+if [ -n "$problem" ]; then
+  [ -z "$index" ] || exit 0
+  # A start that failed may have changed the copy.
+  [ -z "$started" ] || cp "$DATA_DIR/member/snap/db" member/snap/db || exit 1
+fi
+mv member/snap/db "$to" || exit 1
 echo "saved yes"

@@ -1,0 +1,239 @@
+//! Chooses, before the stop, the log to replay and its base. It says why a log that may have more is not used.
+
+use std::cmp::Reverse;
+
+use crate::{
+    SourceSurvey, disk,
+    member_host::MemberHost,
+    ranking::{RestoreSource, SourceKind},
+    replay::read_log,
+    survey::source,
+};
+use actions::prelude::*;
+use etcd_formats::{
+    database::Database,
+    diagnosis::ComparedMembers,
+    member::{EtcdMemberFacts, MemberData},
+    origin::Origin,
+    replay::{NoReplay, prove},
+    wal::{LogEnd, RaftFiles},
+};
+
+/// An older snapshot needs more of the log, so it only helps if the newer ones are of another history.
+const SNAPSHOTS_MAX: usize = 10;
+
+outputs! {
+    pub struct ReplayPlan {
+        /// The member with the log.
+        host: String,
+        name: String,
+        /// The base. The database of a member has no digest, because it can change until the stop.
+        from_host: String,
+        path: String,
+        sha256: String,
+        /// The place for the copy of the base; empty if the log needs none.
+        copy: String,
+        to: String,
+    }
+
+    pub struct UnusedLog {
+        host: String,
+        why: String,
+    }
+}
+
+struct ProvenLog {
+    end: LogEnd,
+    plan: ReplayPlan,
+    source: RestoreSource,
+}
+
+impl SourceSurvey {
+    /// Adds the replay of the most up-to-date proven log. Nothing is written before the stop, so its keys are unknown.
+    pub(crate) async fn plan_replay(&mut self, context: &Context<'_>, any_base: bool) {
+        // `save_data` replays the log of a member that can start.
+        let mut damaged = self.members.clone();
+        damaged.retain(|member| {
+            let has_database = member.revision > Some(1);
+            member.data.is_gone()
+                && if has_database {
+                    any_base
+                } else {
+                    member.has_only_log
+                }
+        });
+        if damaged.is_empty() || ComparedMembers::new(&self.members).has_quorum() {
+            return;
+        }
+        let mut bases = self.own_snapshots();
+        if any_base {
+            bases.extend(self.member_databases(context).await);
+        }
+        let may_begin_empty = any_base && self.sources.is_empty();
+        let mut proven = Vec::new();
+        let mut refused = Vec::new();
+        for member in &damaged {
+            let name = HostName(member.host.clone());
+            let mut end = None;
+            let proof = async {
+                let host = MemberHost::named(context, &name)?;
+                let log = read_log(&host).await?;
+                end = log.end();
+                prove_log(&host, member, &log, &bases, may_begin_empty)
+            };
+            match proof.await {
+                Ok(found) => proven.extend(found),
+                Err(why) => refused.push((end, UnusedLog { host: name.0, why })),
+            }
+        }
+        let mut used = self.ends_of_survivors(context).await;
+        if let Some(mut best) = most_up_to_date(proven) {
+            if !used.iter().any(|end| end.covers(best.end)) {
+                best.source.kind = SourceKind::LeadingReplay;
+            }
+            used.push(best.end);
+            self.replay = Some(best.plan);
+            self.sources.push(best.source);
+        }
+        for (end, log) in refused {
+            if !end.is_some_and(|end| used.iter().any(|other| other.covers(end))) {
+                self.unused_logs.push(log);
+            }
+        }
+    }
+
+    fn own_snapshots(&self) -> Vec<RestoreSource> {
+        let own = self.ranking().sources.into_iter().filter(|one| {
+            one.source.is_snapshot()
+                && one.source.has_keys
+                && one.origin <= Origin::Unknown
+                && one.obstacles.is_empty()
+        });
+        own.take(SNAPSHOTS_MAX)
+            .map(|one| one.source.clone())
+            .collect()
+    }
+
+    /// The intact databases of the members, the newest first.
+    async fn member_databases(&self, context: &Context<'_>) -> Vec<RestoreSource> {
+        let cluster = ComparedMembers::new(&self.members);
+        let mut found = Vec::new();
+        for member in &self.members {
+            let name = HostName(member.host.clone());
+            if member.revision > Some(1)
+                && !cluster.is_odd(member)
+                && !context.is_excluded(&name)
+                && let Ok(host) = MemberHost::named(context, &name)
+                && let Ok(read) = host.read_database(&host.database_path()).await
+                && read.has_keys
+            {
+                found.push(source(
+                    &host,
+                    host.database_path(),
+                    SourceKind::MemberDatabase,
+                    read,
+                ));
+            }
+        }
+        found.sort_by_key(|one| Reverse(one.database.revision));
+        found
+    }
+
+    async fn ends_of_survivors(&self, context: &Context<'_>) -> Vec<LogEnd> {
+        let mut ends = Vec::new();
+        for member in &self.members {
+            let name = HostName(member.host.clone());
+            if member.data == MemberData::Yes
+                && let Ok(host) = MemberHost::named(context, &name)
+                && let Ok(log) = disk::read_log_end(&host).await
+            {
+                ends.extend(log.end());
+            }
+        }
+        ends
+    }
+}
+
+/// Each restore begins a cluster whose terms start again. The cluster that continues the newest base is the current one.
+fn most_up_to_date(mut logs: Vec<ProvenLog>) -> Option<ProvenLog> {
+    let newest = logs
+        .iter()
+        .max_by_key(|log| log.source.database.revision)?
+        .end;
+    logs.retain(|log| log.end.cluster_id == newest.cluster_id);
+    logs.into_iter().max_by_key(|log| log.end)
+}
+
+/// `None` if the log has nothing to add. The error is the reason why it is not used.
+fn prove_log(
+    host: &MemberHost<'_>,
+    member: &EtcdMemberFacts,
+    log: &RaftFiles,
+    bases: &[RestoreSource],
+    may_begin_empty: bool,
+) -> Result<Option<ProvenLog>, String> {
+    let end = log.end().ok_or("it is missing")?;
+    let alone = prove(log, None);
+    let proofs: Vec<_> = bases
+        .iter()
+        .map(|base| (base, prove(log, Some(&base.database))))
+        .collect();
+    let first = proofs.first();
+    if alone == Err(NoReplay::NothingLater)
+        || matches!(first, Some((_, Err(NoReplay::NothingLater))))
+    {
+        return Ok(None);
+    }
+    let continued = || {
+        proofs
+            .iter()
+            .filter(|(_, proof)| proof.is_ok())
+            .map(|(base, _)| *base)
+    };
+    let data_dir = host.var("data_dir");
+    let mut plan = ReplayPlan {
+        host: member.host.clone(),
+        name: format!("log of {}", member.host),
+        // The member's database alone stays in the list, if it has keys.
+        to: if member.revision > Some(1) {
+            format!("{data_dir}.replayed.db")
+        } else {
+            host.saved_path()
+        },
+        ..ReplayPlan::default()
+    };
+    match (continued().next(), first) {
+        (Some(base), _) => {
+            plan.name = format!("{} + {}", plan.name, base.name);
+            plan.from_host.clone_from(&base.host);
+            plan.path.clone_from(&base.path);
+            plan.sha256 = text_if(base.is_snapshot(), &base.database.sha256);
+            plan.copy = format!("{data_dir}.base.db");
+        }
+        (None, Some((base, Err(why)))) => {
+            return Err(format!("compared with {}, {why}", base.name));
+        }
+        _ if may_begin_empty && alone.is_ok() => {}
+        _ => {
+            return Err(
+                "it needs a snapshot or a database to begin with, and none could be compared"
+                    .to_owned(),
+            );
+        }
+    }
+    let newest = continued().max_by_key(|base| base.database.revision);
+    let empty = Database {
+        revision: 1,
+        ..Database::default()
+    };
+    let source = RestoreSource {
+        host: plan.host.clone(),
+        path: plan.to.clone(),
+        name: plan.name.clone(),
+        kind: SourceKind::Replay,
+        written_ms: None,
+        database: newest.map_or_else(|| empty.into(), |base| base.database.clone()),
+        has_keys: false,
+    };
+    Ok(Some(ProvenLog { end, plan, source }))
+}
