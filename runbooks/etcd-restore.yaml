@@ -2,6 +2,7 @@
 #
 #   diagnosis ─▶ decide ─┬─ leave it ─▶ the last checks
 #                        ├─ replace ──▶ etcd-replace-member
+#                        ├─ add ──────▶ this runbook, with more hosts
 #                        ▼
 #                 plan ─▶ stop ─▶ choose ─▶ aside ─▶ restore ─┬─▶ start ─┬─▶ the last checks
 #                                                       newer-is-back  goes-back ▲
@@ -48,7 +49,8 @@ conditions:
   a-host-is-back: { not: { text: "{{ session.back }}", is: none } }
   newer-is-back: { say: it is back with newer data, not: { text: "{{ outputs.returned.newer }}", is: "" } }
   replaces: { say: you replace one member, text: "{{ inputs.course }}", is: replace }
-  hands-over: { say: another session follows, any: [replaces, { text: "{{ inputs.newer_data }}", is: start again }] }
+  adds-members: { say: you add members to the inventory, text: "{{ inputs.course }}", is: add }
+  hands-over: { say: another session follows, any: [replaces, adds-members, { text: "{{ inputs.newer_data }}", is: start again }] }
   # An excluded host has restored nothing, and does not count.
   revision-stays-low:
     say: etcd cannot tell its clients so
@@ -61,13 +63,16 @@ conditions:
     say: the members outside the inventory could form a quorum
     text: "{{ outputs.unlisted.could_serve }}"
     is: "yes"
+  needs-unlisted:
+    say: members outside the inventory run, or could form a quorum
+    all: [lacks-members, { any: [unlisted-member-runs, unlisted-could-serve] }]
   only-others-may-serve:
     say: only members outside the inventory may serve
     all:
-      - lacks-members
-      - unlisted-member-runs
+      - needs-unlisted
       - { text: "{{ outputs.seen.quorum }}", is: "no" }
       - { text: "{{ session.stopped }}", is: "no" }
+      - { not: keeps-restored-data }
   has-v2-keys: { text: "{{ outputs.diagnosis.v2_keys }}", is: "yes" }
   has-only-v2-keys:
     say: "there are only v2 keys, and no snapshot"
@@ -235,7 +240,7 @@ phases:
         ends:
           when:
             all:
-              - { not: unlisted-member-runs }
+              - { not: needs-unlisted }
               - { not: { text: "{{ outputs.early.replay.host }}", known: true } }
               - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "1" }
               - { text: "{{ outputs.some.with_snapshots }}", less_than: "1" }
@@ -285,17 +290,25 @@ phases:
                 means: first shows what each file would lose
                 advised:
                   all:
-                    - not: { any: [a-host-is-back, has-v2-keys, unlisted-member-runs] }
+                    - not: { any: [a-host-is-back, has-v2-keys, needs-unlisted] }
                     - any: [{ mode: training }, { text: "{{ outputs.diagnosis.course }}", is: restore }]
               - choice: leave it
                 shown: do not restore
                 means: "{{ outputs.diagnosis.instead }}"
-                advised: { all: [{ not: a-host-is-back }, { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair] }] }
+                advised:
+                  all:
+                    - not: { any: [a-host-is-back, needs-unlisted] }
+                    - { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair] }
               - choice: replace
                 shown: replace a member
                 means: with etcd-replace-member; no outage
                 when: { text: "{{ outputs.diagnosis.course }}", is: replace }
                 advised: { not: a-host-is-back }
+              - choice: add
+                shown: add {{ outputs.unlisted.names }} to the inventory
+                means: saves it, keeps the old file, and checks again
+                when: lacks-members
+                advised: { all: [{ not: a-host-is-back }, needs-unlisted] }
             default: restore
         ends:
           when: { text: "{{ inputs.course }}", is: leave it }
@@ -311,6 +324,18 @@ phases:
         when: replaces
         danger: reads
         ends: { when: replaces, outcome: "nothing was changed: a member has to be replaced", then: etcd-replace-member }
+
+      - id: add
+        title: Go on with all members
+        why: The diagnosis needs the data of every member, and a restore has to stop them all.
+        expect: The wizard reads their hosts, adds them to the inventory, and begins again.
+        by_hand: "{{ outputs.unlisted.how_to_add }}"
+        when: adds-members
+        danger: reads
+        ends: { when: adds-members, outcome: "nothing was changed: the inventory lacks members", then: etcd-restore }
+        do:
+          # The wizard adds the members in a register with this name.
+          - { etcd_unlisted: {}, register: to_add }
 
       - id: only-v2
         title: End without a restore
@@ -1007,7 +1032,7 @@ phases:
         expect: The same state as in the diagnosis.
         by_hand: etcdctl --endpoints {{ hosts.members.client }} endpoint health
         on: members
-        when: hands-over
+        when: { all: [hands-over, { not: only-others-may-serve }] }
         danger: reads
         may_skip: true
         gates:

@@ -90,6 +90,11 @@ pub trait System: Sync {
         None
     }
 
+    /// Returns another inventory for the session that follows this one. It may ask the person.
+    fn next_inventory(&self, _: &session::State) -> Option<Inventory> {
+        None
+    }
+
     /// A check of each host that blocks no runbook. `doctor` reports it if it fails.
     fn side_check(&self, _: &Inventory) -> Option<runbook::kind::Kind> {
         None

@@ -39,6 +39,11 @@ pub static HOOKS: Hooks = Hooks {
             .iter()
             .find_map(|system| system.outage_note(state.inventory()))
     },
+    next_inventory: |state| {
+        SYSTEMS
+            .iter()
+            .find_map(|system| system.next_inventory(state))
+    },
     remaining_repairs: |state, host| crate::doctor::check_repaired(state, host, SYSTEMS).err(),
     observer: drills::recorder,
     debrief: drills::debrief_of,

@@ -174,7 +174,7 @@ fn keeps_reach(old: &Reach, new: &Reach) -> bool {
 }
 
 /// Writes a new file in place of an existing one, and returns the new name of the old one.
-pub(super) fn replace_and_keep_old(path: &Path, yaml: &str) -> anyhow::Result<String> {
+pub(crate) fn replace_and_keep_old(path: &Path, yaml: &str) -> anyhow::Result<String> {
     let path = &fs::canonicalize(path).with_context(|| path.display().to_string())?;
     let name = path.display();
     let mut old_copy = format!("{name}.old");

@@ -210,7 +210,7 @@ pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     match matching.filter(|other| other.name != name) {
         Some(other) => {
             tell!(
-                "firstlight: {} has no schedulers; using the runbook {}",
+                "firstlight: the runbook for {} is {}",
                 inventory.cluster,
                 other.name
             );

@@ -44,9 +44,7 @@ pub fn print_notices(texts: impl IntoIterator<Item = String>) {
 /// Prints a question on standard error, and reads the answer. `None` if the input has ended.
 pub fn prompt(question: &str) -> io::Result<Option<String>> {
     io::stderr().write_all(question.as_bytes())?;
-    let mut line = String::new();
-    let read = io::stdin().read_line(&mut line)?;
-    Ok((read > 0).then(|| line.trim().to_owned()))
+    Ok(crate::plain::terminal::read_line()?.map(|line| line.trim().to_owned()))
 }
 
 /// Returns an optional part of a sentence with the separator before it.

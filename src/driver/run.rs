@@ -209,11 +209,12 @@ pub fn open_next(
     else {
         return Ok(None);
     };
+    let inventory = (hooks.next_inventory)(state).unwrap_or_else(|| state.inventory().clone());
     tell!("That session is over. A new one runs {next}:");
     let setup = SessionSetup {
         source: locate::runbook_for(next, state.inventory())?,
         inventory_name: state.session.opened.inventory_name.clone(),
-        inventory: state.inventory().clone(),
+        inventory,
         mode: state.session.opened.mode,
     };
     let session = setup.open(sessions, UnfinishedPolicy::AllowUnchanged)?;

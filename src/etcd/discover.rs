@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::survey::{
-    EtcdMember, SHOWN_VARIABLES, absent_members, draft_etcd_inventory, remembered_members, script,
+use super::{
+    membership,
+    survey::{EtcdMember, SHOWN_VARIABLES, draft_etcd_inventory, script},
 };
 use crate::discover::{
     DiscoverArgs,
@@ -25,9 +26,9 @@ const SUDO_WRAPPER: &str = r#"if [ "$(id -u)" != 0 ] && [ "$2" != none ] && sudo
 type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
 
 #[derive(Default)]
-struct FoundMembers {
-    members: Vec<EtcdMember>,
-    notes: Vec<String>,
+pub(super) struct FoundMembers {
+    pub members: Vec<EtcdMember>,
+    pub notes: Vec<String>,
     sudo_problems: Vec<String>,
 }
 
@@ -38,20 +39,20 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
         members,
         notes,
         sudo_problems,
-    } = read_hosts(args, &args.systems.etcd, &mut connections)?;
+    } = read_members(args, &args.systems.etcd, &mut connections)?;
     for problem in sudo_problems {
         tell!("firstlight: {problem}");
     }
     connections.iter().try_for_each(connect::close)?;
     let file = driver::locate::ConfigEnv::read().inventory_path(&args.cluster);
     let mut draft = draft(args, &members, notes)?;
-    let absent = absent_members(&members).into_keys();
-    draft.findings.splice(
-        ..0,
-        absent.map(|name| {
-            format!("the member {name} was not found: name its host with --etcd as well")
-        }),
-    );
+    let absent = membership::absent(&members).into_iter().map(|one| {
+        format!(
+            "the member {} was not found: name its host with --etcd as well",
+            membership::describe(&[one])
+        )
+    });
+    draft.findings.splice(..0, absent);
     write::write(args, file.as_ref(), false, &draft)
 }
 
@@ -76,15 +77,28 @@ impl ColdStart for super::Etcd {
 
     fn search(&self, search: &mut SiteSearch) -> anyhow::Result<FoundSite> {
         let (mut args, mut places) = (search.args.clone(), search.hosts.clone());
-        let mut found = read_hosts(&args, &places, &mut search.connections)?;
+        let mut found = read_members(&args, &places, &mut search.connections)?;
         // ssh may know them under other names, which the person then adds.
-        let peers = absent_members(&found.members)
-            .into_values()
-            .filter_map(host::of_url)
-            .map(|peer| peer.host);
-        places.extend(peers.filter(|peer| is_safe_host_name(peer) && !host::is_loopback(peer)));
+        let others = membership::to_search(&found.members);
+        places.extend(
+            others
+                .iter()
+                .filter_map(peer_host)
+                .filter(|peer| !host::is_loopback(peer)),
+        );
         if places != search.hosts && !search.has_all_hosts {
-            found = read_hosts(&args, &places, &mut search.connections)?;
+            let named = found.members;
+            found = read_members(&args, &places, &mut search.connections)?;
+            for other in found
+                .members
+                .extract_if(.., |one| !membership::belongs_to(&named, one))
+            {
+                found.notes.push(format!(
+                    "{} at {} belongs to another cluster, and is left out",
+                    other.name(),
+                    other.client_url()
+                ));
+            }
         }
         let FoundMembers {
             members,
@@ -117,12 +131,7 @@ impl ColdStart for super::Etcd {
                     .unwrap_or_default()
             );
         }
-        let absent = absent_members(&members)
-            .into_keys()
-            .chain(remembered_members(&members))
-            .map(text::clean::line)
-            .collect::<Vec<_>>()
-            .join(", ");
+        let absent = membership::describe(&membership::absent(&members));
         let lacks_hosts =
             (!absent.is_empty()).then(|| format!("These members were not found: {absent}."));
         notes.extend(lacks_hosts.clone());
@@ -137,7 +146,28 @@ impl ColdStart for super::Etcd {
     }
 }
 
-fn read_hosts(
+/// The host in a member's peer address, if ssh can be given that name.
+pub(super) fn peer_host(member: &etcd_formats::member::ListedMember) -> Option<String> {
+    let name = host::of_url(member.peers.first()?)?.host;
+    is_safe_host_name(&name).then_some(name)
+}
+
+/// Reads the settings on these hosts, and each member's list of members.
+fn read_members(
+    args: &DiscoverArgs,
+    places: &[String],
+    connections: &mut Vec<Hosts>,
+) -> anyhow::Result<FoundMembers> {
+    let mut found = read_hosts(args, places, connections)?;
+    membership::read(
+        &mut found.members,
+        &ssh_settings(args, SshConfig::default()),
+        connections,
+    )?;
+    Ok(found)
+}
+
+pub(super) fn read_hosts(
     args: &DiscoverArgs,
     places: &[String],
     connections: &mut Vec<Hosts>,
@@ -260,23 +290,13 @@ async fn search(
                  different machines, correct their `HostName` in your ssh configuration"
             ));
         }
-        for member in &mut on_host {
+        for member in &on_host {
             notes.extend(
                 member
                     .config_problem
                     .iter()
                     .map(|why| format!("{name}: {why}")),
             );
-            if let Some(script) = member.peers_script()
-                && let Ok(lines) =
-                    command_stdout(&*host, &["sh", "-c", SUDO_WRAPPER, "sh", &script, sudo]).await
-            {
-                member.peers = lines
-                    .lines()
-                    .filter(|line| line.contains('='))
-                    .map(str::to_owned)
-                    .collect();
-            }
         }
         members.extend(on_host);
     }

@@ -32,6 +32,7 @@ value() { printf '%s\n' "$1" | sed -n "/^ARG --*$2\$/{n;s/^ARG //p;}; s/^ARG --*
 # Prints the lines $1, and those of the configuration file that they name. $2 is the member's process in /proc, if it runs.
 settings() {
   printf '%s\n' "$1" "ROOT ${2:+$2/root}"
+  [ -z "$(ls /var/backups/etcd/ 2>/dev/null)" ] || echo "SNAPSHOTS /var/backups/etcd"
   file=$(value "$1" config-file ETCD_CONFIG_FILE)
   [ -n "$file" ] || return 0
   case $file in /*) ;; *) file=$(readlink "$2/cwd")/$file ;; esac

@@ -1,7 +1,9 @@
 //! etcd: its parts of `discover` and `backup`, its practice cluster and its drills.
 
+mod add_members;
 pub mod backup;
 mod discover;
+mod membership;
 mod practice;
 pub mod survey;
 mod watch;
@@ -57,6 +59,10 @@ impl System for Etcd {
 
     fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
         Some(&Self)
+    }
+
+    fn next_inventory(&self, state: &session::State) -> Option<runbook::inventory::Inventory> {
+        add_members::after(state)
     }
 
     fn why_unusable(

@@ -1,9 +1,6 @@
 //! An etcd cluster: from what each member is started with to an inventory for `etcd-restore`.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use serde_json::json;
 
@@ -12,6 +9,7 @@ use crate::discover::{
     machine_facts::starts_other_programs,
     yaml::{Origin, YamlWriter},
 };
+use etcd_formats::member::ListedMember;
 use runbook::inventory::{Reach, SshConfig, UNSEEN};
 
 /// Prints the settings of the members on a host.
@@ -90,8 +88,10 @@ pub struct EtcdMember {
     /// Directories of its container, each followed by a blank and its path on the host.
     mounts: Vec<String>,
     start_method: Option<StartMethod>,
-    /// The members that its database names, perhaps also former ones, as `NAME=PEER`.
-    pub peers: Vec<String>,
+    /// The members of its cluster. Empty if they were not read.
+    pub list: Vec<ListedMember>,
+    /// The usual directory for snapshots, if it has files on this host.
+    snapshots: Option<String>,
     /// The text of its `--config-file`.
     config_text: Option<String>,
     /// Why that file gave no settings.
@@ -117,7 +117,8 @@ impl EtcdMember {
                     file: None,
                     mounts: Vec::new(),
                     start_method: None,
-                    peers: Vec::new(),
+                    list: Vec::new(),
+                    snapshots: None,
                     config_text: None,
                     config_problem: None,
                     root: String::new(),
@@ -155,14 +156,29 @@ impl EtcdMember {
         }
     }
 
-    /// A script that prints its `peers`. The flags of the first member do not name those that joined later.
-    pub fn peers_script(&self) -> Option<String> {
-        let database = format!("{}{}/member/snap/db", self.root, self.setting("data-dir")?);
-        Some(format!(
-            r#"LC_ALL=C timeout 5 grep -saoE '"peerURLs":\["[^"]*"[^{{}}]*"name":"[^"]+"' -- {} |
-            sed 's/^"peerURLs":\["\([^"]*\)".*"name":"\([^"]*\)"$/\2=\1/' | sort -u"#,
-            shlex::try_quote(&database).ok()?
+    fn peer_url(&self) -> Option<&str> {
+        self.first_address(["initial-advertise-peer-urls", "listen-peer-urls"])
+    }
+
+    /// Its name and peer address.
+    pub fn entry(&self) -> ListedMember {
+        ListedMember::from_entry(&format!(
+            "{}={}",
+            self.name(),
+            self.peer_url().unwrap_or_default()
         ))
+    }
+
+    /// The members in `--initial-cluster`. That flag lacks those that joined later, and keeps those that were removed.
+    pub fn first_members(&self) -> Vec<ListedMember> {
+        let entries = self
+            .setting("initial-cluster")
+            .unwrap_or_default()
+            .split(',');
+        entries
+            .map(ListedMember::from_entry)
+            .filter(|one| !one.name.is_empty())
+            .collect()
     }
 
     /// Adds a line of the script's output.
@@ -184,6 +200,7 @@ impl EtcdMember {
                 .config_text
                 .get_or_insert_default()
                 .extend([&rest, "\n"]),
+            "SNAPSHOTS" => self.snapshots = Some(rest),
             "ROOT" => self.root = rest,
             "PROGRAM" if self.program.is_none() => {
                 self.program = rest.starts_with('/').then_some(rest);
@@ -270,7 +287,7 @@ impl EtcdMember {
     }
 }
 
-/// Writes the inventory. Only the engineer knows the directory of the snapshots.
+/// Writes the inventory. `snapshots` is the directory that the engineer has named.
 pub fn draft_etcd_inventory(
     cluster: &str,
     members: &[EtcdMember],
@@ -308,13 +325,14 @@ pub fn draft_etcd_inventory(
     }
     lines.ssh(ssh);
     write_service(&mut lines, members, &mut missing);
+    let usual = members
+        .iter()
+        .find_map(|member| member.snapshots.as_deref());
     lines.line("groups:\n  members:\n    hosts:");
     for member in members {
         let name = member.name();
         lines.begin_host(name, &member.reach, &member.source);
-        let peer = member
-            .first_address(["initial-advertise-peer-urls", "listen-peer-urls"])
-            .map(|peer| format!("{name}={peer}"));
+        let peer = member.peer_url().map(|peer| format!("{name}={peer}"));
         let data = member
             .host_path("data-dir")
             .filter(|path| path.starts_with('/'));
@@ -322,13 +340,13 @@ pub fn draft_etcd_inventory(
             (MEMBER, peer.as_deref()),
             (CLIENT_URL, member.first_address(CLIENT_URL_FLAGS)),
             (DATA_DIR, data.as_deref()),
-            (SNAPSHOTS, snapshots),
+            (SNAPSHOTS, snapshots.or(usual)),
         ] {
             if let Some(value) = value {
-                let origin = if variable == SNAPSHOTS {
-                    Origin::Typed
-                } else {
-                    member.origin()
+                let origin = match variable {
+                    SNAPSHOTS if snapshots.is_some() => Origin::Typed,
+                    SNAPSHOTS => Origin::Assumed,
+                    _ => member.origin(),
                 };
                 lines.found(10, variable.0, value, origin, "");
             } else {
@@ -434,35 +452,6 @@ fn process_pattern(members: &[EtcdMember]) -> Option<&str> {
     is_distinct.then_some(program)
 }
 
-/// Returns the peer URL of each member whose host is missing, by name.
-pub fn absent_members(members: &[EtcdMember]) -> BTreeMap<&str, &str> {
-    members
-        .iter()
-        .filter_map(|member| member.setting("initial-cluster"))
-        .flat_map(|list| list.split(','))
-        .filter_map(|entry| entry.split_once('='))
-        .filter(|(name, _)| !name.is_empty() && members.iter().all(|member| member.name() != *name))
-        .collect()
-}
-
-/// Returns the other members that only the data names. Their hosts may belong to another cluster by now.
-pub fn remembered_members(members: &[EtcdMember]) -> BTreeSet<&str> {
-    let absent = absent_members(members);
-    let is_known =
-        |name| absent.contains_key(name) || members.iter().any(|member| member.name() == name);
-    let entries = members
-        .iter()
-        .flat_map(|member| &member.peers)
-        .map(String::as_str);
-    entries
-        .filter(|entry| {
-            entry
-                .split_once('=')
-                .is_some_and(|(name, _)| !is_known(name))
-        })
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -505,7 +494,7 @@ mod tests {
             runbook::inventory::check_needs("west.yaml", &runbook, &inventory).unwrap();
         }
         assert_eq!(
-            absent_members(&EtcdMember::parse_all(&Reach::Local, pod)).len(),
+            crate::etcd::membership::absent(&EtcdMember::parse_all(&Reach::Local, pod)).len(),
             1,
             "e3 is somewhere else"
         );

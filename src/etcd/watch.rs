@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 use driver::run::RunningSession;
 use engine::{Executor, LeaderDisplay, LeaderPhase, RunningMembers, system_clock};
-use etcd_kinds::EtcdMember;
+use etcd_kinds::{DiagnosisOutputs, EtcdMember};
 use runbook::model::HostName;
 use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding};
 
@@ -41,6 +41,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                     ..RunningMembers::default()
                 });
             };
+            let is_whole = sees_enough_members(&state);
             let watch = async {
                 if state.keeps_down() {
                     show("in recovery");
@@ -51,17 +52,34 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                 loop {
                     let members = join_all(hosts.iter().map(|host| serves(&*executor, host))).await;
                     board.set_running_members(describe(&members));
-                    board.set_serving(is_up(&members), system_clock());
+                    let is_up = is_up(&members).filter(|is_up| *is_up || is_whole);
+                    board.set_serving(is_up, system_clock());
                     tokio::time::sleep(INTERVAL).await;
                 }
             };
             // A start or a stop makes the last answers outdated.
             tokio::select! {
                 () = watch => {}
-                is_open = async { snapshots.wait_for(|now| now.state.service_changes.len() != state.service_changes.len() || now.state.is_over() != state.is_over()).await.is_ok() } => if !is_open { return },
+                is_open = async { snapshots.wait_for(|now| now.state.service_changes.len() != state.service_changes.len() || now.state.is_over() != state.is_over() || sees_enough_members(&now.state) != is_whole).await.is_ok() } => if !is_open { return },
             }
         }
     }))
+}
+
+/// False if the listed members can be down while the cluster serves, and until a diagnosis has found that out.
+fn sees_enough_members(state: &session::State) -> bool {
+    let actions = state.runbook().all_steps().flat_map(|step| &step.actions);
+    let registers: Vec<_> = actions
+        .filter(|action| action.kind.get::<etcd_kinds::EtcdDiagnosis>().is_some())
+        .filter_map(|action| action.register.as_ref())
+        .collect();
+    let last = registers
+        .iter()
+        .rev()
+        .find_map(|register| state.results::<DiagnosisOutputs>(register.as_str()).next());
+    registers.is_empty()
+        || !state.service_changes.is_empty()
+        || last.is_some_and(|found| !found.may_serve_elsewhere)
 }
 
 async fn serves<'h>(executor: &dyn Executor, host: &'h HostName) -> (&'h str, Finding) {

@@ -22,6 +22,20 @@ static REQUESTED: AtomicBool = AtomicBool::new(false);
 /// One reader serves all sessions of this process: a second one would lose a line to the first.
 static LINES: Mutex<Option<plain::TypedLines>> = Mutex::const_new(None);
 
+/// Waits for a line between sessions. `None` if the input has ended.
+pub(crate) fn read_line() -> std::io::Result<Option<String>> {
+    if let Ok(mut reader) = LINES.try_lock()
+        && let Some(lines) = &mut *reader
+    {
+        // `blocking_recv` would panic if the caller is inside a runtime.
+        while lines.is_empty() && !lines.is_closed() {
+            std::thread::sleep(std::time::Duration::from_millis(20));
+        }
+        return Ok(lines.try_recv().ok().map(|(line, _)| line));
+    }
+    stdin().lines().next().transpose()
+}
+
 pub fn set_requested(plain: bool) {
     REQUESTED.store(plain, Ordering::Relaxed);
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::member::{
     EtcdMemberFacts, ListedMember, MemberData, MemberState, Obstacle, count_voters, hosts_of,
 };
+use crate::trouble::{Trouble, describe_cut};
 
 /// The members do not all have the same data.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -365,11 +366,11 @@ impl<'a> ComparedMembers<'a> {
         let error = self
             .members
             .iter()
-            .find_map(|member| member.last_error.as_ref())?;
+            .find_map(|member| member.log.last_error.as_ref())?;
         let hosts = hosts_of(
             self.members
                 .iter()
-                .filter(|member| member.last_error.as_ref() == Some(error)),
+                .filter(|member| member.log.last_error.as_ref() == Some(error)),
         );
         Some(format!(" Last error of {hosts}: “{error}”."))
     }
@@ -402,51 +403,80 @@ impl<'a> ComparedMembers<'a> {
             .map_or(usual, |found| found.headline.clone())
     }
 
-    fn with_quorum(&self) -> (Course, String, String) {
-        let lost = self.unwell().into_iter().filter(|member| {
-            self.is_odd(member) || member.data.is_gone() && member.state != MemberState::Copying
-        });
-        let (lost, down) = (
-            hosts_of(lost),
-            hosts_of(self.members.iter().filter(|member| !member.has_leader())),
-        );
-        if self
+    /// The members that do not serve, by their trouble.
+    fn troubles(&self) -> BTreeMap<Trouble, Side<'a>> {
+        let serving = self
             .regular()
-            .filter(|member| member.has_leader())
-            .all(|member| member.data == MemberData::None)
-        {
-            (
+            .filter(|member| member.has_leader() && !member.is_list_in_doubt);
+        let served = serving
+            .map(|member| member.list.as_slice())
+            .find(|list| !list.is_empty());
+        let mut all = BTreeMap::<_, Side<'_>>::new();
+        for member in self.members {
+            if let Some(trouble) = Trouble::of(member, served, self.is_odd(member)) {
+                all.entry(trouble).or_default().push(member);
+            }
+        }
+        all
+    }
+
+    /// The entries in etcd's list whose hosts do not answer.
+    pub fn silent_members(&self) -> Vec<&'a ListedMember> {
+        let silent = self
+            .troubles()
+            .remove(&Trouble::HostSilent)
+            .unwrap_or_default();
+        silent
+            .iter()
+            .filter_map(|member| member.entry.as_ref()?.find_in(self.list()?))
+            .collect()
+    }
+
+    /// True if members outside the inventory are enough for a quorum, so that the listed ones cannot show an outage.
+    pub fn may_serve_elsewhere(&self) -> bool {
+        self.voters() >= self.members.len() + self.quorum()
+    }
+
+    fn with_quorum(&self) -> (Course, String, String) {
+        let mut serving = self.regular().filter(|member| member.has_leader());
+        if serving.all(|member| member.data == MemberData::None) {
+            return (
                 Course::Restore,
                 "The cluster is up, but EMPTY".to_owned(),
                 "Restore it, unless it is new.".to_owned(),
-            )
-        } else if !lost.is_empty() {
-            (
-                Course::Replace,
-                self.headline_or(format!("The cluster is up, without usable data on {lost}")),
-                format!("Replace {lost} with etcd-replace-member. That needs no outage."),
-            )
-        } else if self.members.iter().any(|member| member.is_full) {
-            (
+            );
+        }
+        let mut found = Vec::new();
+        for (trouble, members) in self.troubles() {
+            let (course, headline, mut advice) = trouble.advise(&hosts_of(members.iter().copied()));
+            if trouble == Trouble::CutOff {
+                advice = format!(
+                    "{advice} {}",
+                    describe_cut(&members, self.list().unwrap_or_default())
+                );
+            }
+            found.push((course, self.headline_or(headline), advice));
+        }
+        if self.members.iter().any(|member| member.is_full) {
+            let after_replacements =
+                found.partition_point(|(course, ..)| *course == Course::Replace);
+            found.insert(after_replacements, (
                 Course::Repair,
                 "etcd REFUSES WRITES, because its database is full".to_owned(),
-                "Compact and defragment it. After “do not restore”, the last page has the commands.".to_owned(),
-            )
-        } else if !down.is_empty() {
-            (
-                Course::Repair,
-                format!("The cluster is up, without {down}"),
-                format!(
-                    "Start {down}, or repair the network. If that fails, use etcd-replace-member."
-                ),
-            )
-        } else {
-            (
-                Course::Nothing,
-                "Every member is up".to_owned(),
-                "Restore only to get back what someone deleted or overwrote.".to_owned(),
-            )
+                "Compact and defragment it. After “do not restore”, the last page has the commands. It fills up again unless \
+                 --auto-compaction-retention is set, or a client such as Kubernetes compacts it.".to_owned(),
+            ));
         }
+        let joined = found
+            .into_iter()
+            .reduce(|(course, headline, advice), (.., more)| {
+                (course, headline, format!("{advice} {more}"))
+            });
+        joined.unwrap_or((
+            Course::Nothing,
+            "Every member is up".to_owned(),
+            "Restore only to get back what someone deleted or overwrote.".to_owned(),
+        ))
     }
 
     fn without_quorum(&self) -> (Course, String, String) {
@@ -469,7 +499,22 @@ impl<'a> ComparedMembers<'a> {
             "No quorum: data on {count} of {} members, {quorum} needed",
             self.members.len().max(self.voters())
         ));
-        if count >= quorum {
+        let mut cut_off = self.troubles().remove(&Trouble::CutOff).unwrap_or_default();
+        cut_off.retain(|member| !is_learner(member));
+        if cut_off.len() >= quorum.max(2) && self.disagreement.is_none() {
+            let hosts = hosts_of(cut_off.iter().copied());
+            let finding = if cut_off.iter().any(|member| member.log.peer_error.is_some()) {
+                "cannot reach each other"
+            } else {
+                "elect no leader"
+            };
+            let advice = describe_cut(&cut_off, self.list().unwrap_or_default());
+            (
+                Course::Repair,
+                format!("{hosts} run, but {finding}"),
+                format!("A restore does not help. {advice}"),
+            )
+        } else if count >= quorum {
             let apart = hosts_of(
                 self.members
                     .iter()
@@ -480,10 +525,19 @@ impl<'a> ComparedMembers<'a> {
             } else {
                 format!("First stop {apart}, or TWO clusters will serve. ")
             };
-            let advice = format!(
-                "{first}Start {}, or repair the network between them. If they do not start, read their logs, and then restore.",
-                hosts_of(with_data)
+            let down = hosts_of(
+                with_data
+                    .iter()
+                    .copied()
+                    .filter(|member| !cut_off.contains(member)),
             );
+            let advice = if down.is_empty() {
+                first + &describe_cut(&cut_off, self.list().unwrap_or_default())
+            } else {
+                format!(
+                    "{first}Start {down} again. If that brings no quorum, read the logs, and then restore."
+                )
+            };
             (Course::Repair, headline, advice)
         } else if count + unknown.len() >= quorum {
             let advice = format!(

@@ -1,8 +1,53 @@
-//! Finds the last error in the log of a member.
+//! Reads the end of a member's log: its last error, and the warnings that explain an outage.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 const CHARS_MAX: usize = 200;
+const REMOVED: &str = "the member has been permanently removed from the cluster";
+/// Other warnings do not count, because they can quote requests.
+const PEER_WARNINGS: [&str; 4] = [
+    "prober detected unhealthy status",
+    "failed to reach the peer",
+    "health check for peer",
+    "request sent was ignored",
+];
+/// Under systemd, 3.4 logs no level.
+const BARE_ERRORS: [&str; 6] = [
+    "panic: ",
+    "fatal error: ",
+    "flag provided but",
+    "listen tcp ",
+    "cannot ",
+    "error ",
+];
+const START_LINES: [&str; 3] = ["etcd Version: ", "starting an etcd server", "Running: "];
+/// A new member would meet these, too.
+const HOST_FAULTS: [&str; 5] = [
+    "permission denied",
+    "no space left",
+    "read-only file system",
+    "cannot allocate memory",
+    "out of memory",
+];
+
+/// The findings since the member last began to serve, or was stopped on purpose.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LogFindings {
+    pub last_error: Option<String>,
+    /// Why it cannot reach another member.
+    pub peer_error: Option<String>,
+    /// True if it has panicked before it could serve, or more than once.
+    pub panics_at_start: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LineKind {
+    Panic,
+    Error,
+    PeerWarning,
+    Other,
+}
 
 /// A line in the format of 3.5, or Docker's record of any line.
 #[derive(Default, Deserialize)]
@@ -14,19 +59,38 @@ struct JsonLine {
     log: Option<String>,
 }
 
-/// `None` if the member has served since, or was stopped on purpose. Warnings do not count, because they can quote requests.
-pub fn last_error(lines: &[&str]) -> Option<String> {
-    let since = lines.iter().rev().take_while(|line| {
-        !(line.contains("ready to serve client requests")
-            || line.contains("received") && line.contains("signal"))
-    });
-    since
-        .copied()
-        .find_map(error_of)
-        .map(|error| text::truncate(&text::clean::line(error), CHARS_MAX, '…'))
+impl LogFindings {
+    pub fn read(lines: &[&str]) -> Self {
+        let all: Vec<_> = lines.iter().map(|line| parse(line)).collect();
+        let since = || {
+            all.iter().rev().take_while(|(_, text)| {
+                !(text.contains("ready to serve client requests")
+                    || text.contains("received") && text.contains("signal"))
+            })
+        };
+        let last = |kinds: &[LineKind]| since().find(|(kind, _)| kinds.contains(kind));
+        let shown = |(_, text): &(LineKind, String)| {
+            text::truncate(&text::clean::line(text), CHARS_MAX, '…')
+        };
+        let error = last(&[LineKind::Panic, LineKind::Error]);
+        let mut before_panic = since().skip_while(|(kind, _)| *kind != LineKind::Panic);
+        let never_served =
+            before_panic.any(|(_, text)| START_LINES.iter().any(|start| text.contains(start)));
+        let is_repeated = all.iter().filter(|line| Some(*line) == error).count() > 1;
+        let is_host_fault = since().any(|(kind, text)| {
+            *kind == LineKind::Panic && HOST_FAULTS.iter().any(|fault| text.contains(fault))
+        });
+        Self {
+            last_error: error.map(shown),
+            peer_error: last(&[LineKind::PeerWarning]).map(shown),
+            panics_at_start: matches!(error, Some((LineKind::Panic, _)))
+                && (never_served || is_repeated)
+                && !is_host_fault,
+        }
+    }
 }
 
-fn error_of(line: &str) -> Option<String> {
+fn parse(line: &str) -> (LineKind, String) {
     // A container runtime puts the time and the stream first.
     let line = line
         .split_once(" stderr F ")
@@ -35,37 +99,61 @@ fn error_of(line: &str) -> Option<String> {
     match serde_json::from_str(line) {
         Ok(JsonLine {
             log: Some(inner), ..
-        }) => error_of(&inner),
-        Ok(JsonLine {
-            level, msg, error, ..
-        }) => {
-            let is_error = ["error", "panic", "fatal"].contains(&level.as_str())
-                || msg.starts_with("failed to verify flags");
-            is_error.then(|| {
-                if error.is_empty() {
-                    msg
-                } else {
-                    format!("{msg}: {error}")
-                }
-            })
-        }
-        Err(_) => {
-            let marked = [" C | ", " E | "]
-                .into_iter()
-                .find_map(|mark| Some(line.split_once(mark)?.1));
-            // Under systemd, 3.4 logs no level.
-            let is_bare_error = !line.contains(" | ")
-                && [
-                    "panic: ",
-                    "fatal error: ",
-                    "flag provided but",
-                    "listen tcp ",
-                    "cannot ",
-                    "error ",
-                ]
-                .iter()
-                .any(|start| line.starts_with(start));
-            marked.or(is_bare_error.then_some(line)).map(str::to_owned)
-        }
+        }) => parse(&inner),
+        Ok(json) => parse_json(json),
+        Err(_) => parse_text(line),
     }
+}
+
+fn parse_json(
+    JsonLine {
+        level, msg, error, ..
+    }: JsonLine,
+) -> (LineKind, String) {
+    // From 3.6 on, every clean stop logs this for each listener.
+    let is_closed_listener = msg.starts_with("setting up serving from embedded etcd failed")
+        && (error.contains("closed") || error.contains("stopped"));
+    let kind = match level.as_str() {
+        _ if is_closed_listener => LineKind::Other,
+        "panic" => LineKind::Panic,
+        "error" | "fatal" => LineKind::Error,
+        _ if error == REMOVED || msg.starts_with("failed to verify flags") => LineKind::Error,
+        _ if starts_with_any(&msg, &PEER_WARNINGS) => LineKind::PeerWarning,
+        _ => LineKind::Other,
+    };
+    (
+        kind,
+        if error.is_empty() {
+            msg
+        } else {
+            format!("{msg}: {error}")
+        },
+    )
+}
+
+/// The format of 3.4 is `TIME LEVEL | PACKAGE: TEXT`.
+fn parse_text(line: &str) -> (LineKind, String) {
+    let (head, text) = line.split_once(" | ").unwrap_or(("", line));
+    let without_package = text.split_once(": ").map_or(text, |(_, rest)| rest);
+    let kind = if starts_with_any(line, &["panic: ", "fatal error: "]) {
+        LineKind::Panic
+    } else if [text, without_package]
+        .iter()
+        .any(|text| starts_with_any(text, &PEER_WARNINGS))
+    {
+        LineKind::PeerWarning
+    } else if head.ends_with(" C")
+        || head.ends_with(" E")
+        || line == REMOVED
+        || starts_with_any(line, &BARE_ERRORS)
+    {
+        LineKind::Error
+    } else {
+        LineKind::Other
+    };
+    (kind, text.to_owned())
+}
+
+fn starts_with_any(text: &str, starts: &[&str]) -> bool {
+    starts.iter().any(|start| text.starts_with(start))
 }

@@ -14,5 +14,6 @@ mod protobuf;
 pub mod raft_state;
 pub mod replacement;
 pub mod replay;
+mod trouble;
 pub mod unlisted;
 pub mod wal;

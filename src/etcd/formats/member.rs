@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::{limits::HostLimits, raft_state::RaftState};
+use crate::{last_error::LogFindings, limits::HostLimits, raft_state::RaftState};
 
 /// An entry of etcd's own list of members, from `etcdctl member list` or from a database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -176,11 +176,17 @@ pub struct EtcdMemberFacts {
     pub obstacles: Vec<Obstacle>,
     /// Another reason why it does not start, with the repair. It says nothing about the need for a restore.
     pub hindrance: Option<String>,
-    pub last_error: Option<String>,
+    #[serde(flatten)]
+    pub log: LogFindings,
+    /// Its name and peer address in the inventory.
+    #[serde(skip)]
+    pub entry: Option<ListedMember>,
     /// Another directory that has data, if its own has none.
     pub data_nearby: Option<String>,
     /// The owner of its directory, only if the user that it runs as is unknown.
     pub kept_owner: Option<String>,
+    /// The lines that define `ctl` in a shell on its host: etcdctl with its address and certificates.
+    pub defines_ctl: Vec<String>,
     /// The commands that end the alarm NOSPACE on its host.
     pub frees_space: Vec<String>,
     pub revision: Option<u64>,
@@ -291,7 +297,8 @@ impl EtcdMemberFacts {
             .chain(obstacles)
             .chain(self.hindrance.clone())
             .chain(
-                self.last_error
+                self.log
+                    .last_error
                     .iter()
                     .map(|error| format!("its last error: {error}")),
             )

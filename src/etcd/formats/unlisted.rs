@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     diagnosis::{ComparedMembers, Course, Diagnosis},
     member::{EtcdMemberFacts, ListedMember, count_voters},
+    trouble::Trouble,
 };
 
 /// What a listed host gets from an unlisted member. A later one outweighs an earlier one.
@@ -128,11 +129,32 @@ impl Unlisted {
                 advice: format!("A restore without them could leave TWO clusters. {how_to_add}"),
             };
         } else if has_quorum {
-            diagnosis.advice = format!("{} {seen}", diagnosis.advice);
+            let silent = names(&self.with(|sign| sign == UnlistedSign::Silent)).join(", ");
+            let (course, headline, advice) = if silent.is_empty() {
+                (
+                    Course::Nothing,
+                    "The listed members are up".to_owned(),
+                    how_to_add.to_owned(),
+                )
+            } else {
+                Trouble::HostSilent.advise(&silent)
+            };
+            let advice = format!("{seen} {advice}");
+            if diagnosis.course == Course::Nothing {
+                *diagnosis = Diagnosis {
+                    course,
+                    headline,
+                    advice,
+                };
+            } else {
+                diagnosis.advice = format!("{} {advice}", diagnosis.advice);
+            }
         } else {
             // They may be serving behind a partition, or only need a start.
             if diagnosis.course == Course::Restore && self.could_form_quorum(0) {
                 diagnosis.course = Course::Undecided;
+                "The inventory has too few members for a quorum"
+                    .clone_into(&mut diagnosis.headline);
             }
             diagnosis.advice = format!(
                 "{seen} That data was NOT READ: add these hosts if they can come back. If not: {}",

@@ -8,7 +8,7 @@ use crate::{
 };
 use actions::prelude::*;
 use etcd_formats::{
-    last_error::last_error,
+    last_error::LogFindings,
     limits::Place,
     member::{EtcdMemberFacts, MemberData, Obstacle},
 };
@@ -43,17 +43,17 @@ fn is_missing(facts: &Printed, address: &str) -> bool {
         && facts.all("address").all(|own| own != address)
 }
 
+pub async fn read_log(host: &MemberHost<'_>, facts: &Printed) -> LogFindings {
+    let outputs = facts.get("log-outputs").unwrap_or_default();
+    match host.ask(include_str!("scripts/log.sh"), &[outputs]).await {
+        Ok(log) => LogFindings::read(&log.all("line").collect::<Vec<_>>()),
+        Err(_) => LogFindings::default(),
+    }
+}
+
 /// For a member that does not answer, after its files were read.
 pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
-    if let Ok(log) = host
-        .ask(
-            include_str!("scripts/log.sh"),
-            &[facts.get("log-outputs").unwrap_or_default()],
-        )
-        .await
-    {
-        member.last_error = last_error(&log.all("line").collect::<Vec<_>>());
-    }
+    member.log = read_log(host, facts).await;
     let free = &member.limits.free;
     let has_own_disk = free.iter().any(|free| free.place == Place::Data);
     let full = free
@@ -89,11 +89,7 @@ pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMe
 }
 
 /// In a container, etcdctl is reached through the member's process.
-pub fn commands_to_free_space(
-    host: &MemberHost<'_>,
-    facts: &Printed,
-    revision: u64,
-) -> Vec<String> {
+pub fn define_ctl(host: &MemberHost<'_>, facts: &Printed) -> Vec<String> {
     let Some(program) = facts.get("etcdctl") else {
         return Vec::new();
     };
@@ -119,7 +115,5 @@ pub fn commands_to_free_space(
             "ctl() {{ {login}ETCDCTL_API=3 {} {flags} --command-timeout=10m \"$@\"; }}",
             quoted(program)
         ),
-        format!("ctl compact --physical {revision}"),
-        "ctl defrag --cluster && ctl alarm disarm".to_owned(),
     ]
 }

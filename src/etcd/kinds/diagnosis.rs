@@ -10,7 +10,8 @@ use crate::{
 use actions::prelude::*;
 use etcd_formats::{
     diagnosis::{ComparedMembers, Course},
-    member::{EtcdMemberFacts, MemberData, hosts_of},
+    member::{EtcdMemberFacts, MemberData, MemberState, hosts_of},
+    unlisted::{Unlisted, UnlistedSign},
 };
 
 fields! {
@@ -20,7 +21,7 @@ fields! {
     /// - `course`: `nothing`, `repair` (by hand), `replace`, `restore` or `undecided`
     /// - `headline`, `advice`: the finding and the way on. `instead`: what to do without a restore, in a few words
     /// - `next_runbook`, `next_advice`, `next_commands`: for the last page of a session that ends here
-    /// - `quorum`: `yes` if the cluster serves
+    /// - `quorum`: `yes` if the cluster serves. `may_serve_elsewhere`: true if members outside the inventory could form a quorum
     /// - `v2_keys`: `yes` if a member has keys of the v2 API. `only_v2_keys`: `yes` if none has any other
     /// - `hosts`, `majority`, `with_a_leader`, `with_their_data`, `perhaps_with_data`, `api_servers`: numbers of hosts
     /// - `without`, `without_on`, `suspect`: the number of members that are not well, their names, and the name if it is one
@@ -74,6 +75,7 @@ outputs! {
         owners: Option<String>,
         to_renew: Option<String>,
         quorum: bool,
+        may_serve_elsewhere: bool as Flag,
         v2_keys: bool,
         only_v2_keys: bool,
         hosts: usize,
@@ -97,7 +99,8 @@ outputs! {
 
 impl Spec for EtcdDiagnosis {
     fn finds_serving(&self, outputs: &Value) -> Option<bool> {
-        Some(DiagnosisOutputs::from_json(outputs)?.quorum)
+        let found = DiagnosisOutputs::from_json(outputs)?;
+        (found.quorum || !found.may_serve_elsewhere).then_some(found.quorum)
     }
 
     fn outputs(&self) -> OutputType {
@@ -164,11 +167,7 @@ impl Probe for EtcdDiagnosis {
             clean::line(diagnosis.headline),
             clean::line(diagnosis.advice),
         );
-        let next_commands = members
-            .iter()
-            .map(|member| member.frees_space.clone())
-            .find(|all| !all.is_empty())
-            .unwrap_or_default();
+        let next_commands = repair_commands(&cluster, &unlisted);
         let report = Report::passes(&headline)
             .with_details([vec![advice.clone()], next_commands.clone()].concat());
         let shrinks = shrink_warning(context, &self.among);
@@ -200,7 +199,8 @@ impl Probe for EtcdDiagnosis {
             next_advice: match diagnosis.course {
                 Course::Replace => Some("replace the member".to_owned()),
                 Course::Restore | Course::Undecided => Some("restore the cluster".to_owned()),
-                Course::Repair if !next_commands.is_empty() => Some("Run these commands, which the report has, too. Each member pauses during its defrag. Leave this session before the last one".to_owned()),
+                Course::Repair if count(|member| !member.frees_space.is_empty()) > 0 => Some("Run these commands, which the report has, too. Each member pauses during its defrag. Leave this session before the last one".to_owned()),
+                Course::Repair if !next_commands.is_empty() => Some("Bring the missing members back, or remove those that are gone for good. Leave this session before the last command".to_owned()),
                 Course::Repair => Some(format!("{advice} Then leave this session, and check the cluster")),
                 Course::Nothing => None,
             },
@@ -210,6 +210,7 @@ impl Probe for EtcdDiagnosis {
             owners: describe_kept_owners(&members),
             to_renew: cluster.client_fault(),
             quorum: cluster.has_quorum(),
+            may_serve_elsewhere: cluster.may_serve_elsewhere() || unlisted.could_form_quorum(0),
             v2_keys,
             only_v2_keys: v2_keys
                 && count(|member| member.revision > Some(1) || member.data == MemberData::Unknown)
@@ -250,6 +251,39 @@ impl Probe for EtcdDiagnosis {
         };
         Ok(report.with_outputs(outputs.into()))
     }
+}
+
+/// The commands that free space, and those that remove the members on silent hosts.
+fn repair_commands(cluster: &ComparedMembers<'_>, unlisted: &Unlisted) -> Vec<String> {
+    let full = cluster
+        .members
+        .iter()
+        .find(|member| !member.frees_space.is_empty());
+    let mut commands = full
+        .map(|member| member.frees_space.clone())
+        .unwrap_or_default();
+    let mut silent = cluster.silent_members();
+    silent.extend(unlisted.with(|sign| sign == UnlistedSign::Silent));
+    let serving = cluster.members.iter().find(|member| {
+        matches!(member.state, MemberState::Leader | MemberState::Follower)
+            && !cluster.is_odd(member)
+            && !member.defines_ctl.is_empty()
+    });
+    let Some(serving) = serving else {
+        return commands;
+    };
+    // A snapshot may name former members.
+    for gone in silent
+        .iter()
+        .filter(|gone| serving.list.iter().any(|one| one.id == gone.id))
+    {
+        if commands.is_empty() {
+            commands.clone_from(&serving.defines_ctl);
+        }
+        commands.push(format!("# Only if {} is gone for good:", gone.describe()));
+        commands.push(format!("ctl member remove {:x}", gone.id));
+    }
+    commands
 }
 
 fn describe_kept_owners(members: &[EtcdMemberFacts]) -> Option<String> {

@@ -26,10 +26,11 @@ mod unlisted;
 pub use diagnosis::DiagnosisOutputs;
 pub use files::serve_helper_request;
 pub use member_host::FIND_SETTINGS;
-pub use observe::{facts_output, observe_all, recorded as recorded_members};
+pub use observe::{facts_output, observe_all, read_membership, recorded as recorded_members};
 pub use plan::Choice;
 pub use sources::{SourceEntry, SourcesOutputs, report as compare_sources};
 pub use survey::SourceSurvey;
+pub use unlisted::UnlistedOutputs;
 
 actions::kinds! {
     system: Some("etcd"),

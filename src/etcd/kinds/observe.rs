@@ -107,8 +107,17 @@ pub async fn observe(
     match status(host, depth).await {
         Ok(status) => {
             take_status(host, &mut member, status).await;
-            if let Some(revision) = member.revision.filter(|_| member.is_full) {
-                member.frees_space = causes::commands_to_free_space(host, facts, revision);
+            member.defines_ctl = causes::define_ctl(host, facts);
+            if member.is_full
+                && !member.defines_ctl.is_empty()
+                && let Some(revision) = member.revision
+            {
+                member.frees_space.clone_from(&member.defines_ctl);
+                member.frees_space.extend([
+                    format!("ctl compact --physical {revision}"),
+                    "ctl defrag --cluster && ctl alarm disarm".to_owned(),
+                    "# Unless a client compacts it, start etcd with --auto-compaction-retention=1h.".to_owned(),
+                ]);
             }
             compare_with_inventory(host, &mut member)?;
             if depth == Depth::Thorough && !facts.has("member-dir") {
@@ -118,6 +127,9 @@ pub async fn observe(
                 ));
             }
             count_keys(host, &mut member).await?;
+            if depth == Depth::Thorough && !member.has_leader() {
+                member.log.peer_error = causes::read_log(host, facts).await.peer_error;
+            }
             if depth == Depth::Thorough
                 && (member.list.is_empty() || member.has_v2_keys)
                 && timeout(
@@ -330,6 +342,25 @@ pub async fn observe_all(context: &Context<'_>, group: &str) -> Vec<EtcdMemberFa
     join_all(observed).await
 }
 
+/// Reads who belongs to the cluster, as the diagnosis does: from the running member, or else from its raft log.
+pub async fn read_membership(
+    context: &Context<'_>,
+    name: &HostName,
+) -> Result<EtcdMemberFacts, String> {
+    let host = MemberHost::named(context, name)?;
+    let facts = host_facts(&host, Depth::Quick).await?;
+    let mut member = EtcdMemberFacts::unknown(host.name());
+    if facts.has("running")
+        && let Ok(status) = host.status().await
+    {
+        take_status(&host, &mut member, status).await;
+    }
+    if member.list.is_empty() {
+        disk::complete(&host, &facts, &mut member).await;
+    }
+    Ok(member)
+}
+
 /// Asks members only for their status and their list. One that does not answer is unknown.
 pub async fn glance(
     context: &Context<'_>,
@@ -386,7 +417,7 @@ pub fn recorded(context: &Context<'_>, register: &str, group: &str) -> Vec<EtcdM
     let all: Vec<_> = context.results::<MemberFacts>(register).collect();
     let of_host = |host: &HostName| {
         let unknown = EtcdMemberFacts::unknown(host.as_str());
-        match all
+        let member = match all
             .iter()
             .find_map(|(_, found)| found.facts.get(host.as_str()))
             .cloned()
@@ -397,6 +428,11 @@ pub fn recorded(context: &Context<'_>, register: &str, group: &str) -> Vec<EtcdM
                 ..unknown
             },
             member => member.unwrap_or(unknown),
+        };
+        let entry = context.env.inventory.host_text(host, "member");
+        EtcdMemberFacts {
+            entry: entry.as_deref().map(ListedMember::from_entry),
+            ..member
         }
     };
     context.all_hosts_of(group).iter().map(of_host).collect()

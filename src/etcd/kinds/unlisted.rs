@@ -43,7 +43,7 @@ fields! {
 }
 
 outputs! {
-    pub(crate) struct UnlistedOutputs {
+    pub struct UnlistedOutputs {
         serving: bool,
         could_serve: bool,
         names: Option<String>,

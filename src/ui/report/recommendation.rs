@@ -50,7 +50,7 @@ pub fn recommend(state: &State) -> Recommendation {
 }
 
 /// The way on that the last step with the output `next_advice` has found, if the session ended early without a change.
-fn named_by_a_step(state: &State) -> Option<Recommendation> {
+pub fn named_by_a_step(state: &State) -> Option<Recommendation> {
     let is_early = matches!(
         state.lifecycle,
         SessionLifecycle::Ended {

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     Moment,
     impact::{self, Impact, Stage},
-    recommendation::{Recommendation, recommend},
+    recommendation::{Recommendation, named_by_a_step, recommend},
     sentence::title,
 };
 use crate::{
@@ -127,7 +127,7 @@ pub struct SessionSummary {
     /// The last diagnosis, in the words that the engineer read; empty if there is none.
     #[serde(skip)]
     pub diagnosis: String,
-    /// The recommendation, if the session is over and the cluster is not up.
+    /// The recommendation, if the session is over and the cluster is not up, or needs a repair.
     #[serde(skip)]
     pub next: Option<Recommendation>,
 }
@@ -221,7 +221,11 @@ impl SessionSummary {
             watch,
             permanent,
             diagnosis,
-            next: (over && is_down).then(|| recommend(state)),
+            next: if over && is_down {
+                Some(recommend(state))
+            } else {
+                named_by_a_step(state)
+            },
         }
     }
 

@@ -123,7 +123,7 @@ impl Drill {
         output_of(self.command(args))
     }
 
-    fn command(&self, args: &[&str]) -> Command {
+    pub(super) fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(crate::binary());
         // The etcdctl that Firstlight runs must not inherit these.
         command

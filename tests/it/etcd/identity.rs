@@ -29,7 +29,7 @@ impl Drill {
     }
 
     /// Runs the restore up to its diagnosis, and asserts that the output or the brief has these texts.
-    fn assert_diagnosis(&self, texts: &[&str]) {
+    pub(super) fn assert_diagnosis(&self, texts: &[&str]) {
         let said = self
             .run_runbook("etcd-restore", "inputs: { course: leave it }\n")
             .1

@@ -21,6 +21,7 @@ fn listed(id: u64) -> ListedMember {
 fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
     let member = |(id, words): (u64, &str)| {
         let mut member = EtcdMemberFacts::unknown(&format!("m{id}"));
+        member.entry = Some(listed(id));
         for word in words.split_whitespace() {
             let hash = |hash, compacted| {
                 Some(DataHash {
@@ -34,6 +35,10 @@ fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
                 "up" => member.state = MemberState::Follower,
                 "leaderless" => member.state = MemberState::NoLeader,
                 "stopped" => member.state = MemberState::Stopped,
+                "silent" => member.state = MemberState::Silent,
+                "panics" => member.log.panics_at_start = true,
+                "cut" => member.log.peer_error = Some("i/o timeout".to_owned()),
+                "without-m3" => member.list.truncate(2),
                 "alone" => member.list = vec![listed(id)],
                 "other" => member.cluster_id = Some(2),
                 "damaged" => member.set_damage("its log is damaged".to_owned()),
@@ -94,6 +99,43 @@ fn each_state_has_its_way_on() {
     for (state, course, says) in [
         ("up 9 a, up 9 a, up 9 compacted", Course::Nothing, "deleted"),
         ("up 9, up 9, stopped 8", Course::Repair, "Start m3"),
+        ("up 9, up 9, gone", Course::Repair, "Bring m3 back"),
+        (
+            "up 9 without-m3, up 9 without-m3, gone",
+            Course::Repair,
+            "has removed m3",
+        ),
+        (
+            "up 9 without-m3, up 9 without-m3, stopped 8",
+            Course::Replace,
+            "Replace m3",
+        ),
+        (
+            "up 9, up 9, stopped 8 panics",
+            Course::Replace,
+            "Replace m3",
+        ),
+        ("up 9, up 9, stopped 8 cut", Course::Repair, "Start m3"),
+        (
+            "up 9, up 9, leaderless 8 cut",
+            Course::Repair,
+            "(2380). m3 logs: “i/o timeout”",
+        ),
+        (
+            "leaderless 9 cut, silent 9 cut, silent cut",
+            Course::Repair,
+            "A restore does not help",
+        ),
+        (
+            "leaderless 9 cut, stopped 9, stopped 9",
+            Course::Repair,
+            "Start m2, m3",
+        ),
+        (
+            "up 9 full, up 9, gone",
+            Course::Repair,
+            "--auto-compaction-retention",
+        ),
         ("up 9 api, up 9, up 9", Course::Repair, "api.crt"),
         ("up 9 api, stopped 0, up 9", Course::Replace, "api.crt"),
         ("leaderless 9 api, gone, gone", Course::Restore, "api.crt"),

@@ -132,7 +132,7 @@ fn no_restore_is_recommended_while_an_unread_majority_may_be_intact() {
 }
 
 impl Drill {
-    fn list_only_m1(&self) {
+    pub(super) fn list_only_m1(&self) {
         let text = fs::read_to_string(self.inventory()).unwrap();
         fs::write(
             self.inventory(),

@@ -8,7 +8,7 @@ use super::{
     installed,
 };
 use crate::e2e::rig::Rig;
-use etcd_formats::last_error::last_error;
+use etcd_formats::last_error::LogFindings;
 use testing::needs;
 
 const FLAGS: &str = "--name=e1 --data-dir=/etc/data --initial-advertise-peer-urls=http://127.0.0.1:2380 --advertise-client-urls=http://127.0.0.1:2379";
@@ -31,7 +31,6 @@ fn a_stopped_member_is_found_wherever_its_settings_are() {
             "systemctl_says 'ExecStart={{ path=/opt/etcd ; argv[]=/opt/etcd {line} ; pid=0 }}' 'EnvironmentFiles=/etc/own (ignore_errors=no)'"
         )
     };
-    let joined = r#"mkdir -p /etc/data/member/snap; echo '{"id":2,"peerURLs":["http://127.0.0.2:2380"],"name":"e2"}' >/etc/data/member/snap/db"#;
     for (setup, expected) in [
         (
             manifest("/etc/kubernetes/etcd.yaml"),
@@ -57,15 +56,12 @@ fn a_stopped_member_is_found_wherever_its_settings_are() {
             ),
             "matches: /opt/etcd",
         ),
-        (
-            format!("{joined}; {}", unit(FLAGS)),
-            "not found: e2=http://127.0.0.2:2380",
-        ),
     ] {
         let rig = Rig::bare();
         let script = format!(
             r#"{STAND_IN}; mkdir etc; cp -R /etc/passwd /etc/alternatives etc; mount --bind etc /etc; {setup}
-            "$0" discover west --etcd localhost --snapshots none --out -; "$0" start etcd-restore --host localhost --plain"#
+            mkdir -p var/backups/etcd; touch var/backups/etcd/nightly.db; mount --bind var /var
+            "$0" discover west --etcd localhost --out -; "$0" start etcd-restore --host localhost --plain"#
         );
         let ran = Command::new("unshare")
             .args([
@@ -87,6 +83,7 @@ fn a_stopped_member_is_found_wherever_its_settings_are() {
         let said = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
         assert!(
             said.contains("e1=http://127.0.0.1:2380")
+                && said.contains("snapshots: /var/backups/etcd")
                 && said.contains(expected)
                 && !said.contains("UNSEEN"),
             "{setup}\n{said}"
@@ -129,7 +126,7 @@ fn the_last_error_is_found_in_each_format_until_the_member_serves() {
             None,
         ),
     ] {
-        assert_eq!(last_error(&lines).as_deref(), expected);
+        assert_eq!(LogFindings::read(&lines).last_error.as_deref(), expected);
     }
 }
 

@@ -22,5 +22,6 @@ if [ "${2:-}" = start ]; then
   if [ -f "$dir/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$dir/member/snap/db" true; then exit 0; fi
   case $dir in *.aside-*) ;; /*) [ ! -d "$dir/member" ] || echo "started-in $dir" ;; esac
 else
-  last_lines 300 5 | cut -c1-4000 | sed 's/^/line /'
+  # The stacks of a panic can be longer than all that is kept.
+  last_lines 3000 5 | grep -avE '(^| stderr F )([[:space:]]|goroutine |created by |$|[^ ]+\(.*\)$)' | tail -n 300 | cut -c1-4000 | sed 's/^/line /'
 fi

@@ -1,0 +1,141 @@
+//! Adds the members that the diagnosis has found to the inventory, between two sessions.
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+
+use super::{
+    discover::{peer_host, read_hosts},
+    survey::{EtcdMember, draft_etcd_inventory},
+};
+use crate::discover::{DiscoverArgs, is_safe_host_name, write};
+use driver::{connect, locate, output::prompt};
+use etcd_formats::member::ListedMember;
+use etcd_kinds::UnlistedOutputs;
+use runbook::inventory::{
+    Inventory, InventoryHost, Reach, inventory_yaml, load_inventory, load_unfinished,
+};
+use session::State;
+use text::clean;
+
+const GROUP: &str = "members";
+/// The register of the step that asks for this.
+const TO_ADD: &str = "to_add";
+/// No search finds these, so a new host gets those of the first one.
+const COPIED_VARS: [&str; 4] = ["snapshots", "login_file", "api_cert_file", "api_key_file"];
+
+/// `None` if the session has not asked for it. After a failure, the next session has the old inventory.
+pub fn after(state: &State) -> Option<Inventory> {
+    let found: UnlistedOutputs = state.results(TO_ADD).next()?;
+    match add(state, &found.unlisted.with(|_| true)) {
+        Ok(inventory) => Some(inventory),
+        Err(error) => {
+            tell!("firstlight: no member was added: {error:#}");
+            _ = prompt("Enter goes back to the diagnosis: ");
+            None
+        }
+    }
+}
+
+fn add(state: &State, wanted: &[&ListedMember]) -> Result<Inventory> {
+    let (file, old) = locate::inventory(&state.session.opened.inventory_name)?;
+    anyhow::ensure!(
+        driver::cluster_identity::may_be_same(&old, state.inventory()),
+        "{file} now describes another cluster"
+    );
+    let mut inventory = old.clone();
+    for member in wanted {
+        if let Some(found) = find(&old, member)? {
+            let host = entry_for(&old, found)?;
+            let group = inventory
+                .groups
+                .get_mut(&GROUP.into())
+                .context("the inventory has no members")?;
+            group.hosts.push(host);
+        }
+    }
+    anyhow::ensure!(inventory != old, "none was found");
+    let yaml = inventory_yaml(&inventory);
+    let mut inventory = load_inventory(&file, yaml.as_bytes())?;
+    locate::ensure_usable(
+        state.runbook(),
+        &file,
+        &inventory,
+        state.session.opened.mode,
+    )?;
+    match write::replace_and_keep_old(Path::new(&file), &yaml) {
+        Ok(copy) => {
+            tell!("{file} has the new hosts. The earlier file, with your comments, is now {copy}.")
+        }
+        Err(error) => tell!("firstlight: only the next session has the new hosts: {error:#}"),
+    }
+    inventory
+        .local_backups
+        .clone_from(&state.inventory().local_backups);
+    Ok(inventory)
+}
+
+/// Tries the host of its peer address, and then asks. `None` if the person leaves it out.
+fn find(inventory: &Inventory, wanted: &ListedMember) -> Result<Option<EtcdMember>> {
+    let args = DiscoverArgs {
+        ssh_config: inventory.ssh.config.as_ref().map(Into::into),
+        user: inventory.all_hosts().find_map(|host| match &host.reach {
+            Reach::Ssh(ssh) => Some(ssh.to.split_once('@')?.0.to_owned()),
+            Reach::Local => None,
+        }),
+        ..DiscoverArgs::default()
+    };
+    let name = clean::line(wanted.describe());
+    let mut place = peer_host(wanted).unwrap_or_default();
+    loop {
+        if is_safe_host_name(&place) {
+            tell!("Reading the settings of {name} on {place}…");
+            let mut connections = Vec::new();
+            let found = read_hosts(&args, &[place], &mut connections)?;
+            connections.iter().try_for_each(connect::close)?;
+            if let Some(member) = found
+                .members
+                .into_iter()
+                .find(|one| one.entry().shares_address(wanted))
+            {
+                return Ok(Some(member));
+            }
+            for note in found.notes {
+                tell!("  {}", clean::line(note));
+            }
+        }
+        let question = format!(
+            "{name} was not found. Type the name of its host for ssh, or Enter to leave it out: "
+        );
+        place = prompt(&question)?.unwrap_or_default();
+        if place.is_empty() {
+            return Ok(None);
+        }
+    }
+}
+
+fn entry_for(inventory: &Inventory, member: EtcdMember) -> Result<InventoryHost> {
+    let draft = draft_etcd_inventory(&inventory.cluster, &[member], &inventory.ssh, None);
+    let found = load_unfinished("the new member", draft.yaml.as_bytes())?;
+    let mut host = found
+        .all_hosts()
+        .next()
+        .context("its settings are incomplete")?
+        .clone();
+    let differing = found
+        .vars
+        .into_iter()
+        .filter(|(name, value)| inventory.vars.get(name) != Some(value));
+    host.vars.extend(differing);
+    let first = inventory
+        .groups
+        .get(&GROUP.into())
+        .and_then(|group| group.hosts.first());
+    for name in COPIED_VARS {
+        match first.and_then(|first| first.vars.get(name)) {
+            Some(value) => host.vars.insert(name.to_owned(), value.clone()),
+            None => host.vars.remove(name),
+        };
+    }
+    Ok(host)
+}

@@ -1,0 +1,111 @@
+//! Finds out who belongs to a cluster that has no inventory yet, with the reader of the diagnosis.
+
+use std::{sync::Arc, time::Duration};
+
+use futures_util::future::join_all;
+
+use super::survey::{EtcdMember, draft_etcd_inventory};
+use actions::{Environment, Secrets, context::Context};
+use etcd_formats::member::ListedMember;
+use hosts::Hosts;
+use runbook::{
+    inventory::{SshConfig, load_unfinished},
+    model::{HostName, LOCAL},
+};
+use text::compose::JoinExt as _;
+
+const READING_MAX: Duration = Duration::from_mins(2);
+
+/// Fills in the `list` of each member. If none can be read, it says why.
+pub fn read(
+    members: &mut [EtcdMember],
+    ssh: &SshConfig,
+    connections: &mut Vec<Hosts>,
+) -> anyhow::Result<()> {
+    let draft = draft_etcd_inventory("etcd", members, ssh, Some("none"));
+    // The caller reports members that do not fit into one inventory.
+    let Ok(inventory) = load_unfinished("", draft.yaml.as_bytes()) else {
+        return Ok(());
+    };
+    let hosts = driver::connect::to_more_hosts(&inventory, connections.last())?;
+    connections.push(hosts.clone());
+    let problems = driver::runtime()?.block_on(async {
+        let env = Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts);
+        let local = HostName::from(LOCAL);
+        let outputs = session::EarlierOutputs::default();
+        let host = env.host(&local).map_err(anyhow::Error::msg)?;
+        let context = Context::new(&env, &local, host, &outputs, READING_MAX);
+        let readings = members.iter_mut().map(async |member| {
+            let name = HostName::from(member.name());
+            let read =
+                tokio::time::timeout(READING_MAX, etcd_kinds::read_membership(&context, &name));
+            member.list = read.await.map_err(|_| "it took too long".to_owned())??.list;
+            Ok::<_, String>(())
+        });
+        anyhow::Ok(join_all(readings).await)
+    })?;
+    if members.iter().all(|member| member.list.is_empty())
+        && let Some(why) = problems.into_iter().find_map(Result::err)
+    {
+        tell!(
+            "firstlight: the list of members was not read, so it may have more: {}",
+            text::clean::line(why)
+        );
+    }
+    Ok(())
+}
+
+/// The members whose hosts were not found. The flags count only if no list could be read.
+pub fn absent(members: &[EtcdMember]) -> Vec<ListedMember> {
+    if members.iter().all(|member| member.list.is_empty()) {
+        return not_among(members, EtcdMember::first_members);
+    }
+    not_among(members, |member| member.list.clone())
+}
+
+/// Also those that only the flags name: after `--force-new-cluster`, they may run as a second cluster.
+pub fn to_search(members: &[EtcdMember]) -> Vec<ListedMember> {
+    not_among(members, |member| {
+        [member.list.clone(), member.first_members()].concat()
+    })
+}
+
+fn not_among(
+    members: &[EtcdMember],
+    named_by: impl Fn(&EtcdMember) -> Vec<ListedMember>,
+) -> Vec<ListedMember> {
+    let mut known: Vec<_> = members.iter().map(EtcdMember::entry).collect();
+    for one in members.iter().flat_map(named_by) {
+        let is_it = |other: &ListedMember| {
+            other.shares_address(&one) || !one.name.is_empty() && other.name == one.name
+        };
+        if !known.iter().any(is_it) {
+            known.push(one);
+        }
+    }
+    known.split_off(members.len())
+}
+
+/// False for another etcd on a host that only the search has named, and for a former member that has joined other members.
+pub fn belongs_to(named: &[EtcdMember], found: &EtcdMember) -> bool {
+    let own: Vec<_> = named.iter().map(EtcdMember::entry).collect();
+    let all = [own.clone(), to_search(named)].concat();
+    let has = |list: &[ListedMember], one: &ListedMember| {
+        list.iter().any(|other| other.shares_address(one))
+    };
+    let knows_ours = found.list.iter().any(|one| has(&own, one));
+    let knows_no_others = found.list.iter().all(|one| has(&all, one));
+    found.entry().find_in(&all).is_some() && (knows_ours || knows_no_others)
+}
+
+/// The log of 3.6 has addresses, but no names.
+pub fn describe(members: &[ListedMember]) -> String {
+    let entries = members.iter().map(|one| {
+        if one.name.is_empty() {
+            one.peers.join(",")
+        } else {
+            one.entry()
+        }
+    });
+    text::clean::line(entries.joined(", "))
+}

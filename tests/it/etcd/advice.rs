@@ -1,0 +1,140 @@
+//! The advice for members that do not serve, from the evidence of a real etcd. The tests then follow that advice.
+
+use std::fs;
+
+use super::{Drill, KEYS, installed};
+use crate::driver::plain::answered_seeing;
+use etcd_formats::last_error::LogFindings;
+
+/// Defines `until_logged MEMBER TEXT`.
+const WAIT: &str = r#"until_logged() { for _ in $(seq 600); do grep -q "$2" $1/log && return; sleep 0.1; done; false; }"#;
+
+#[test]
+fn a_log_shows_panics_and_unreachable_peers_but_no_clean_stop() {
+    let start = r#"{"level":"info","msg":"starting an etcd server"}"#;
+    let ready = r#"{"level":"info","msg":"ready to serve client requests"}"#;
+    let panic = "panic: tocommit(9) is out of range";
+    for (lines, panics) in [
+        (vec![ready, start, panic], true),
+        (vec![start, ready, panic, start, ready, panic], true),
+        (vec![start, ready, panic], false),
+        (vec![start, "panic: open db: permission denied"], false),
+    ] {
+        assert_eq!(
+            LogFindings::read(&lines).panics_at_start,
+            panics,
+            "{lines:?}"
+        );
+    }
+    for line in [
+        r#"{"level":"warn","msg":"prober detected unhealthy status","error":"i/o timeout"}"#,
+        "2026-01-01 00:00:00.1 W | rafthttp: health check for peer 1 could not connect: i/o timeout",
+        "health check for peer 1 could not connect: i/o timeout",
+    ] {
+        let found = LogFindings::read(&[line]);
+        assert!(found.peer_error.unwrap().ends_with("i/o timeout"));
+        assert_eq!(found.last_error, None);
+    }
+    let clean_stop = [
+        r#"{"level":"info","msg":"received signal; shutting down"}"#,
+        r#"{"level":"error","msg":"setting up serving from embedded etcd failed.","error":"http: Server closed"}"#,
+    ];
+    assert_eq!(LogFindings::read(&clean_stop), LogFindings::default());
+}
+
+#[test]
+#[ignore = "long"]
+fn a_dead_member_is_removed_with_the_shown_command_and_replaced_on_its_return() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.shell(
+        "./member stop m3; cp practice.yaml all.yaml; sed -i '/- name: m3/,$d' practice.yaml",
+    );
+    drill.ctl("m1", &["endpoint", "health"]);
+    drill.assert_diagnosis(&["The cluster is up, without m3"]);
+    let report = drill.firstlight(&["report", "last"]);
+    let commands: Vec<_> = report
+        .lines()
+        .map(str::trim)
+        .filter(|line| line.starts_with("ctl"))
+        .take(2)
+        .collect();
+    assert_eq!(commands.len(), 2, "{report}");
+    drill.shell(&commands.join("\n"));
+    drill.shell(&format!("{WAIT}; mv all.yaml practice.yaml; ./member start m3; until_logged m3 'permanently removed'"));
+    drill.assert_diagnosis(&["The cluster is up, but it has removed m3"]);
+    drill.complete("etcd-replace-member", "type: { stop: replace m3 }\n");
+    assert_eq!(drill.keys("m3"), KEYS);
+}
+
+/// A disk that went back in time lacks entries that the member has confirmed to the leader.
+#[test]
+#[ignore = "long"]
+fn a_member_that_panics_is_replaced() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.shell("./member stop m3; cp -a m3/data old");
+    drill.ctl("m1", &["put", "/later", "x"]);
+    drill.shell("./member start m3");
+    drill.ctl("m3", &["put", "/later", "y"]);
+    drill.shell(&format!("{WAIT}; ./member stop m3; rm -r m3/data; mv old m3/data; ./member start m3; until_logged m3 ^panic"));
+    drill.assert_diagnosis(&["panics at its start on m3", "etcd-replace-member"]);
+}
+
+#[test]
+#[ignore = "long"]
+fn members_that_cannot_reach_each_other_need_no_restore() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.edit(
+        "member",
+        r#"--listen-peer-urls "$PEER""#,
+        "--listen-peer-urls http://127.0.0.1:0",
+    );
+    drill.shell(&format!(
+        "{WAIT}; for m in m1 m2 m3; do ./member stop $m; done
+        for m in m1 m2 m3; do : >$m/log; ./member start $m; done; for m in m1 m2 m3; do until_logged $m prober.detected; done"
+    ));
+    drill.assert_diagnosis(&["m1, m2, m3 run, but cannot reach each other", "refused"]);
+}
+
+#[test]
+#[ignore = "long"]
+fn members_that_no_flag_names_are_found_and_added() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    // As on the first node of kubeadm. Without the others, m1 does not answer.
+    drill.shell("for m in m1 m2 m3; do ./member stop $m; done; sed -i '/^ALL=/s/,.*//' m1/settings; ./member start m1");
+    let settings = fs::read_to_string(drill.cluster().join("m1/settings")).unwrap();
+    let place = settings
+        .lines()
+        .find_map(|line| line.strip_prefix("CLIENT=http://"))
+        .unwrap();
+    let (_, said) = drill.run_program(&["discover", "west", "--etcd", place, "--out", "-"]);
+    assert!(
+        said.contains("member m2=http") && said.contains("member m3=http"),
+        "{said}"
+    );
+
+    drill.shell("./member start m2; ./member start m3");
+    drill.ctl("m1", &["endpoint", "health"]);
+    drill.list_only_m1();
+    let mut command = drill.command(&["start", "--plain", "--cluster", &drill.inventory()]);
+    let (_, said) = answered_seeing(&mut command, |said| {
+        said.contains("Every member is up\n").then_some(":quit")
+    });
+    assert!(
+        said.contains("Every member is up") && !said.contains("scheduler"),
+        "{said}"
+    );
+    let (code, said) = drill.doctor();
+    assert!(code == Some(0) && said.contains("m3"), "{said}");
+}
