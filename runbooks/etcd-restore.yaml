@@ -297,7 +297,7 @@ phases:
                 means: "{{ outputs.diagnosis.instead }}"
                 advised:
                   all:
-                    - not: { any: [a-host-is-back, needs-unlisted] }
+                    - not: { any: [a-host-is-back, unlisted-member-runs] }
                     - { text: "{{ outputs.diagnosis.course }}", is: [nothing, repair] }
               - choice: replace
                 shown: replace a member
@@ -308,7 +308,7 @@ phases:
                 shown: add {{ outputs.unlisted.names }} to the inventory
                 means: saves it, keeps the old file, and checks again
                 when: lacks-members
-                advised: { all: [{ not: a-host-is-back }, needs-unlisted] }
+                advised: { all: [{ not: a-host-is-back }, unlisted-member-runs] }
             default: restore
         ends:
           when: { text: "{{ inputs.course }}", is: leave it }

@@ -31,7 +31,7 @@ pub fn after(state: &State) -> Option<Inventory> {
         Ok(inventory) => Some(inventory),
         Err(error) => {
             tell!("firstlight: no member was added: {error:#}");
-            _ = prompt("Enter goes back to the diagnosis: ");
+            _ = prompt("Enter begins again with the old inventory: ");
             None
         }
     }
@@ -65,7 +65,9 @@ fn add(state: &State, wanted: &[&ListedMember]) -> Result<Inventory> {
     )?;
     match write::replace_and_keep_old(Path::new(&file), &yaml) {
         Ok(copy) => {
-            tell!("{file} has the new hosts. The earlier file, with your comments, is now {copy}.")
+            tell!(
+                "{file} has the new hosts, with the snapshot directory of the first one. The earlier file, with your comments, is now {copy}."
+            )
         }
         Err(error) => tell!("firstlight: only the next session has the new hosts: {error:#}"),
     }
@@ -105,7 +107,7 @@ fn find(inventory: &Inventory, wanted: &ListedMember) -> Result<Option<EtcdMembe
             }
         }
         let question = format!(
-            "{name} was not found. Type the name of its host for ssh, or Enter to leave it out: "
+            "Firstlight found no process, unit or manifest of {name}. Type the name of its host for ssh, or Enter to leave it out: "
         );
         place = prompt(&question)?.unwrap_or_default();
         if place.is_empty() {

@@ -87,7 +87,8 @@ for process in /proc/[0-9]*; do
   fi
   sed -n 's/.*\/\([^/]*\.service\)$/UNIT \1/p' "$process/cgroup" | head -n 1
   for file in /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env; do
-    [ ! -f "$file" ] || { echo "FILE $file"; break; }
+    # A package that was only installed for its tools leaves a file without settings.
+    if grep -qs '^[^#]*=' "$file" || { [ -f "$file" ] && grep -q 'etcd[^/]*\.service' "$process/cgroup"; }; then echo "FILE $file"; break; fi
   done
 done
 [ $found = no ] || exit 0

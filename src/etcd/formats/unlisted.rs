@@ -157,7 +157,7 @@ impl Unlisted {
                     .clone_into(&mut diagnosis.headline);
             }
             diagnosis.advice = format!(
-                "{seen} That data was NOT READ: add these hosts if they can come back. If not: {}",
+                "{seen} That data was NOT READ: start these members if you can, and add their hosts. If not: {}",
                 diagnosis.advice
             );
         }

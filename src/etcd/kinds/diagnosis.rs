@@ -150,6 +150,16 @@ impl Probe for EtcdDiagnosis {
         if let Some(snapshot) = &sources.from_elsewhere {
             diagnosis.mention_new_machines(snapshot);
         }
+        if let Some(replay) = sources
+            .replay
+            .as_ref()
+            .filter(|_| diagnosis.course == Course::Restore)
+        {
+            diagnosis.advice = format!(
+                "{} The log of {} is intact, and can be replayed.",
+                diagnosis.advice, replay.host
+            );
+        }
         diagnosis.mind_v2_keys(&members);
         let UnlistedOutputs { unlisted, .. } = context
             .optional_result(self.unlisted.as_ref())
@@ -200,7 +210,7 @@ impl Probe for EtcdDiagnosis {
                 Course::Replace => Some("replace the member".to_owned()),
                 Course::Restore | Course::Undecided => Some("restore the cluster".to_owned()),
                 Course::Repair if count(|member| !member.frees_space.is_empty()) > 0 => Some("Run these commands, which the report has, too. Each member pauses during its defrag. Leave this session before the last one".to_owned()),
-                Course::Repair if !next_commands.is_empty() => Some("Bring the missing members back, or remove those that are gone for good. Leave this session before the last command".to_owned()),
+                Course::Repair if !next_commands.is_empty() => Some("Bring the missing members back, or remove those that are gone for good, also from the inventory. Leave this session before the last command".to_owned()),
                 Course::Repair => Some(format!("{advice} Then leave this session, and check the cluster")),
                 Course::Nothing => None,
             },

@@ -31,6 +31,7 @@ pub use entries::{Moment, SessionReport};
 pub use gather::build_report;
 pub use html::html;
 pub use markdown::markdown;
+pub(crate) use recommendation::has_repair_commands;
 pub use sentence::{EventNames, describe_event, title};
 pub use status::{StatusReport, outcome};
 

@@ -154,3 +154,8 @@ fn practice_place(state: &State) -> String {
     }
     "practice: type it in another terminal while this cluster is up, or repeat your `firstlight practice` or `drill` command".to_owned()
 }
+
+/// True if a step has named commands for a repair by hand. The last command is always one of Firstlight.
+pub fn has_repair_commands(state: &State) -> bool {
+    named_by_a_step(state).is_some_and(|next| next.commands.len() > 1)
+}

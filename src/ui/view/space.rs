@@ -90,6 +90,8 @@ fn fits(scene: Scene<'_>, page: PageKind<'_>, width: u16, height: u16) -> bool {
                 + field
                 + notices::build(scene, page, width).len()
         }
+        // A person who copies the commands would also get the checklist.
+        PageKind::Summary if crate::report::has_repair_commands(scene.state()) => return false,
         PageKind::Summary => {
             summary::write_page(scene, &mut doc);
             doc.len()
