@@ -20,7 +20,8 @@ use runbook::{
     locate::FILE_BYTES_MAX,
     markdown::{ImportError, runbook_from_page},
 };
-use text::words::count;
+
+const SCHEMA_FILE: &str = "runbook.schema.json";
 
 #[derive(clap::Args)]
 pub struct NewArgs {
@@ -79,11 +80,14 @@ fn new_runbook(name: &str, page: Option<&Path>, section: Option<&str>) -> anyhow
         .context("set HOME or XDG_CONFIG_HOME: runbooks are stored below it")?;
     fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
     let path = dir.join(format!("{name}.yaml"));
+    let text = format!("# yaml-language-server: $schema={SCHEMA_FILE}\n{text}");
     let written = File::create_new(&path).and_then(|mut file| file.write_all(text.as_bytes()));
     written.with_context(|| format!("writing {}", path.display()))?;
     tell!(
-        "{}\n{advice}\n`firstlight manual runbooks` shows how to automate one step at a time.",
-        path.display()
+        "{}\n{advice}\n`firstlight manual runbooks` shows how to automate one step at a time.\n\
+         For completion in your editor, save the schema that its first line names:\n  firstlight schema > {}",
+        path.display(),
+        text::shell::shell_quote(&dir.join(SCHEMA_FILE).display().to_string())
     );
     Ok(())
 }
@@ -130,11 +134,13 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
         ))
     })?;
     let sections = imported.sections.iter().map(|(title, steps)| {
-        format!(
-            "  {}: {}\n",
-            text::clean::line(title),
-            count(*steps as u64, "step")
-        )
+        let own = steps.iter().filter(|step| !title.ends_with(*step));
+        let lines: Vec<_> = [title]
+            .into_iter()
+            .chain(own)
+            .map(text::clean::line)
+            .collect();
+        format!("  {}\n", lines.join("\n    - "))
     });
     let includes = imported.includes.iter().map(|line| {
         format!(
@@ -149,7 +155,8 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
         )
     });
     let advice = format!(
-        "The wizard shows these sections in order:\n{}\
+        "The wizard shows these sections and steps in order:\n{}\
+         Every numbered list has become steps. Remove those that are no procedure, such as a list of causes.\n\
          Is one an alternative or a rollback? In the wizard, S skips it.\n\
          `--section HEADING` imports a single one.\n  firstlight plan {name}\n  firstlight start {name}",
         sections.chain(left_out).chain(includes).collect::<String>()

@@ -21,8 +21,8 @@ use crate::{
 
 pub struct ImportedPage {
     pub yaml: String,
-    /// The title of each phase, and its number of steps.
-    pub sections: Vec<(String, usize)>,
+    /// The title of each phase, and those of its steps.
+    pub sections: Vec<(String, Vec<String>)>,
     /// The sections that `only` leaves out, without their subsections.
     pub left_out: Vec<String>,
     /// The lines that a site generator replaces with another file.
@@ -90,12 +90,19 @@ pub fn runbook_from_page(
                 [path, &inner].concat().join(SUBSECTION_MARK),
                 inner.last().or(path.last()).unwrap_or(&title),
             );
-            let steps = (1..).zip(parts).map(|(position, part)| match parts.len() {
-                1 => step(heading, part),
-                all => step(&format!("{heading} ({position} of {all})"), part),
-            });
+            let titles: Vec<_> = match &parts[..] {
+                [_] => vec![heading.clone()],
+                _ => parts
+                    .iter()
+                    .map(|part| first_words(part).unwrap_or_else(|| heading.clone()))
+                    .collect(),
+            };
+            let steps = titles
+                .iter()
+                .zip(parts)
+                .map(|(title, part)| step(title, part));
             phases.push(json!({ "title": name, "steps": steps.collect::<Vec<_>>() }));
-            listed.push((name, parts.len()));
+            listed.push((name, titles));
         }
     }
     if phases.is_empty() {
@@ -186,6 +193,30 @@ fn find<'a>(paths: &'a [Vec<String>], name: &str) -> Result<&'a [String], Import
             all.map(|(_, full)| full).collect(),
         )),
     }
+}
+
+/// The beginning of a part's own item, without the introduction that it repeats.
+fn first_words(part: &Part) -> Option<String> {
+    const CHARS_MAX: usize = 60;
+    let all = parse(&part.source);
+    let item = all.iter().find_map(|block| match block {
+        Block::Item {
+            number: Some(_),
+            blocks,
+            ..
+        } if part.is_numbered => Some(blocks),
+        _ => None,
+    });
+    let text = flattened(item.unwrap_or(&all))
+        .into_iter()
+        .find_map(|block| match block {
+            Block::Prose(spans) => Some(plain_text(spans)),
+            Block::Code(code) => code.lines().next().map(str::to_owned),
+            _ => None,
+        })?;
+    let text = as_title(&text);
+    let sentence = text.split(". ").next()?.trim_end_matches(['.', ':']);
+    (!sentence.is_empty()).then(|| ::text::truncate(sentence, CHARS_MAX, '…'))
 }
 
 fn step(title: &str, part: &Part) -> Value {

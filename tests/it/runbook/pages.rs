@@ -157,3 +157,13 @@ fn each_tab_is_a_section_with_its_name() {
         ]
     );
 }
+
+#[test]
+fn a_step_is_named_by_its_own_first_words() {
+    let runbook = import(
+        "## Steps\nDo this:\n\n1. Stop the **shop**. It takes a while.\n2. ```\n   sync\n   ```\n",
+        None,
+    );
+    let titles: Vec<_> = runbook.all_steps().map(|step| &step.title).collect();
+    assert_eq!(titles, ["Stop the shop", "sync"]);
+}
