@@ -254,6 +254,9 @@ inputs:
     choices: ["yes", "no"]
     default: "yes"
 
+# A team's own steps run before these.
+points: { before_stop: stop-schedulers, after_start: sweep-time }
+
 time_factor: "{{ outputs.newest.size_factor }}"
 
 # Every action and check of a kind has these keys. `firstlight plan` shows each one in full.

@@ -25,6 +25,9 @@ conditions:
   list-in-configuration: { text: "{{ outputs.lost.list }}", is: configuration }
   list-in-manifest: { text: "{{ outputs.lost.list }}", is: manifest }
 
+# A team's own steps run before these.
+points: { before_stop: stop, after_start: serves }
+
 defaults:
   config_management: { among: members }
   edit: { file: "{{ outputs.settings.file }}" }

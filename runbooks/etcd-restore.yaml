@@ -92,6 +92,9 @@ conditions:
     any: [{ text: "{{ outputs.member.data }}", is: ["yes", unknown] }, { all: [can-replay, has-the-log] }]
   can-choose: { say: the files can be compared before the stop, text: "{{ outputs.early.can_choose }}", is: "yes" }
 
+# A team's own steps run before these.
+points: { before_stop: stop, after_start: serves }
+
 defaults:
   etcd_unlisted: { among: members, members: seen, sources: early }
   config_management: { among: members }

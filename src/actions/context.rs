@@ -255,9 +255,7 @@ impl<'a> Context<'a> {
     /// Inserts the secrets into a text.
     pub fn reveal(&self, text: &Text) -> Result<String, String> {
         let revealed = self.env.secrets.reveal(text.as_str());
-        revealed.map_err(|input| {
-            format!("this process does not know the secret {input}: enter it again")
-        })
+        revealed.map_err(|input| crate::Secrets::describe_missing(&input))
     }
 
     /// Reads what is at a path of this host, before any change.

@@ -21,6 +21,7 @@ pub mod foreign_data;
 pub mod http_client;
 pub mod inventory_values;
 pub mod journal_copies;
+mod json_body;
 pub mod kinds;
 pub mod needs;
 pub mod predicted_host;

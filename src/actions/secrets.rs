@@ -19,6 +19,10 @@ const PLACEHOLDER_START: &str = "\u{27e6}secret:";
 /// End of a placeholder.
 const PLACEHOLDER_END: char = '\u{27e7}';
 
+/// The beginning of the name of a secret that nobody types.
+const NAMED: &str = "secrets.";
+const TOKEN_CHARS_MIN: usize = 9;
+
 /// The secrets of a session, by the input that asked for them. Cheap to clone. They cannot be printed.
 #[derive(Clone, Default)]
 pub struct Secrets {
@@ -50,7 +54,38 @@ impl Secrets {
     pub fn insert(&self, input: InputId, secret: String) {
         let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
         known.matcher.add(&secret);
+        // A server's error page may repeat the path of a webhook, or its query. A short one is no token.
+        if let Ok(url) = reqwest::Url::parse(&secret) {
+            let parts = url.path().split('/').chain(url.query());
+            parts
+                .filter(|part| part.len() >= TOKEN_CHARS_MIN)
+                .for_each(|part| known.matcher.add(part));
+        }
         known.by_input.insert(input, secret);
+    }
+
+    /// Reads the `secrets` of a runbook. Returns why each missing one cannot be read.
+    pub fn read_all(&self, runbook: &runbook::model::Runbook) -> Vec<String> {
+        let mut problems = Vec::new();
+        for (name, place) in &runbook.secrets {
+            match crate::credentials::read_secret(place) {
+                Ok(secret) => self.insert(
+                    InputId(format!("{NAMED}{name}")),
+                    secret.expose().to_owned(),
+                ),
+                Err(why) => problems.push(format!("the steps that need a secret will fail: {why}")),
+            }
+        }
+        problems
+    }
+
+    /// Says what to do about a secret that [`Self::reveal`] does not know.
+    pub(crate) fn describe_missing(input: &InputId) -> String {
+        if input.0.starts_with(NAMED) {
+            "its secret could not be read when Firstlight started".to_owned()
+        } else {
+            format!("this process does not know the secret {input}: enter it again")
+        }
     }
 
     fn known(&self) -> RwLockReadGuard<'_, KnownSecrets> {

@@ -34,6 +34,9 @@ pub struct Cli {
     /// Ask line by line instead of on the whole screen: for screen readers, serial consoles and slow connections.
     #[arg(long, global = true)]
     plain: bool,
+    /// Your team's own steps, instead of those that the inventory names, or `none`.
+    #[arg(long, global = true, value_name = "FILE")]
+    team_steps: Option<std::path::PathBuf>,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -201,6 +204,7 @@ fn parse() -> Result<Cli, clap::Error> {
 
 fn dispatch(cli: Cli) -> Result<u8> {
     plain::set_requested(cli.plain);
+    driver::team_steps::request(cli.team_steps);
     let Some(command) = cli.command else {
         return Ok(start::offer_unfinished()?.code());
     };

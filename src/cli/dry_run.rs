@@ -46,6 +46,10 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         state.apply(system_clock(), &Event::HostExcluded { host, reason })?;
     }
     let secrets = read_secrets(answers)?;
+    secrets
+        .read_all(&runbook)
+        .iter()
+        .for_each(driver::runbook_notes::note);
     for input in answers.secrets.keys().cloned() {
         let answer = Some(RecordedAnswer::Secret);
         state.apply(system_clock(), &Event::Answered { input, answer })?;

@@ -48,6 +48,8 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
                 writeln!(out, "{}: warning: {warning}", source.name)?;
             }
             loaded.err().unwrap_or_default()
+        } else if runbook::team::file::is_team_file(&source.bytes) {
+            runbook::team::file::lint(&source.name, &source.bytes)
         } else {
             source
                 .origins

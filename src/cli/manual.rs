@@ -31,6 +31,7 @@ const GUIDES: &[Document] = documents! {
 const REFERENCES: &[Document] = documents! {
     "manual/", ".md";
     "drills": "Practise with a hidden fault, and compare drills",
+    "team": "Add your own steps: chat, pager, a last check",
     "runbooks": "Write your own runbook",
     "kinds": "Every key and kind of a runbook",
     "changes": "Files that Firstlight writes on hosts, and how to remove them",

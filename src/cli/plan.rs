@@ -50,6 +50,7 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
         (Some(cluster), mode) => {
             let (name, inventory) = locate::inventory(cluster)?;
             let source = locate::runbook_for(&args.runbook, &inventory)?;
+            let source = driver::team_steps::add(source, &name, &inventory)?;
             let runbook = locate::parse_runbook_for(&source, &name, &inventory)?;
             let wrong = locate::unreadable_values(
                 &runbook,
@@ -68,6 +69,11 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
         }
         (None, _) => {
             let source = locate::runbook(&args.runbook)?;
+            let source = driver::team_steps::add(
+                source,
+                locate::NO_INVENTORY,
+                &runbook::inventory::Inventory::default(),
+            )?;
             let runbook = locate::parse_runbook(&source).context("loading the runbook")?;
             if args.digest && runbook.needs_inventory() {
                 tell!(

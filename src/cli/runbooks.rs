@@ -12,6 +12,9 @@ pub fn run(name: Option<&str>) -> anyhow::Result<()> {
     let Some(name) = name else { return list() };
     let source = locate::runbook(name)?;
     locate::parse_runbook(&source)?;
+    if runbook::shipped::by_file(&source.name).is_some() {
+        print_exact(&driver::runbook_notes::copy_comment())?;
+    }
     print_exact(&String::from_utf8_lossy(&text::decode::to_utf8(
         &source.bytes,
     )))

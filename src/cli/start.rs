@@ -117,7 +117,7 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
     }
     let source = locate::runbook_for(runbook, &inventory)?;
     let mut setup = SessionSetup {
-        source,
+        source: driver::team_steps::add(source, &inventory_name, &inventory)?,
         inventory_name,
         inventory,
         mode: args.mode,

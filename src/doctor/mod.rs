@@ -101,7 +101,10 @@ pub fn doctor(
 ) -> anyhow::Result<Exit> {
     let (file, inventory) = locate::inventory(cluster)?;
     let shipped = runbook_checks::shipped(&inventory)?;
-    let values = runbook_checks::unreadable_values(&shipped, &file, &inventory);
+    let mut values = runbook_checks::unreadable_values(&shipped, &file, &inventory);
+    values.extend(runbook_checks::broken_team_steps(
+        &shipped, &file, &inventory,
+    ));
     let doctor = Doctor::connect(inventory, cluster, shipped)?;
     let runtime = runtime()?;
     let own = systems

@@ -90,6 +90,32 @@ pub fn unreadable_values(runbooks: &[Runbook], file: &str, inventory: &Inventory
     rows
 }
 
+/// Returns a row if the team's file would keep a session from starting. It runs none of its steps.
+pub fn broken_team_steps(
+    shipped: &[Runbook],
+    file: &str,
+    inventory: &Inventory,
+) -> Option<CheckRow> {
+    driver::team_steps::find(file, inventory)?;
+    let source = locate::runbook(&shipped.first()?.id).ok()?;
+    match driver::team_steps::add(source, file, inventory)
+        .and_then(|source| locate::parse_runbook(&source))
+    {
+        Ok(runbook) => {
+            actions::Secrets::default()
+                .read_all(&runbook)
+                .iter()
+                .for_each(driver::runbook_notes::note);
+            None
+        }
+        Err(error) => Some(
+            CheckKind::Inventory
+                .bad(format!("{error:#}").replace('\n', ". "))
+                .with_advice("see `firstlight manual team`"),
+        ),
+    }
+}
+
 /// Returns the checks of the steps that find out whether the later steps can run.
 pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
     let names = lookup(target);

@@ -26,6 +26,9 @@ pub fn load_corrected(state: &State, cluster: &str) -> Result<CorrectedInventory
     inventory
         .local_backups
         .clone_from(&state.inventory().local_backups);
+    inventory
+        .team_steps
+        .clone_from(&state.inventory().team_steps);
     let opened = &state.session.opened;
     locate::ensure_usable(state.runbook(), &name, &inventory, opened.mode)?;
     let differences = inventory_differences(state.inventory(), &inventory);

@@ -32,8 +32,10 @@ pub mod plain;
 pub mod predict;
 mod recent_runbooks;
 pub mod run;
+pub mod runbook_notes;
 pub mod sessions;
 pub mod take_over;
+pub mod team_steps;
 pub mod wizard;
 pub mod write_report;
 

@@ -12,7 +12,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use jiff::tz::TimeZone;
 
-use super::{input_file, own_runbooks, recent_runbooks};
+use super::{input_file, own_runbooks, recent_runbooks, runbook_notes};
 use crate::exit::{Exit, bad_input};
 use actions::find_invalid_values;
 use engine::{
@@ -101,10 +101,13 @@ pub fn time_zone() -> TimeZone {
 /// Reads a runbook: a shipped one, one of the user's or the team's by its name, or a file.
 pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
-        RunbookRef::Shipped(embedded) => Ok(RunbookSource::new(
-            embedded.file.to_owned(),
-            embedded.yaml().as_bytes().to_vec(),
-        )),
+        RunbookRef::Shipped(embedded) => {
+            runbook_notes::note_hidden_file(embedded);
+            Ok(RunbookSource::new(
+                embedded.file.to_owned(),
+                embedded.yaml().as_bytes().to_vec(),
+            ))
+        }
         // The directory of a practice system.
         RunbookRef::Path(path) if Path::new(path).is_dir() => {
             runbook(&format!("{}/runbook.yaml", path.trim_end_matches('/')))
@@ -126,6 +129,7 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             }
             let path = Path::new(path);
             let (bytes, origins) = includes::join(&name, bytes, &|part| read_part(path, part))?;
+            runbook_notes::note_old_copy(&name, &bytes);
             Ok(RunbookSource {
                 origins,
                 ..RunbookSource::new(name, with_scripts(path, bytes)?)
@@ -169,7 +173,7 @@ fn read_part(runbook: &Path, part: &str) -> Result<Vec<u8>, String> {
 }
 
 /// Adds the scripts next to a runbook to its text. The loader reports a missing one, because it knows the line.
-fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
+pub(crate) fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
     let mut texts = Vec::new();
     for name in scripts::external_names(&bytes) {
         let is_below = Path::new(&name)
@@ -339,8 +343,15 @@ fn is_path(cluster: &str) -> bool {
 }
 
 pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
-    recent_runbooks::load(&source.name, &source.bytes)
-        .map_err(|problems| source.origins.relocate(problems).into())
+    let runbook = recent_runbooks::load(&source.name, &source.bytes)
+        .map_err(|problems| source.origins.relocate(problems))?;
+    if runbook.is_team_file() {
+        return Err(bad_input(format!(
+            "{0} has a team's steps: name it in the inventory, or with `--team-steps {0}`",
+            source.name
+        )));
+    }
+    Ok(runbook)
 }
 
 /// Loads a runbook and checks that the inventory has what it needs.

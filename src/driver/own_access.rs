@@ -26,6 +26,7 @@ pub fn from_inventory(recorded: &Inventory, own: &Inventory) -> Inventory {
         services: recorded.services.clone(),
         firewall: recorded.firewall.clone(),
         groups,
+        team_steps: recorded.team_steps.clone(),
         local_backups: recorded.local_backups.clone(),
         ssh: runbook::inventory::SshConfig {
             loopback: recorded.ssh.loopback.clone(),

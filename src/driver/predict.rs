@@ -103,7 +103,18 @@ pub async fn for_step(
                 continue;
             };
             let is_certain = runs && applies;
+            if let Some(why) = state.runbook().why_value_is_missing(&action.kind) {
+                predicted.fail(&host, &why, is_certain);
+                continue;
+            }
             let mut kind = match context.render_kind(&action.kind) {
+                // Even a check would reach one of the team's services.
+                Ok(kind) if step.id.is_of_team() || step.best_effort => {
+                    predicted
+                        .lines
+                        .push(format!("{host}: would do this: {}", describe(&kind)));
+                    continue;
+                }
                 Ok(kind) => kind,
                 Err(error) if error.is_not_yet_known() => {
                     predicted
@@ -153,6 +164,11 @@ pub async fn for_step(
                 .certain
                 .extend(is_certain.then(|| (host.clone(), kind.clone())));
             earlier.all.push((host.clone(), kind));
+        }
+        for gate in &step.gates {
+            if let Some(why) = state.runbook().why_value_is_missing(&gate.kind) {
+                predicted.fail(&host, &why, runs && gate.when.is_none());
+            }
         }
         let programs = needed_programs(state, &host, &[step]);
         if !programs.is_empty() {

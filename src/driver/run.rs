@@ -77,7 +77,7 @@ impl SessionSetup {
         let (inventory_name, inventory) =
             cluster.map_or_else(|| locate::no_inventory(&source), locate::inventory)?;
         Ok(Self {
-            source,
+            source: crate::team_steps::add(source, &inventory_name, &inventory)?,
             inventory_name,
             inventory,
             mode,
@@ -182,9 +182,11 @@ pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
         }
         Err(error) => return Err(intact_copy::suggest_copy(sessions, id, error)),
     };
+    let state = replay(records)?;
+    crate::runbook_notes::note_changed_files(&state);
     Ok(OpenSession {
         id: id.to_owned(),
-        state: replay(records)?,
+        state,
         resumed: true,
         journal,
         dir,
@@ -211,8 +213,12 @@ pub fn open_next(
     };
     let inventory = (hooks.next_inventory)(state).unwrap_or_else(|| state.inventory().clone());
     tell!("That session is over. A new one runs {next}:");
+    let mut source = locate::runbook_for(next, state.inventory())?;
+    if let Some(team) = &state.runbook().team_steps {
+        source.bytes = team.add_to(&source.bytes);
+    }
     let setup = SessionSetup {
-        source: locate::runbook_for(next, state.inventory())?,
+        source,
         inventory_name: state.session.opened.inventory_name.clone(),
         inventory,
         mode: state.session.opened.mode,
@@ -391,6 +397,10 @@ async fn run_engine(
         Frontend::Headless { answers, .. } => headless::read_secrets(answers)?,
         Frontend::Wizard | Frontend::ChainedWizard => Secrets::default(),
     };
+    secrets
+        .read_all(state.runbook())
+        .iter()
+        .for_each(crate::runbook_notes::note);
     let locks = locks.map(|locks| (locks.journal_copies(&dir), locks));
     let (handle, executor, engine) = match journal {
         Ok(journal) => {

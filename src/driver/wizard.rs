@@ -125,6 +125,7 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
         outage_note: (state.session.opened.mode == Mode::Training && !inventory.practice)
             .then(|| (running.hooks.outage_note)(&state))
             .flatten(),
+        notes: crate::runbook_notes::all(),
         report_path: Some(write_report::describe_paths(dir)),
         debrief: running.hooks.debrief,
         complaint: (running.hooks.complaint)(dir.path()),

@@ -149,7 +149,7 @@ fn open_session(
         .with_context(|| format!("reading {inventory_name}"))?;
     let inventory = load_inventory(&inventory_name, &bytes)?;
     let setup = SessionSetup {
-        source: runbook.clone(),
+        source: driver::team_steps::add(runbook.clone(), &inventory_name, &inventory)?,
         inventory_name,
         inventory,
         mode,

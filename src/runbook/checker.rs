@@ -143,12 +143,7 @@ impl<'a> Checker<'a> {
         self.report(path, message, Some(advice.to_owned()));
     }
 
-    pub(crate) fn warn(
-        &mut self,
-        path: &DocPath,
-        message: impl Into<String>,
-        advice: Option<&str>,
-    ) {
+    pub fn warn(&mut self, path: &DocPath, message: impl Into<String>, advice: Option<&str>) {
         self.add(
             ProblemSeverity::Warning,
             path,

@@ -14,6 +14,7 @@ use super::{
     names::{is_secret, steps_with_paths},
     output::lint::lint_registers,
     problem::{DocPath, ProblemSeverity, Problems},
+    slips,
     template::{self, PlaceholderName},
     text::{Text, TextSlot},
 };
@@ -27,7 +28,7 @@ const REEVALUATING_WORDS: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", 
 
 /// Loads a runbook and checks the safety rules. Returns every problem with its place.
 pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
-    let (runbook, shape, mut problems) = match load_repaired(name, bytes) {
+    let (runbook, shape, mut problems) = match load_repaired(name, bytes, |_| {}) {
         Ok(loaded) => loaded,
         Err(problems) => return problems,
     };
@@ -116,6 +117,8 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         for (path, kind) in kinds {
             lint_hidden_failure(&mut checker, kind, &path.key("command"));
             lint_secrets(&mut checker, runbook, kind, &path);
+            slips::lint_argv(&mut checker, kind, &path);
+            kind.lint(&mut checker, &path.key(kind.name()));
             if let Some(why) = kind.why_never() {
                 checker.error(&path, why);
             }
@@ -137,7 +140,11 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     }
     lint_scripts(&mut checker, runbook);
     lint_serves_phase(&mut checker, runbook);
-    lint_unsettled_changes(&mut checker, runbook);
+    // The end point undoes the changes of a team's steps.
+    if !runbook.is_team_file() {
+        lint_unsettled_changes(&mut checker, runbook);
+    }
+    slips::lint_remain(&mut checker, runbook);
     let mut problems = checker.problems;
     // The places are only needed if there are problems.
     if !problems.0.is_empty()
@@ -184,7 +191,7 @@ fn lint_serves_phase(checker: &mut Checker<'_>, runbook: &Runbook) {
         .filter(|(_, phase)| phase.serves)
     {
         let path = DocPath::root().key("phases").index(index);
-        if index + 1 != runbook.phases.len() {
+        if index + 1 != runbook.phases.len() && !runbook.is_team_file() {
             checker.error(
                 &path.key("serves"),
                 "another phase comes after it: only the last phase can have `serves`",
@@ -299,7 +306,7 @@ fn lint_danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 fn lint_confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     let path = path.key("confirm");
     match &step.confirm {
-        Confirm::None if step.danger > Danger::Reads => {
+        Confirm::None if step.danger > Danger::Reads && !step.best_effort => {
             checker.error_with_advice(
                 &path,
                 "a step without a confirmation may only read",
@@ -333,7 +340,7 @@ fn lint_confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 
 fn lint_gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     // An undo needs no gate, because it checks each change while it restores it.
-    if step.gates.is_empty() && step.changes().any(|kind| !kind.is_undo()) {
+    if step.gates.is_empty() && !step.best_effort && step.changes().any(|kind| !kind.is_undo()) {
         checker.error_with_advice(
             path,
             "the step changes something, but no gate checks the result",
@@ -360,7 +367,7 @@ fn lint_gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 }
 
 fn lint_unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
-    if step.idempotent || step.in_doubt.is_some() {
+    if step.idempotent || step.best_effort || step.in_doubt.is_some() {
         return;
     }
     for (path, action) in path.list("do", &step.actions) {

@@ -21,7 +21,7 @@ use super::{
     raw::{self, FORMAT},
     schema::runbook_schema,
     shape::{self, ShapeReport},
-    shared_parts, short_form,
+    shared_parts, short_form, team,
 };
 
 /// The longest time for one action, in milliseconds, if the step does not say.
@@ -116,6 +116,9 @@ fn parse_document(
         return Err(checker.problems);
     }
     if schema.pointer("/properties/phases").is_some() {
+        if team::file::has_points(&node) {
+            (node, value) = team::file::as_runbook(file, node, value)?;
+        }
         (node, value) = crate::groups::dissolve(file, node, value)?;
     }
     let shape = shape::check_shape(file, schema, &mut value, &node);
@@ -144,7 +147,18 @@ pub(crate) fn read_runbook_structure(bytes: &[u8]) -> Option<YamlNode> {
 /// # Errors
 /// Everything that is wrong with it.
 pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
-    let (runbook, shape, problems) = load_repaired(name, bytes)?;
+    let mut runbook = load_edited(name, bytes, |_| {})?;
+    team::insert_steps(&mut runbook)?;
+    Ok(runbook)
+}
+
+/// `edit` gets the values after their short forms are written out.
+pub(crate) fn load_edited(
+    name: &str,
+    bytes: &[u8],
+    edit: fn(&mut Value),
+) -> Result<Runbook, Problems> {
+    let (runbook, shape, problems) = load_repaired(name, bytes, edit)?;
     let problems = merge_problems(shape, problems);
     runbook.filter(|_| problems.0.is_empty()).ok_or(problems)
 }
@@ -154,6 +168,7 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
 pub(crate) fn load_repaired(
     name: &str,
     bytes: &[u8],
+    edit: fn(&mut Value),
 ) -> Result<(Option<Runbook>, ShapeReport, Problems), Problems> {
     let what = "a runbook";
     let Document {
@@ -164,6 +179,7 @@ pub(crate) fn load_repaired(
     let mut checker = Checker::new(name, &node);
     short_form::fill_in(&mut value);
     shared_parts::insert_shared(&mut value, &mut checker);
+    edit(&mut value);
     // Shared gates must be readable even if no step uses them.
     let readable = value.get("checks").is_none_or(|checks| {
         checker
@@ -294,6 +310,7 @@ impl Checker<'_> {
             }
         }
         self.check_unique_ids(runbook);
+        self.check_team_rules(runbook);
         self.check_routes(runbook);
         self.check_overview(runbook);
     }
@@ -505,6 +522,7 @@ impl Checker<'_> {
             self.check_gate(gate, &path);
         }
         self.check_danger(step, path);
+        self.check_best_effort(step, path);
         if let Some(when) = &step.by_hand_when {
             self.check_condition(when, &path.key("by_hand_when"));
         }
@@ -560,6 +578,25 @@ impl Checker<'_> {
         }
     }
 
+    fn check_best_effort(&mut self, step: &Step, path: &DocPath) {
+        let needs_proof = step.danger > Danger::Changes
+            || step.changes().any(|kind| {
+                kind.min_danger().0 > Danger::Changes
+                    || kind.starts_service()
+                    || kind.stopped_service().is_some()
+            });
+        let path = path.key("best_effort");
+        if step.best_effort && (step.actions.is_empty() || !step.gates.is_empty()) {
+            self.error(&path, "a step with `best_effort` has `do`, and no gates");
+        }
+        if step.best_effort && needs_proof {
+            self.error(
+                &path,
+                "a step with `best_effort` cannot destroy anything, or start or stop a service",
+            );
+        }
+    }
+
     /// Raises a danger that is too low, so that the rules for changes are checked in the same run.
     fn check_danger(&mut self, step: &mut Step, path: &DocPath) {
         let worst = step.changes().max_by_key(|kind| kind.min_danger().0);
@@ -575,6 +612,9 @@ impl Checker<'_> {
         let mut advice = format!("write `danger: {}`", minimum.as_str());
         if kind.get::<Command>().is_some() {
             advice = format!("{READS_ADVICE}, or else {advice}");
+        }
+        if step.gates.is_empty() && minimum == Danger::Changes && kind.inverse().is_none() {
+            advice.push_str("; a message needs only `best_effort: true`");
         }
         self.error_with_advice(
             &path,
@@ -611,6 +651,9 @@ impl Checker<'_> {
         let (undo_path, is_written) = (path.key("undo"), self.has_key(path, "undo"));
         let only_reads = !step.has_changes();
         match &step.undo {
+            UndoPolicy::Inverse if !is_written && step.best_effort => {
+                step.undo = UndoPolicy::Unneeded("a message stays".to_owned());
+            }
             UndoPolicy::Inverse if !is_written && only_reads => {
                 step.undo = UndoPolicy::None(CHANGES_NOTHING.to_owned());
             }

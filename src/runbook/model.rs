@@ -83,6 +83,13 @@ pub struct Runbook {
     /// Ways through the procedure, of which a session takes one.
     #[serde(default)]
     pub routes: Vec<Route>,
+    /// The places of secrets on your machine, by name. `{{ secrets.NAME }}` stands for one, and no record has it.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, crate::inventory::PasswordSource>,
+    /// The places for a team's own steps. Without it, the runbook takes none.
+    pub points: Option<crate::team::Points>,
+    /// Firstlight writes this, so that a session keeps the team's file.
+    pub team_steps: Option<crate::team::TeamFile>,
     /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
 }
@@ -340,6 +347,10 @@ pub struct Step {
     pub degrades: bool,
     /// Ends the procedure early if its condition is true when the step is done.
     pub ends: Option<EarlyEnd>,
+    /// True for a step such as a message: a failed action only warns. It needs no `danger`, `confirm` or `undo`, has no
+    /// gates, and its `timeout` is `10s`.
+    #[serde(default)]
+    pub best_effort: bool,
     /// True if it may be skipped with a reason.
     #[serde(default)]
     pub may_skip: bool,
@@ -843,7 +854,9 @@ impl Runbook {
     /// Returns the step that undoes everything, however the session ends, if the runbook has one.
     pub fn cleanup_step(&self) -> Option<&Step> {
         let mut steps = self.steps_with_phases();
-        steps.find_map(|(phase, step)| (phase.always && step.runs_undo()).then_some(step))
+        steps.find_map(|(phase, step)| {
+            (phase.always && step.runs_undo() && !step.id.is_of_team()).then_some(step)
+        })
     }
 
     /// Returns every input: first those asked before the first step, then those of the steps.

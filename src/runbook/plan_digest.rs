@@ -32,6 +32,18 @@ pub fn plan_digest(
     inventory: Option<&Inventory>,
     mode: Option<Mode>,
 ) -> String {
+    let mut written = without_shown_keys(source);
+    match (&runbook.team_steps, written.get_mut("team_steps")) {
+        (Some(team), Some(value)) => *value = without_shown_keys(team.text.as_bytes()),
+        _ => remove(&mut written, "points"),
+    }
+    let cluster = inventory.map(|inventory| used_values(&written, runbook, inventory));
+    let mut all = json!({ "runbook": written, "cluster": cluster, "mode": mode });
+    all.sort_all_objects();
+    text::digest::sha256_hex(all.to_string())
+}
+
+fn without_shown_keys(source: &[u8]) -> Value {
     let mut written = read_runbook_values(source).unwrap_or_default();
     for (place, keys) in [
         ("", SHOWN_IN_RUNBOOK),
@@ -43,10 +55,7 @@ pub fn plan_digest(
             remove(&mut written, &format!("{place}{key}"));
         }
     }
-    let cluster = inventory.map(|inventory| used_values(&written, runbook, inventory));
-    let mut all = json!({ "runbook": written, "cluster": cluster, "mode": mode });
-    all.sort_all_objects();
-    text::digest::sha256_hex(all.to_string())
+    written
 }
 
 fn remove(value: &mut Value, path: &str) {
@@ -142,7 +151,9 @@ impl UsedNames {
                 for name in template::names(text).unwrap_or_default() {
                     match *name.parts() {
                         ["cluster", var] => self.of_cluster.insert(var.to_owned()),
-                        ["host", var] | ["hosts", _, var] => self.of_hosts.insert(var.to_owned()),
+                        ["host", var] | ["hosts" | "remaining", _, var] => {
+                            self.of_hosts.insert(var.to_owned())
+                        }
                         _ => false,
                     };
                 }

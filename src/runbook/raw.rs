@@ -353,7 +353,7 @@ pub fn to_yaml(value: &Value) -> String {
 }
 
 /// Returns a text from the top level of a YAML document that is no runbook. Only its own lines have to be valid.
-pub(crate) fn text_of_key(document: &str, key: &str) -> Option<String> {
+pub fn text_of_key(document: &str, key: &str) -> Option<String> {
     let mut lines = document
         .split_inclusive('\n')
         .skip_while(|line| line.split(':').next() != Some(key));

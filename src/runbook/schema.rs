@@ -10,6 +10,9 @@ use serde_json::Value;
 /// Stands for `required` in the keys of a kind. Editors ignore it, because such a key can come from `defaults`.
 pub const NEEDED_KEYWORD: &str = "x-needed";
 
+/// Marks a text. Its `type` also has numbers and booleans, because editors would refuse `remain: 1`.
+pub const TEXT_KEYWORD: &str = "x-text";
+
 /// The schema of a runbook, format 1, after its files are joined.
 pub fn runbook_schema() -> &'static Value {
     static SCHEMA: LazyLock<Value> = LazyLock::new(|| {

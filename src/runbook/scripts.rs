@@ -48,9 +48,24 @@ fn collect_script_names(value: &Value, script_names: &mut BTreeSet<String>) {
 
 /// Returns the text of a runbook with these scripts. The runbook must not have `scripts` yet.
 pub fn embed(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Vec<u8> {
+    add_map(
+        bytes,
+        "scripts",
+        "These scripts were next to this file.",
+        scripts,
+    )
+}
+
+/// Adds a key with a map of texts to the end of a runbook.
+pub(crate) fn add_map(
+    bytes: &[u8],
+    key: &str,
+    comment: &str,
+    texts: &[(impl AsRef<str>, impl AsRef<str>)],
+) -> Vec<u8> {
     let text = String::from_utf8_lossy(&::text::decode::to_utf8(bytes)).into_owned();
     // JSON strings are also valid YAML.
-    let entries: Vec<String> = (scripts.iter())
+    let entries: Vec<String> = (texts.iter())
         .map(|(name, script)| {
             [name.as_ref(), script.as_ref()]
                 .map(|text| Value::from(text).to_string())
@@ -62,7 +77,7 @@ pub fn embed(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Ve
         .find(|line| !line.trim().is_empty() && !line.trim_start().starts_with(['#', '%']))
         .unwrap_or_default();
     if first_line.trim_start().starts_with('{') {
-        return embed_in_braces(&text, &entries).into_bytes();
+        return embed_in_braces(&text, key, &entries).into_bytes();
     }
     let indent = " ".repeat(first_line.len() - first_line.trim_start_matches(' ').len());
     // Nothing of the document can follow the marker of its end.
@@ -71,15 +86,14 @@ pub fn embed(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Ve
         .find_map(|marker| text.find(marker));
     let document = end.and_then(|end| text.get(..end)).unwrap_or(&text);
     let entries = entries.join(&format!("\n{indent}  "));
-    format!("{document}\n# These scripts were next to this file.\n{indent}scripts:\n{indent}  {entries}\n")
-        .into_bytes()
+    format!("{document}\n# {comment}\n{indent}{key}:\n{indent}  {entries}\n").into_bytes()
 }
 
 /// Adds the scripts to a runbook in the style of JSON, before its last brace, so that everything else keeps its place.
-fn embed_in_braces(text: &str, entries: &[String]) -> String {
+fn embed_in_braces(text: &str, key: &str, entries: &[String]) -> String {
     /// A comment after the document can have braces, too.
     const BRACES_MAX: usize = 16;
-    let scripts = format!("\"scripts\": {{ {} }}", entries.join(", "));
+    let scripts = format!("\"{key}\": {{ {} }}", entries.join(", "));
     let ends = text.rmatch_indices('}').take(BRACES_MAX);
     let mut candidates = ends
         .filter_map(|(end, _)| text.split_at_checked(end))
@@ -89,7 +103,7 @@ fn embed_in_braces(text: &str, entries: &[String]) -> String {
         });
     let has_scripts = |candidate: &String| {
         parse_structure("", candidate.as_bytes()).is_ok_and(|node| {
-            matches!(&node.content, YamlContent::Map(keys) if keys.iter().any(|entry| entry.key == "scripts"))
+            matches!(&node.content, YamlContent::Map(keys) if keys.iter().any(|entry| entry.key == key))
         })
     };
     candidates

@@ -25,6 +25,7 @@ pub(super) fn fill_in(runbook: &mut Value) {
         for step in list(phase, "steps") {
             fill_items(step, "checklist");
             if let Value::Object(step) = step {
+                fill_best_effort(step);
                 fill_danger_and_confirm(step, serves);
             }
             steps.push(step);
@@ -45,6 +46,14 @@ fn fill_items(map: &mut Value, key: &str) {
         *item = json!({ "text": item.take() });
     }
     fill_ids(list(map, key).collect(), "text", "item");
+}
+
+fn fill_best_effort(step: &mut Map<String, Value>) {
+    if step.get("best_effort") == Some(&Value::Bool(true)) {
+        step.entry("danger").or_insert("changes".into());
+        step.entry("confirm").or_insert("none".into());
+        step.entry("timeout").or_insert("10s".into());
+    }
 }
 
 /// Nobody knows what a person's work does, so it counts as a change. `load` refuses actions that do more than read.

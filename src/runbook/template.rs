@@ -28,11 +28,21 @@ use text::units::meaning;
 const RENDERED_BYTES_MAX: usize = 256 * 1024;
 
 /// The first parts of names.
-pub(crate) const ROOTS: [&str; 7] = [
-    "cluster", "host", "hosts", "inputs", "outputs", "service", "session",
+pub(crate) const ROOTS: [&str; 9] = [
+    "remaining",
+    "secrets",
+    "cluster",
+    "host",
+    "hosts",
+    "inputs",
+    "outputs",
+    "service",
+    "session",
 ];
 /// The names below `session`.
-pub(crate) const SESSION_NAMES: [&str; 14] = [
+pub(crate) const SESSION_NAMES: [&str; 16] = [
+    "status",
+    "restarted",
     "practice",
     "local_backups",
     "id",

@@ -83,6 +83,8 @@ pub struct State {
     pub(crate) restart_after_leave: Option<StepId>,
     /// Whether any action has found the cluster serving; `None` until one has looked.
     pub(crate) was_seen_serving: Option<bool>,
+    /// The failed actions of steps with `best_effort`, each as a warning.
+    pub(crate) given_up: Vec<(StepId, String)>,
     /// When a passing gate last found it serving.
     pub gate_saw_serving_at: Option<Stamp>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,
@@ -677,7 +679,7 @@ impl State {
     /// These actions count only after the step is complete, or after an abort.
     pub fn half_done_rows(&self) -> impl Iterator<Item = (&Step, &StepRow)> {
         let steps = self.steps_with_phases().filter(|(_, phase, model)| {
-            !phase.always && matches!(model.undo, UndoPolicy::Actions(_))
+            !phase.always && !model.best_effort && matches!(model.undo, UndoPolicy::Actions(_))
         });
         steps.flat_map(|(step, _, model)| {
             let stopped = step.rows.iter().filter(|row| {
@@ -779,9 +781,9 @@ impl StepState {
         self.status == StepStatus::Active || self.is_done()
     }
 
-    /// True if it has run an action that changes something.
+    /// True if it has run an action that changes the cluster. The steps of a team change their own services.
     pub fn has_acted(&self) -> bool {
-        self.rows.iter().any(|row| row.has_acted)
+        !self.id.is_of_team() && self.rows.iter().any(|row| row.has_acted)
     }
 
     /// True if it runs or ran without this excluded host.

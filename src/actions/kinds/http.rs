@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     http_client::{self, BODY_BYTES_MAX, HttpError, Response},
+    json_body::JsonBody,
     kinds::command::capture_outputs,
     prelude::*,
 };
@@ -37,6 +38,10 @@ fields! {
         pub headers: BTreeMap<String, Text> = default,
         /// Request body.
         pub body: Option<Text> = default,
+        /// Instead of `body`: a map or a list, sent as JSON. A text stays a text, and `{ $json: TEXT }` is read as JSON.
+        pub json: Option<JsonBody> = default,
+        /// Parameters that are encoded, and added to the `url`.
+        pub query: BTreeMap<String, Text> = default,
         /// Status codes that mean success. Without it, `[200]`.
         pub status: Vec<u16> = default,
         /// A text that the answer must contain.
@@ -94,19 +99,65 @@ impl Spec for Http {
 
     fn describe(&self) -> String {
         let status = self.status.iter().joined_or(" or ", "200");
+        let query = self
+            .query
+            .iter()
+            .map(|(name, text)| format!("{name}={text}"))
+            .joined("&");
         format!(
-            "{} answers {status}{}",
+            "{}{}{} answers {status}{}",
             self.request_line(),
+            text_if(!query.is_empty(), format!("?{query}")),
+            phrase(
+                " ",
+                self.json.as_ref().map(|body| serde_json::json!(body)),
+                ""
+            ),
             phrase(" with \"", &self.contains, "\"")
         )
     }
 
     fn private_fields(&self) -> &'static [&'static str] {
-        &["headers", "body"]
+        &["headers", "body", "json", "query"]
+    }
+
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            capture: Some(self.capture),
+            ..KindFacts::default()
+        }
+    }
+
+    fn lint(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        let has_value =
+            |text: &str| runbook::template::names(text).is_ok_and(|names| !names.is_empty());
+        if self
+            .url
+            .as_str()
+            .split_once('?')
+            .is_some_and(|(_, query)| has_value(query))
+        {
+            checker.warn(
+                &path.key("url"),
+                "a value with `&` or `#` would break this query",
+                Some("write `query: { NAME: VALUE }`"),
+            );
+        }
+        let body = self.body.as_ref().map_or("", |body| body.as_str().trim());
+        if body.starts_with(['{', '[', '"']) && !body.starts_with("{{") && has_value(body) {
+            checker.warn(
+                &path.key("body"),
+                "a value with a quotation mark would break this JSON",
+                Some("write `json: { NAME: VALUE }`"),
+            );
+        }
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.check_web_url(&self.url, &path.key("url"));
+        if self.body.is_some() && self.json.is_some() {
+            checker.error(path, "`body` and `json` exclude each other; keep one");
+        }
         if self.cert.is_some() != self.key.is_some() {
             checker.error(
                 path,
@@ -190,12 +241,13 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
     for (name, text) in &http.headers {
         headers.push((name, context.reveal(text)?));
     }
-    let body = http
+    let mut body = http
         .body
         .as_ref()
         .map(|text| context.reveal(text))
         .transpose()?;
-    let (url, timeout) = (http.url.as_str(), context.time_left().mul_f32(0.95));
+    let url = context.reveal(&http.url)?;
+    let timeout = context.time_left().mul_f32(0.95);
     let client = if url.starts_with("https://") {
         let [ca, cert, key] =
             [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
@@ -204,10 +256,26 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
         context.env.http.clone()?
     } else {
         return Err(format!(
-            "{url} is neither an http:// nor an https:// address"
+            "{} is neither an http:// nor an https:// address",
+            http.url
         ));
     };
+    let mut url = reqwest::Url::parse(&url).map_err(error_text)?;
+    for (name, text) in &http.query {
+        url.query_pairs_mut()
+            .append_pair(name, &context.reveal(text)?);
+    }
     let mut request = client.request(http.method(), url).timeout(timeout);
+    if let Some(json) = &http.json {
+        body = Some(json.to_value(context)?.to_string());
+        if !http
+            .headers
+            .keys()
+            .any(|name| name.eq_ignore_ascii_case("content-type"))
+        {
+            request = request.header("content-type", "application/json");
+        }
+    }
     for (name, value) in headers {
         request = request.header(name, value);
     }

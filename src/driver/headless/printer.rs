@@ -98,6 +98,9 @@ impl EventPrinter {
 fn step_warning(state: &State, event: &Event) -> Option<String> {
     let text = match event {
         Event::Watched { warning, .. } => return warning.as_ref().map(text::clean::line),
+        Event::StepDone { step } if !state.failures_of(step).is_empty() => {
+            return Some(text::clean::line(state.failures_of(step).join("; ")));
+        }
         Event::StepDone { step } => &state.runbook_step(step)?.warning,
         Event::StepReopened { step, .. } => &state.runbook_step(step)?.if_reverted,
         _ => return None,

@@ -188,7 +188,7 @@ pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<(
             let source = shipped.and_then(|shipped| release.shipped_runbook(shipped.name));
             source.is_some_and(|source| was_printed(release, &source))
         };
-        if releases().any(was_shipped) {
+        if runbook.team_steps.is_none() && releases().any(was_shipped) {
             tell!(
                 "firstlight: the answers are for this cluster and an earlier version of {}, and still count. {advice}",
                 runbook.id

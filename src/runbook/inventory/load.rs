@@ -105,6 +105,9 @@ pub fn inventory_yaml(inventory: &Inventory) -> String {
         if let Some(firewall) = &inventory.firewall {
             map.insert("firewall".to_owned(), firewall.to_value());
         }
+        if let Some(file) = &inventory.team_steps {
+            map.insert("team_steps".to_owned(), json!(file));
+        }
         if inventory.ssh != SshConfig::default() {
             map.insert("ssh".to_owned(), json!(inventory.ssh));
         }
@@ -152,6 +155,7 @@ impl Checker<'_> {
         let mut inventory = Inventory {
             cluster: cluster.name,
             local_backups: Vec::new(),
+            team_steps: raw.team_steps,
             practice: cluster.practice,
             api: cluster.api,
             zookeeper_auth: cluster.zookeeper_auth,

@@ -53,6 +53,9 @@ pub struct Inventory {
     pub firewall: Option<FirewallConfig>,
     /// Groups of hosts.
     pub groups: BTreeMap<GroupName, HostGroup>,
+    /// The file with the team's own steps, as the inventory names it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub team_steps: Option<String>,
     /// The absolute paths from `--backup`. They belong to one session, so an inventory's file has no key for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub local_backups: Vec<String>,

@@ -28,6 +28,8 @@ pub struct RawInventory {
     pub services: BTreeMap<String, RawService>,
     /// The firewall of the hosts, if Firstlight may change it during a session.
     pub firewall: Option<RawFirewall>,
+    /// The file with your team's own steps, relative to this one.
+    pub team_steps: Option<String>,
     /// Groups of hosts.
     pub groups: BTreeMap<GroupName, HostGroup>,
 }

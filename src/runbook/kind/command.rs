@@ -179,6 +179,7 @@ impl Spec for Command {
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
             prints_outputs: self.capture == CaptureMode::Json,
+            capture: Some(self.capture),
             ..KindFacts::default()
         }
     }

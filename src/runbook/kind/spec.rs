@@ -62,6 +62,9 @@ pub trait Spec: Fields + ErasedSpec {
     /// rendered.
     fn validate(&self, _: &mut Checker<'_>, _: &DocPath) {}
 
+    /// Warns of what is valid, but probably a mistake.
+    fn lint(&self, _: &mut Checker<'_>, _: &DocPath) {}
+
     /// Returns each text that needs a certain format. Wrong values in the inventory are then found before a session
     /// starts.
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -200,6 +203,8 @@ impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> ErasedSpec f
 pub struct KindFacts<'a> {
     /// True if a program prints its outputs, so that only the runbook's author knows their names.
     pub prints_outputs: bool,
+    /// For a kind with the key `capture`.
+    pub capture: Option<super::CaptureMode>,
     /// True if its one result lists the files of all hosts, each with its `host`. Nobody can choose a file of an
     /// excluded host.
     pub lists_files_of_hosts: bool,

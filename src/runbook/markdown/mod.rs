@@ -51,6 +51,6 @@ fn parser(source: &str) -> Parser<'_> {
     )
 }
 
-fn regex(pattern: &str) -> Regex {
+pub(crate) fn regex(pattern: &str) -> Regex {
     Regex::new(pattern).unwrap_or_else(|error| unreachable!("{error}"))
 }

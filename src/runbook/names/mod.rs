@@ -184,6 +184,16 @@ impl<'a> NameChecker<'a, '_> {
                 }
             }
         }
+        if let Some(points) = &runbook.points {
+            self.find_step(
+                &points.before_stop.0,
+                &root.key("points").key("before_stop"),
+            );
+            self.find_step(
+                &points.after_start.0,
+                &root.key("points").key("after_start"),
+            );
+        }
         for (path, clock) in root.list("clocks", &runbook.clocks) {
             self.check_texts([&clock.at], &path.key("at"), &scope);
             self.check_texts(&clock.means, &path.key("means"), &scope);
@@ -664,6 +674,16 @@ impl<'a> NameChecker<'a, '_> {
                     ),
                 }
             }
+            ["remaining", group, ref rest @ ..] => self.check_remaining(group, rest, path, scope),
+            ["secrets", ref rest @ ..] => {
+                let known: Vec<_> = self.runbook.secrets.keys().map(String::as_str).collect();
+                self.checker.require_known(
+                    &rest.join("."),
+                    &known,
+                    path,
+                    format_args!("`{name}` is not in `secrets`"),
+                );
+            }
             ["session", var] => self.checker.require_known(
                 var,
                 &SESSION_NAMES,
@@ -704,6 +724,18 @@ impl<'a> NameChecker<'a, '_> {
                 format_args!("`{name}` is not defined: there is no `{root}`"),
             ),
             [] => {}
+        }
+    }
+
+    fn check_remaining(&mut self, group: &str, rest: &[&str], path: &DocPath, scope: &Scope<'a>) {
+        self.check_group(group, path);
+        match rest {
+            [var] => self.check_host_var(var, Some(group), path),
+            ["outputs", register, ..] => _ = self.require_written(register, path, scope),
+            _ => self.checker.error(
+                path,
+                "write remaining.GROUP.VARIABLE, or remaining.GROUP.outputs.REGISTER",
+            ),
         }
     }
 
@@ -831,10 +863,10 @@ impl<'a> NameChecker<'a, '_> {
     }
 }
 
-/// True if a name stands for a secret input.
+/// True if a name stands for a secret.
 pub(crate) fn is_secret(runbook: &Runbook, name: &PlaceholderName) -> bool {
     let ["inputs", id, ..] = *name.parts() else {
-        return false;
+        return name.parts().first() == Some(&"secrets");
     };
     runbook
         .input(&id.into())

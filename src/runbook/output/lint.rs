@@ -107,6 +107,10 @@ impl OutputLint<'_, '_> {
         match &node.content {
             YamlContent::Scalar { text, .. } => {
                 for name in template::names(text).unwrap_or_default() {
+                    if let Some(why) = self.runbook.why_not_captured(&name) {
+                        self.checker.warn(path, why, None);
+                        continue;
+                    }
                     let shapes = self.shapes_of(&name.parts(), path);
                     if !shapes.is_empty()
                         && shapes

@@ -16,7 +16,7 @@ use serde_json::{Map, Number, Value};
 use super::{
     locate::{YamlContent, YamlEntry, YamlNode},
     problem::{DocPath, FilePosition, Problem, Problems, did_you_mean, most_similar, one_of},
-    schema::NEEDED_KEYWORD,
+    schema::{NEEDED_KEYWORD, TEXT_KEYWORD},
 };
 use text::units::yes_no;
 
@@ -276,7 +276,9 @@ impl<'a> Walker<'a> {
                         .into_iter()
                         .flat_map(Map::keys)
                         .map(String::as_str);
-                    let intended = most_similar(key, known.filter(|key| !map.contains_key(*key)))
+                    let ours = key_for_ansible(key).filter(|ours| property(schema, ours).is_some());
+                    let intended = ours
+                        .or_else(|| most_similar(key, known.filter(|key| !map.contains_key(*key))))
                         .filter(|_| key.split(' ').count() <= 2);
                     // The key was misspelt, so it is not reported as missing, too.
                     self.shape
@@ -314,9 +316,9 @@ impl<'a> Walker<'a> {
     ) {
         for key in required(schema).unwrap_or_default() {
             if !map.contains_key(key)
-                && unknown
-                    .iter()
-                    .any(|word| most_similar(word, [key]).is_some())
+                && unknown.iter().any(|word| {
+                    most_similar(word, [key]).is_some() || key_for_ansible(word) == Some(key)
+                })
             {
                 self.shape.repaired.push(path.key(key));
                 self.fill(schema, map, key, FILLER_DEPTH_MAX);
@@ -519,6 +521,16 @@ impl<'a> Walker<'a> {
     }
 }
 
+/// Returns our key for one of Ansible.
+fn key_for_ansible(key: &str) -> Option<&'static str> {
+    match key {
+        "name" => Some("title"),
+        "hosts" => Some("on"),
+        "tasks" => Some("steps"),
+        _ => None,
+    }
+}
+
 /// Says what an author probably meant with a key that is not a typing error.
 fn unknown_key_advice(schema: &Value, key: &str, has_value: bool) -> Option<&'static str> {
     let has = |key| property(schema, key).is_some();
@@ -532,6 +544,10 @@ fn unknown_key_advice(schema: &Value, key: &str, has_value: bool) -> Option<&'st
         {
             "to compare what a command prints, write `output: { is: … }` within `command`"
         }
+        "shell" | "argv" if has("command") => {
+            "write it within `command`, as in `command: { shell: … }`"
+        }
+        "hosts" if has("phases") || has("steps") => "write `on: GROUP` in each step",
         "steps" if has("phases") => "steps belong to a phase: `phases: [{ title: …, steps: […] }]`",
         "command" | "shell" | "run" if has("do") => {
             "write `by_hand: …` to show a command, or `do: [{ command: { shell: … } }]` to run it"
@@ -597,6 +613,9 @@ fn required(schema: &Value) -> Option<Vec<&str>> {
 }
 
 fn types_of(schema: &Value) -> Vec<&str> {
+    if keyword(schema, TEXT_KEYWORD).is_some() {
+        return vec!["string"];
+    }
     strings_at(schema, "type").unwrap_or_default()
 }
 

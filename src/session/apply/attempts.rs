@@ -175,6 +175,9 @@ impl State {
     }
 
     fn attempt_done(&mut self, mut attempt: Attempt, report: &Report, at: Stamp) -> ApplyResult {
+        if report.finding != Finding::Holds && self.is_best_effort(&attempt.step) {
+            return self.give_up(&attempt, report);
+        }
         self.mark_acted(&attempt, &report.outputs)?;
         if report.finding != Finding::Holds && attempt.undoes.is_none() {
             let label = if report.finding == Finding::Fails {

@@ -86,6 +86,7 @@ impl State {
             restart_after_leave: None,
             was_seen_serving: None,
             gate_saw_serving_at: None,
+            given_up: Vec::new(),
             watch_stops: Vec::new(),
             foresight: None,
             has_taken_offer: false,

@@ -144,7 +144,12 @@ impl State {
             .take(position)
             .flat_map(Step::registers)
             .collect();
+        // A team has been told once, whatever plan follows.
+        let stays = |step: &StepState| step.id.is_of_team() && step.is_done() && step.id != *id;
         for (step, state) in runbook.all_steps().zip(&self.steps).skip(position) {
+            if stays(state) {
+                continue;
+            }
             step.inputs
                 .iter()
                 .for_each(|input| drop(Arc::make_mut(&mut self.answers).remove(&input.id)));
@@ -163,7 +168,12 @@ impl State {
         for step in runbook.all_steps().skip(position) {
             self.forget_entered_values(&step.id);
         }
-        for step in self.steps.iter_mut().skip(position) {
+        for step in self
+            .steps
+            .iter_mut()
+            .skip(position)
+            .filter(|step| !stays(step))
+        {
             *step = Arc::new(StepState::new(step.id.clone()));
         }
         Ok(())

@@ -188,19 +188,21 @@ impl State {
     fn has_own_cleanup(&self) -> bool {
         self.runbook()
             .steps_with_phases()
-            .any(|(phase, step)| phase.always && !is_added_undo_step(step))
+            .any(|(phase, step)| phase.always && !is_added_undo_step(step) && !step.id.is_of_team())
     }
 
     /// True if a person has started a step without actions that changes something, according to the runbook.
     fn was_changed_by_hand(&self) -> bool {
         self.steps_with_models().any(|(step, model)| {
-            is_done_by_person(model) && step.rows.iter().any(|row| has_row_changed(model, row))
+            is_done_by_person(model)
+                && !model.id.is_of_team()
+                && step.rows.iter().any(|row| has_row_changed(model, row))
         })
     }
 }
 
 fn is_done_by_person(model: &Step) -> bool {
-    model.danger > Danger::Reads && !model.has_changes()
+    model.danger > Danger::Reads && !model.has_changes() && !model.best_effort
 }
 
 /// Someone who confirmed a step without actions has done the work, or has started it.

@@ -2,6 +2,7 @@
 
 pub mod absence;
 pub mod aside;
+pub(crate) mod best_effort;
 pub mod irreversible;
 pub mod service_changes;
 pub mod side_action;

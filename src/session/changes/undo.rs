@@ -39,6 +39,12 @@ impl State {
                 && !runs_always(changed_by))
     }
 
+    /// The newest change that this step undoes. Those of a team's steps wait for the end point.
+    pub(crate) fn next_to_undo(&self, by: &Step) -> Option<&UndoEntry> {
+        self.open_changes()
+            .find(|entry| entry.step.is_of_team() == by.id.is_of_team())
+    }
+
     /// True for a failed try of a change that a later entry names, too. Both are undone, but people see only one.
     pub fn was_tried_again(&self, entry: &UndoEntry) -> bool {
         let describe = runbook::plan::describe;
@@ -235,6 +241,7 @@ fn undo_step(id: &str) -> Step {
         reminder: None,
         if_reverted: None,
         ends: None,
+        best_effort: false,
         may_skip: false,
     }
 }

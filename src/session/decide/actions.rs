@@ -62,7 +62,7 @@ impl DecisionDraft<'_> {
             return Ok(());
         }
         if action.kind.is_undo() {
-            let newest = self.state.open_changes().next().cloned();
+            let newest = self.state.next_to_undo(model).cloned();
             return match newest {
                 Some(entry) => self.start_undo(model, next, entry),
                 None => self.skip_action(id, host, next),

@@ -63,6 +63,10 @@ impl DecisionDraft<'_> {
     /// Makes a step the current one, or marks it as not needed.
     fn unlock_step(&mut self, model: &Step) -> DecideResult {
         let step = model.id.clone();
+        if step.is_of_team() && model.runs_undo() && self.state.next_to_undo(model).is_none() {
+            let why = "there is nothing to undo".to_owned();
+            return self.emit(Event::StepNotNeeded { step, why });
+        }
         // If it will never be known, the step is shown with that reason.
         if let Need::No(why) = self.state.step_need(model) {
             return self.emit(Event::StepNotNeeded { step, why });
@@ -89,6 +93,17 @@ impl DecisionDraft<'_> {
 
     fn continue_step(&mut self, model: &Step) -> DecideResult {
         let id = &model.id;
+        let has_ended = |status: &RowStatus| {
+            status.is_over()
+                || model.best_effort
+                    && matches!(
+                        status,
+                        RowStatus::Stopped {
+                            auto_retry: false,
+                            ..
+                        }
+                    )
+        };
         let rows = self.step(id)?.rows.iter();
         let rows: Vec<_> = rows
             .map(|row| (row.host.clone(), row.status.clone()))
@@ -113,12 +128,12 @@ impl DecisionDraft<'_> {
             let is_over = self
                 .state
                 .row(id, host)
-                .is_some_and(|row| row.status.is_over());
+                .is_some_and(|row| has_ended(&row.status));
             if model.order == RowOrder::OneAtATime && !is_over {
                 return Ok(());
             }
         }
-        if self.step(id)?.rows.iter().all(|row| row.status.is_over()) {
+        if self.step(id)?.rows.iter().all(|row| has_ended(&row.status)) {
             self.complete_step(model)?;
         }
         Ok(())

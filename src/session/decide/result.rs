@@ -21,6 +21,9 @@ const DOUBT_CHECK_DELAY_MS: u64 = 2_000;
 impl DecisionDraft<'_> {
     /// The failure of a check with `may_fail` is its result.
     fn tolerate(&self, attempt: &crate::state::Attempt, outcome: &Outcome) -> Option<Outcome> {
+        if self.state.is_best_effort(&attempt.step) {
+            return crate::changes::best_effort::as_result(outcome);
+        }
         let Outcome::Failed { why, cause } = outcome else {
             return None;
         };

@@ -61,6 +61,10 @@ impl DecisionDraft<'_> {
                 took_ms: 0,
             });
         }
+        // A message is not sent twice.
+        if self.state.is_best_effort(&attempt.step) && !self.state.is_idempotent(attempt) {
+            return self.attempt_finished(id, &Outcome::InDoubt { why });
+        }
         if self.state.host_saves_result(attempt) {
             self.ask_host_for_result(id);
             return Ok(());

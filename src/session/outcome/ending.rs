@@ -71,7 +71,37 @@ impl State {
             .watch_reminders
             .iter()
             .filter(|text| !own.contains(text));
-        own.iter().chain(later).cloned().collect()
+        own.iter()
+            .chain(later)
+            .cloned()
+            .chain(self.best_effort_failures())
+            .collect()
+    }
+
+    /// True if the last thing that this session did to a service was to start it.
+    pub(crate) fn has_restarted(&self) -> bool {
+        self.service_changes
+            .last()
+            .is_some_and(|last| last.is_start)
+    }
+
+    /// One line for a message. It calls the cluster up only after the last checks.
+    pub(crate) fn short_status(&self) -> String {
+        let cluster = &self.inventory().cluster;
+        let is_checked = self
+            .steps_with_phases()
+            .all(|(step, phase, _)| !phase.serves || step.is_closed());
+        let state = match self.cluster_health().filter(|_| is_checked) {
+            Some(health) => health.headline(),
+            None if self.has_restarted() => {
+                format!("{cluster} was started again, and is being checked")
+            }
+            None => format!(
+                "a {} of {cluster} is under way",
+                self.session.opened.mode.as_str()
+            ),
+        };
+        state + &text::compose::prefixed("; ", self.end_reason().map(EndReason::describe))
     }
 
     /// The runbook that follows a session that is over, if it has left nothing to undo.

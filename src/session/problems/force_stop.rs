@@ -19,7 +19,7 @@ impl State {
         let action = &model.actions.get(row.next_action)?.kind;
         if action.is_undo() {
             // An abort stops again what the session had started.
-            return self.open_changes().next()?.kind.forced_variant();
+            return self.next_to_undo(model)?.kind.forced_variant();
         }
         action.forced_variant()
     }
@@ -38,7 +38,7 @@ impl DecisionDraft<'_> {
         };
         self.emit(Event::note(format!("SIGKILL on {host}: {reason}")))?;
         if action.kind.is_undo() {
-            let entry = self.state.open_changes().next().cloned();
+            let entry = self.state.next_to_undo(model).cloned();
             return entry.map_or(Ok(()), |entry| {
                 self.start_undo(model, next, UndoEntry { kind, ..entry })
             });

@@ -40,7 +40,9 @@ pub fn display_status(state: &State, step: &StepState, now: Stamp) -> StepDispla
     match &step.status {
         StepStatus::Locked => StepDisplayStatus::Locked,
         StepStatus::Ready => StepDisplayStatus::Ready,
-        StepStatus::Closed(CloseReason::Done) if !reports_no_problem(state, step) => {
+        StepStatus::Closed(CloseReason::Done)
+            if !reports_no_problem(state, step) || !state.failures_of(&step.id).is_empty() =>
+        {
             StepDisplayStatus::Failed
         }
         StepStatus::Closed(CloseReason::Done) => StepDisplayStatus::Done,

@@ -595,6 +595,16 @@ impl<'a> RenderContext<'a> {
         })
     }
 
+    /// A JSON list with a variable or an output of each host that is not excluded.
+    fn remaining_values(&self, group: &str, name: &[&str]) -> Result<Value, LookupError> {
+        let hosts = self.state.included_hosts(&group.into());
+        let values = hosts.iter().map(|host| match name {
+            [var] => RenderContext::new(self.state, host).get(&["host", var]),
+            _ => RenderContext::new(self.state, host).get(name),
+        });
+        Ok(values.collect::<Result<Value, _>>()?.to_string().into())
+    }
+
     fn session_value(&self, name: &str) -> Result<Value, LookupError> {
         let opened = &self.state.session.opened;
         Ok(Value::String(match name {
@@ -646,6 +656,8 @@ impl<'a> RenderContext<'a> {
             "local_backups" => yes_or_no(!self.state.inventory().local_backups.is_empty()),
             "changed" => yes_or_no(self.state.has_changed_anything()),
             "stopped" => yes_or_no(self.state.has_run_a_stop()),
+            "status" => self.state.short_status(),
+            "restarted" => yes_or_no(self.state.has_restarted()),
             "no_way_back" => yes_or_no(self.state.passed_point_of_no_return().is_some()),
             _ => return Err(LookupError::Undefined),
         }))
@@ -665,6 +677,8 @@ impl Lookup for RenderContext<'_> {
             ["hosts", group, var] => inventory.joined_host_var(group, var),
             ["inputs", id, rest @ ..] => return self.input_value(id, rest),
             ["outputs", register, rest @ ..] => return self.output_value(register, rest),
+            ["remaining", group, rest @ ..] => return self.remaining_values(group, rest),
+            ["secrets", _] => Some(secret_placeholder(&path.join(".")).into()),
             ["session", name] => return self.session_value(name),
             _ => None,
         };

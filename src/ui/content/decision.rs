@@ -226,6 +226,18 @@ fn warnings(state: &State, pending: PendingDecision<'_>) -> Vec<String> {
     all.extend(RenderContext::local(state).render_known_lines(decision.costs.as_ref()));
     all.extend(state.absent_hosts_warning(model));
     all.extend(state.overrides_warning(model));
+    // Only the next decision repeats a failed message. The checklist and the last page keep it.
+    let earlier = state
+        .steps
+        .iter()
+        .rev()
+        .skip_while(|step| step.id != model.id)
+        .skip(1);
+    all.extend(
+        earlier
+            .take_while(|step| !step.confirmed)
+            .flat_map(|step| state.failures_of(&step.id)),
+    );
     all.extend(state.forecast_warnings().iter().cloned());
     all.retain(|text| !text.trim().is_empty());
     all

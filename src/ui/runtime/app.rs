@@ -115,6 +115,8 @@ pub struct TuiOptions {
     pub complaint: Option<&'static str>,
     /// The length of earlier outages, for an exercise on a real cluster.
     pub outage_note: Option<String>,
+    /// Notes about the runbook, for the first page.
+    pub notes: Vec<String>,
     /// Path of the report.
     pub report_path: Option<String>,
     /// True if the wizard ends by itself when another runbook follows.
@@ -149,6 +151,7 @@ impl TuiOptions {
             practice_note: None,
             complaint: None,
             outage_note: None,
+            notes: Vec::new(),
             report_path: None,
             debrief: |_| None,
             is_chained: false,
@@ -228,6 +231,7 @@ impl App {
             practice_note: options.practice_note.clone(),
             complaint: options.complaint,
             outage_note: options.outage_note.clone(),
+            notes: options.notes.clone(),
             report_path: options.report_path.clone(),
         };
         let snapshots = handle.snapshots.clone();
@@ -238,6 +242,10 @@ impl App {
         let message = options
             .warning
             .clone()
+            .or_else(|| {
+                (resumed && !options.notes.is_empty())
+                    .then(|| format!("resumed: {}", options.notes.join(". ")))
+            })
             .or_else(|| resumed.then(|| messages::RESUMED.to_owned()));
         Ok(Self {
             screen,

@@ -45,6 +45,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             &format!("Another session could run at the same time: {why}."),
         );
     }
+    for note in &scene.info.notes {
+        doc.warning("note     ", note);
+    }
     if let Some(outage) = &scene.info.outage_note {
         doc.fact("outage   ", outage);
         doc.fact(

@@ -44,6 +44,8 @@ pub struct StaticInfo {
     pub complaint: Option<&'static str>,
     /// The length of earlier outages, for an exercise on a real cluster.
     pub outage_note: Option<String>,
+    /// Notes about the runbook, for the first page.
+    pub notes: Vec<String>,
     /// Path of the report.
     pub report_path: Option<String>,
 }

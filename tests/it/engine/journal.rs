@@ -46,6 +46,7 @@ pub fn opened(id: &str) -> SessionStart {
         inventory_name: "west.yaml".to_owned(),
         inventory: Inventory {
             local_backups: Vec::new(),
+            team_steps: None,
             cluster: "west".to_owned(),
             practice: true,
             api: runbook::inventory::ApiConfig::default(),

@@ -12,13 +12,21 @@ use serde_json::{Map, Value, json};
 use aurora::{backups, impact};
 use driver::headless::AnswersFile;
 use firstlight::{aurora_commands::log, doctor::check_up::schema as check_up_schema, drills};
-use runbook::{inventory::raw::RawInventory, model::Runbook, schema::NEEDED_KEYWORD};
+use runbook::{
+    inventory::raw::RawInventory,
+    model::Runbook,
+    schema::{NEEDED_KEYWORD, TEXT_KEYWORD},
+    team,
+};
 
 #[test]
 fn the_committed_schemas_match_the_types() {
     for (name, schema) in [
-        ("runbook", with_includes(runbook())),
-        ("inventory", inventory()),
+        (
+            "runbook",
+            for_editors(with_team_steps(with_includes(runbook()))),
+        ),
+        ("inventory", for_editors(inventory())),
         ("answers", schemars::schema_for!(AnswersFile).into()),
         ("surprises", drills::surprises_schema().into()),
         ("impact", impact::schema().clone()),
@@ -107,7 +115,23 @@ pub fn runbook() -> Value {
     allow_text(&mut schema, "Item", "The text alone.");
     for (_, _, fields) in &kinds {
         let pointer = fields.get("$ref").unwrap().as_str().unwrap();
-        allow_defaults(schema.pointer_mut(&pointer[1..]).unwrap());
+        let kind = schema.pointer_mut(&pointer[1..]).unwrap();
+        allow_defaults(kind);
+        // Several verbs can share the definition of their keys.
+        let verbs = kind
+            .get("oneOf")
+            .and_then(Value::as_array)
+            .cloned()
+            .unwrap_or_default();
+        for keys in verbs
+            .iter()
+            .filter_map(|verb| verb["properties"].as_object())
+            .flat_map(Map::values)
+        {
+            if let Some(shared) = keys["$ref"].as_str() {
+                allow_defaults(schema.pointer_mut(&shared[1..]).unwrap());
+            }
+        }
     }
 
     // serde needs a form without a tag last. Messages and the manual name the usual forms first.
@@ -133,6 +157,33 @@ fn with_includes(mut schema: Value) -> Value {
     });
     let entry = &mut schema["$defs"]["Phase"]["properties"]["steps"]["items"];
     *entry = json!({ "anyOf": [entry.take(), include, group] });
+    schema
+}
+
+fn with_team_steps(mut schema: Value) -> Value {
+    let mut keys = json!({});
+    for key in team::file::SHARED_KEYS {
+        keys[key] = json!({ "$ref": format!("#/properties/{key}") });
+    }
+    for point in team::Point::ALL {
+        keys[point.key()] = json!({ "type": "array", "items": { "$ref": "#/$defs/Step" } });
+    }
+    schema["$defs"]["TeamSteps"] = json!({ "type": "object", "properties": keys, "required": ["format"], "additionalProperties": false });
+    schema
+}
+
+/// An author may write a text such as `3` or `true` without quotes.
+fn for_editors(mut schema: Value) -> Value {
+    fn widen(schema: &mut Schema) {
+        if schema.get("type") == Some(&json!("string"))
+            && schema.get("const").or(schema.get("enum")).is_none()
+        {
+            schema.insert("type".to_owned(), json!(["string", "number", "boolean"]));
+            schema.insert(TEXT_KEYWORD.to_owned(), json!(true));
+        }
+        transform_subschemas(&mut widen, schema);
+    }
+    widen((&mut schema).try_into().unwrap());
     schema
 }
 

@@ -11,6 +11,8 @@ mod registers;
 mod routes;
 pub mod safety_table;
 pub mod short_runbooks;
+mod slips;
+pub mod team;
 pub mod templates;
 
 use std::{collections::BTreeMap, path::Path};

@@ -1,0 +1,228 @@
+//! A team's file: where its steps go, what they cannot do, and how a session treats their failures.
+
+use crate::{
+    e2e::rig::Rig,
+    session::sim::{Sim, World},
+};
+use runbook::{
+    Mode, load_runbook,
+    plan::plan_digest,
+    shipped::RUNBOOKS,
+    team::{TeamFile, file::lint},
+};
+use session::{ActionRequest, CheckRequest, Command, Outcome, Report};
+
+const SMALL: &str = "format: 1\nid: own\ntitle: T\npoints: { before_stop: stop, after_start: last }\n\
+    phases: [{ title: P, steps: [{ title: Choose, danger: reads }, { title: Stop }, { title: Last }] }]\n";
+
+pub fn example() -> &'static str {
+    let page = include_str!("../../../assets/manual/team.md");
+    page.split("```")
+        .nth(1)
+        .unwrap()
+        .trim_start_matches("yaml\n")
+}
+
+fn joined(runbook: &str, team: &str) -> String {
+    let team = TeamFile {
+        file: "team.yaml".to_owned(),
+        text: team.to_owned(),
+    };
+    String::from_utf8(team.add_to(runbook.as_bytes())).unwrap()
+}
+
+#[test]
+fn every_shipped_runbook_has_the_points_outside_its_outage() {
+    assert!(example().lines().count() <= 25);
+    assert_eq!(lint("team.yaml", example().as_bytes()).to_string(), "");
+    // Shipped runbooks have these names, too.
+    let team = example().to_owned()
+        + "after_start: [{ id: stop, title: Look, do: [{ http: { method: GET, url: 'http://a' }, register: found }] }]";
+    for shipped in RUNBOOKS.iter() {
+        assert!(!shipped.yaml().contains(" team-"));
+        let runbook = load_runbook("", joined(shipped.yaml(), &team).as_bytes()).unwrap();
+        let steps: Vec<_> = runbook.all_steps().collect();
+        let own: Vec<_> = (0..steps.len())
+            .filter(|at| steps[*at].id.is_of_team())
+            .collect();
+        let stop = steps.iter().position(|step| {
+            step.action_kinds()
+                .any(|kind| kind.stopped_service().is_some())
+        });
+        let start = steps
+            .iter()
+            .rposition(|step| step.starts_service() || Some(*step) == runbook.cleanup_step());
+        assert_eq!(Some(own[1] + 1), stop);
+        assert!(Some(own[2]) > start && steps[own[2]].has_register("team-found"));
+        assert_eq!(own[3..], Vec::from_iter(steps.len() - 3..steps.len()));
+        for at in own {
+            assert_eq!(runbook.item_of(&steps[at].id).unwrap().steps.len(), 1);
+        }
+    }
+}
+
+#[test]
+fn the_digest_has_what_the_team_runs_and_no_unused_points() {
+    let digest = |text: &str| {
+        plan_digest(
+            text.as_bytes(),
+            &load_runbook("", text.as_bytes()).unwrap(),
+            None,
+            None,
+        )
+    };
+    assert_eq!(digest(SMALL), digest(&SMALL.replace("points:", "#")));
+    let with_team = digest(&joined(SMALL, example()));
+    assert_eq!(
+        with_team,
+        digest(&joined(SMALL, &format!("# A comment.\n{}", example())))
+    );
+    assert_ne!(
+        with_team,
+        digest(&joined(SMALL, &example().replace("health", "other")))
+    );
+}
+
+#[test]
+fn a_team_cannot_change_the_recovery() {
+    for (keys, says) in [
+        (
+            "ends: { when: { mode: recovery }, outcome: o }",
+            "before_stop[0].ends: a team's step cannot",
+        ),
+        ("settles: [own]", "cannot have `settles`"),
+        ("do: [undo: everything]", "cannot undo everything"),
+        ("with: stop", "there is no step `stop`"),
+        (
+            "why: '{{ outputs.verdict.decision }}'",
+            "nothing has `register: verdict`",
+        ),
+        (
+            "best_effort: true, do: [service: { stop: etcd }]",
+            "cannot start or stop",
+        ),
+    ] {
+        let text = format!("format: 1\nbefore_stop:\n  - {{ title: Own, {keys} }}");
+        let problems = lint("team.yaml", text.as_bytes()).to_string();
+        assert!(
+            problems.contains(says) && problems.starts_with("team.yaml:3:"),
+            "{problems}"
+        );
+    }
+}
+
+/// Requests with this text get no answer.
+struct Silent(&'static str);
+
+impl World for Silent {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
+        if order.kind.describe().contains(self.0) {
+            return Outcome::InDoubt {
+                why: "no answer".to_owned(),
+            };
+        }
+        Outcome::Done(Report::passes("sent").with_outputs(serde_json::json!({ "id": 7 })))
+    }
+
+    fn check(&mut self, _: &CheckRequest) -> Report {
+        Report::passes("up")
+    }
+}
+
+fn at_the_stop(world: Silent) -> Sim<Silent> {
+    let mut sim = Sim::new(&joined(SMALL, example()), Mode::Recovery, world);
+    sim.begin();
+    sim.run().unwrap();
+    sim.settle(100);
+    assert_eq!(sim.current().as_deref(), Some("stop"));
+    sim
+}
+
+#[test]
+fn a_dead_pager_blocks_neither_the_stop_nor_the_end() {
+    for (dead, says) in [
+        ("pager", "Check “Silence the pager” by hand"),
+        ("DELETE", "Undo “Silence the pager” by hand"),
+    ] {
+        let mut sim = at_the_stop(Silent(dead));
+        for _ in 0..2 {
+            sim.run().unwrap();
+            sim.settle(100);
+        }
+        let state = sim.replay();
+        assert!(state.is_over() && state.open_change_count() == 0);
+        assert!(
+            state.reminders().concat().contains(says),
+            "{:?}",
+            state.reminders()
+        );
+    }
+}
+
+#[test]
+fn choosing_another_plan_sends_nothing_again() {
+    let mut sim = at_the_stop(Silent("nothing"));
+    assert!(sim.state.is_untouched());
+    sim.send(&Command::GoBack {
+        step: "choose".into(),
+        reason: "another plan".to_owned(),
+    })
+    .unwrap();
+    sim.run().unwrap();
+    sim.settle(100);
+    assert_eq!(
+        (sim.current().as_deref(), sim.done.len()),
+        (Some("stop"), 2)
+    );
+}
+
+#[test]
+fn the_inventory_names_the_file_and_a_broken_one_has_a_way_on() {
+    let rig = Rig::bare();
+    let runbook = rig.file("own.yaml", SMALL);
+    let plan = |is_practice: bool, more: &[&str]| {
+        let text = format!(
+            "{{ format: 1, cluster: {{ name: a, practice: {is_practice} }}, team_steps: team.yaml, groups: {{ all: {{ hosts: [{{ name: s, reach: local }}] }} }} }}"
+        );
+        rig.run(
+            &[
+                &["plan", &runbook, "--cluster", &rig.file("a.yaml", &text)],
+                more,
+            ]
+            .concat(),
+        )
+    };
+    assert!(plan(false, &[]).expect(3).err.contains("--team-steps none"));
+    plan(false, &["--team-steps", "none"]).expect(0);
+    rig.file("team.yaml", example());
+    for form in [&[][..], &["--short"], &["--outline"]] {
+        assert!(plan(false, form).out.contains("Silence the pager"));
+    }
+    assert!(!plan(true, &[]).expect(0).out.contains("Silence the pager"));
+}
+
+#[test]
+fn an_old_or_hidden_copy_is_named() {
+    let rig = Rig::bare();
+    let name = "etcd-replace-member";
+    let copy = rig.run(&["runbooks", name]).out;
+    let changed = copy.clone() + "# changed\n";
+    for (text, is_old) in [
+        (copy.split_once('\n').unwrap().1, false),
+        (&changed, false),
+        (changed.split_once('\n').unwrap().1, true),
+        (
+            &changed.replacen(env!("CARGO_PKG_VERSION"), "0.6.10", 1),
+            true,
+        ),
+    ] {
+        let said = rig
+            .run(&["plan", &rig.file("copy.yaml", text)])
+            .expect(0)
+            .err;
+        assert_eq!(said.contains("is newer"), is_old, "{said}");
+    }
+    std::fs::create_dir_all(rig.path("config/firstlight/runbooks")).unwrap();
+    let hidden = rig.file(&format!("config/firstlight/runbooks/{name}.yaml"), &copy);
+    assert!(rig.run(&["plan", name]).expect(0).err.contains(&hidden));
+}
