@@ -48,7 +48,7 @@
 //! 9. Data from hosts is not trusted. It is sanitised before a terminal shows it, and limited before it is read into
 //!    memory.
 //! 10. Secrets are never part of a command, an event or the state. Texts contain a placeholder instead. The code that runs an action
-//!     inserts the secret, only into the environment, a header or a body.
+//!     inserts the secret, only into the environment or an HTTP request.
 //! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
 //!     Procedures are runbooks. Kinds are in [`actions`] and in each system's package, and tell the session what they do through `Spec`. The
 //!     one exception is `possible`: it is part of the runbook language, and the session fills it in. Each system words

@@ -339,7 +339,7 @@ async fn predict_or_check(context: &Context<'_>, kind: &Kind) -> ActionPredictio
     ActionPrediction::new(report.finding, would).with_details(report.details)
 }
 
-/// Secrets are only allowed in the headers and body of a request and in the environment of a program. Elsewhere
+/// Secrets are only allowed in a request and in the environment of a program. Elsewhere
 /// they would appear in process lists, logs or on the screen.
 fn check_secrets(kind: &Kind) -> Result<(), String> {
     let mut misplaced = false;
@@ -349,7 +349,7 @@ fn check_secrets(kind: &Kind) -> Result<(), String> {
     });
     if misplaced {
         return Err(format!(
-            "{}: a secret is only allowed in the environment of a command, and in the headers or body of a request",
+            "{}: a secret is only allowed in the environment of a command, and in a request",
             kind.name()
         ));
     }

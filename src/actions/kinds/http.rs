@@ -118,7 +118,7 @@ impl Spec for Http {
     }
 
     fn private_fields(&self) -> &'static [&'static str] {
-        &["headers", "body", "json", "query"]
+        &["url", "headers", "body", "json", "query"]
     }
 
     fn facts(&self) -> KindFacts<'_> {

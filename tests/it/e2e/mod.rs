@@ -25,5 +25,6 @@ mod same_name;
 pub mod scenarios;
 mod signals;
 pub mod survivor;
+mod team_steps;
 mod unprepared;
 mod wrong_inventory;
