@@ -165,7 +165,7 @@ impl Block<'_> {
         match self {
             Self::Heading(line) | Self::Paragraph(line) => text.paragraph(line),
             Self::Item(line) => text.hanging("- ", line),
-            Self::Code(lines) => lines.iter().for_each(|line| text.line(line)),
+            Self::Code(lines) => lines.iter().for_each(|line| text.code(line)),
             Self::Row(cells) => {
                 let mut cells = cells.iter().filter(|(_, cell)| !cell.is_empty());
                 if let Some((_, cell)) = cells.next() {

@@ -40,6 +40,11 @@ impl TextPage {
         self.push(&truncate(&clean::line(text), WIDTH, '…'));
     }
 
+    /// Adds a line of a file or a script, however long it is.
+    pub fn code(&mut self, line: &str) {
+        self.push(&clean::line(line));
+    }
+
     /// Adds a command on its own line. It is never wrapped, so that it can be copied.
     pub fn command(&mut self, words: &[&str]) {
         self.quoted_command(&shell_command(words));

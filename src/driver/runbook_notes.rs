@@ -70,9 +70,12 @@ pub(crate) fn note_old_copy(name: &str, bytes: &[u8]) {
             .collect::<Vec<u32>>()
     };
     if !is_unchanged && release.map(numbers) < Some(numbers(VERSION)) {
+        let age = match release {
+            Some(release) => format!("is a copy from the older Firstlight {release}"),
+            None => "is a changed copy that names no release, so it counts as older".to_owned(),
+        };
         note(format!(
-            "{name} is a copy from {}. The shipped {} of {VERSION} is newer, and may have fixes that the copy lacks",
-            release.unwrap_or("an unknown, earlier release"),
+            "{name} {age}. It may lack fixes of the shipped {}",
             shipped.name
         ));
     }
@@ -83,7 +86,7 @@ pub(crate) fn note_changed_files(state: &State) {
     let ignored = |file: &str| {
         note(format!(
             "{file} has changed, but the session goes on with the version that it began with"
-        ))
+        ));
     };
     let opened = &state.session.opened;
     let team = state.runbook().team_steps.as_ref();

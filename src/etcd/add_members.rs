@@ -67,7 +67,7 @@ fn add(state: &State, wanted: &[&ListedMember]) -> Result<Inventory> {
         Ok(copy) => {
             tell!(
                 "{file} has the new hosts, with the snapshot directory of the first one. The earlier file, with your comments, is now {copy}."
-            )
+            );
         }
         Err(error) => tell!("firstlight: only the next session has the new hosts: {error:#}"),
     }

@@ -144,6 +144,7 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     if !runbook.is_team_file() {
         lint_unsettled_changes(&mut checker, runbook);
     }
+    slips::lint_secret_places(&mut checker, runbook);
     slips::lint_remain(&mut checker, runbook);
     let mut problems = checker.problems;
     // The places are only needed if there are problems.

@@ -613,7 +613,7 @@ impl Checker<'_> {
         if kind.get::<Command>().is_some() {
             advice = format!("{READS_ADVICE}, or else {advice}");
         }
-        if step.gates.is_empty() && minimum == Danger::Changes && kind.inverse().is_none() {
+        if step.gates.is_empty() && minimum == Danger::Changes && kind.name() == "http" {
             advice.push_str("; a message needs only `best_effort: true`");
         }
         self.error_with_advice(

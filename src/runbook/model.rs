@@ -212,6 +212,10 @@ pub struct WiderPhrase {
 /// A step.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a key of the language"
+)]
 pub struct Step {
     /// Its id, unique in the runbook. Without it, the first words of the title, such as `stop-the-server`.
     #[serde(default)]

@@ -1,7 +1,8 @@
 //! Finds the ordinary slips of authors. Such a runbook is valid, but does not do what was meant.
 
 use crate::{
-    checker::Checker,
+    checker::{Checker, is_made_of},
+    inventory::PasswordSource,
     kind::{CaptureMode, Command, Kind, file_name},
     model::{Danger, Runbook, Step, Target},
     problem::DocPath,
@@ -48,7 +49,7 @@ impl Runbook {
     pub fn why_value_is_missing(&self, kind: &Kind) -> Option<String> {
         let mut names = Vec::new();
         kind.clone().visit_texts(&mut |slot| {
-            names.extend(template::names(slot.as_str()).unwrap_or_default())
+            names.extend(template::names(slot.as_str()).unwrap_or_default());
         });
         names.iter().find_map(|name| self.why_not_captured(name))
     }
@@ -112,6 +113,19 @@ pub(crate) fn lint_remain(checker: &mut Checker<'_>, runbook: &Runbook) {
                     .key("remain"),
                 "a host can be excluded, but no step says what it needs when it returns",
                 Some("add `on_return` to a step that changes these hosts"),
+            );
+        }
+    }
+}
+
+pub(crate) fn lint_secret_places(checker: &mut Checker<'_>, runbook: &Runbook) {
+    for (name, place) in &runbook.secrets {
+        if matches!(place, PasswordSource::Env(variable) if !is_made_of(variable, "_")) {
+            let path = DocPath::root().key("secrets").key(name);
+            checker.warn(
+                &path,
+                "`env` is the name of a variable",
+                Some("write it without `$`, and never write its value"),
             );
         }
     }

@@ -143,6 +143,9 @@ impl Spec for Http {
                 Some("write `query: { NAME: VALUE }`"),
             );
         }
+        if self.json.is_some() && self.method == Method::Get {
+            checker.warn(path, "this sends JSON with GET", Some("add `method: POST`"));
+        }
         let body = self.body.as_ref().map_or("", |body| body.as_str().trim());
         if body.starts_with(['{', '[', '"']) && !body.starts_with("{{") && has_value(body) {
             checker.warn(

@@ -9,7 +9,7 @@ use crate::{
 };
 use actions::prelude::*;
 use etcd_formats::{
-    diagnosis::{ComparedMembers, Course},
+    diagnosis::{ComparedMembers, Course, Diagnosis},
     member::{EtcdMemberFacts, MemberData, MemberState, hosts_of},
     unlisted::{Unlisted, UnlistedSign},
 };
@@ -143,24 +143,7 @@ impl Probe for EtcdDiagnosis {
             .optional_result(self.sources.as_ref())
             .unwrap_or_default();
         let cluster = ComparedMembers::new(&members);
-        let mut diagnosis = cluster.diagnose(sources.ahead.as_deref());
-        if let Some(snapshot) = sources.perhaps_ahead.as_deref() {
-            diagnosis.doubt(snapshot);
-        }
-        if let Some(snapshot) = &sources.from_elsewhere {
-            diagnosis.mention_new_machines(snapshot);
-        }
-        if let Some(replay) = sources
-            .replay
-            .as_ref()
-            .filter(|_| diagnosis.course == Course::Restore)
-        {
-            diagnosis.advice = format!(
-                "{} The log of {} is intact, and can be replayed.",
-                diagnosis.advice, replay.host
-            );
-        }
-        diagnosis.mind_v2_keys(&members);
+        let mut diagnosis = diagnose(&cluster, &sources);
         let UnlistedOutputs { unlisted, .. } = context
             .optional_result(self.unlisted.as_ref())
             .unwrap_or_default();
@@ -261,6 +244,28 @@ impl Probe for EtcdDiagnosis {
         };
         Ok(report.with_outputs(outputs.into()))
     }
+}
+
+fn diagnose(cluster: &ComparedMembers<'_>, sources: &SourcesOutputs) -> Diagnosis {
+    let mut diagnosis = cluster.diagnose(sources.ahead.as_deref());
+    if let Some(snapshot) = sources.perhaps_ahead.as_deref() {
+        diagnosis.doubt(snapshot);
+    }
+    if let Some(snapshot) = &sources.from_elsewhere {
+        diagnosis.mention_new_machines(snapshot);
+    }
+    if let Some(replay) = sources
+        .replay
+        .as_ref()
+        .filter(|_| diagnosis.course == Course::Restore)
+    {
+        diagnosis.advice = format!(
+            "{} The log of {} is intact, and can be replayed.",
+            diagnosis.advice, replay.host
+        );
+    }
+    diagnosis.mind_v2_keys(cluster.members);
+    diagnosis
 }
 
 /// The commands that free space, and those that remove the members on silent hosts.

@@ -242,8 +242,9 @@ pub fn begin_commands(state: &State) -> Vec<Command> {
 /// The last completed step before this one that a person answered. People mostly go back to change an answer.
 pub fn last_answered_step(state: &State, step: &StepId) -> Option<StepId> {
     let earlier = state.steps_with_models().take(state.position(step)?);
-    let answered =
-        earlier.filter(|(step, model)| step.is_done() && has_operator_answer(state, model));
+    let answered = earlier.filter(|(step, model)| {
+        step.is_done() && !step.id.is_of_team() && has_operator_answer(state, model)
+    });
     answered.last().map(|(step, _)| step.id.clone())
 }
 

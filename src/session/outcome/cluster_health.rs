@@ -180,6 +180,19 @@ impl State {
         })
     }
 
+    /// True if only the last checks of a team have found a problem. Another recovery would not help then.
+    pub fn has_only_team_problems(&self) -> bool {
+        let mut failed = self
+            .health_steps()
+            .filter(|(model, step)| {
+                step.is_done()
+                    && !checked_nothing(model, step)
+                    && step_availability(model, step) != Availability::Up
+            })
+            .peekable();
+        failed.peek().is_some() && failed.all(|(model, _)| model.id.is_of_team())
+    }
+
     /// When checks first showed that the cluster serves, after the last start. `None` if none has, or before the end.
     pub fn served_again_at(&self) -> Option<Stamp> {
         let start = self
@@ -401,7 +414,12 @@ fn health_checks<'a>(model: &'a Step, row: &'a StepRow) -> impl Iterator<Item = 
                 host: host.cloned(),
                 description: gate_state.rendered.say.clone(),
                 finding,
-                message: seen,
+                // A team's check is about another service, which its result may not name.
+                message: if model.id.is_of_team() {
+                    format!("{}: {seen}", model.title)
+                } else {
+                    seen
+                },
                 is_count: gate.kind.report_role() == Some(ReportRole::Workload),
             }
         })

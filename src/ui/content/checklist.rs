@@ -187,12 +187,20 @@ fn item<'a>(
     });
     let health = parts
         .iter()
-        .any(|(_, (phase, _))| phase.serves)
+        .any(|(step, (phase, _))| phase.serves && !step.id.is_of_team())
         .then(|| state.cluster_health())
         .flatten();
     let status = match (current, health.map(|health| health.availability)) {
         (Some(step), _) => display_status(state, step, now),
         _ if open.is_some() => StepDisplayStatus::Locked,
+        // These steps are done whatever their result is.
+        _ if parts.iter().any(|(step, (_, model))| {
+            (model.best_effort || step.id.is_of_team())
+                && display_status(state, step, now) == StepDisplayStatus::Failed
+        }) =>
+        {
+            StepDisplayStatus::Failed
+        }
         (_, Some(Availability::Down)) => StepDisplayStatus::Failed,
         (_, Some(Availability::Unknown)) => StepDisplayStatus::InDoubt,
         _ if is_incomplete => StepDisplayStatus::Skipped,

@@ -235,7 +235,7 @@ fn warnings(state: &State, pending: PendingDecision<'_>) -> Vec<String> {
         .skip(1);
     all.extend(
         earlier
-            .take_while(|step| !step.confirmed)
+            .take_while(|step| !step.confirmed || step.id.is_of_team())
             .flat_map(|step| state.failures_of(&step.id)),
     );
     all.extend(state.forecast_warnings().iter().cloned());

@@ -276,7 +276,11 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     secret::ask_for_lost(situation, ui);
     dialog::ProblemPage::follow(situation, ui);
     if !state.is_rechecking() && ui.is_showing(messages::RESUMED) {
-        ui.message = Some(messages::resumed(state));
+        ui.message = Some(
+            [&ui.notes[..], &[messages::resumed(state)]]
+                .concat()
+                .join("; "),
+        );
     }
     if ui.is_showing(messages::CHOOSE_AN_ANSWER) && !pending_decision::is_undecided(situation, ui) {
         ui.message = None;

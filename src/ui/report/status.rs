@@ -221,7 +221,7 @@ impl SessionSummary {
             watch,
             permanent,
             diagnosis,
-            next: if over && is_down {
+            next: if over && is_down && !state.has_only_team_problems() {
                 Some(recommend(state))
             } else {
                 named_by_a_step(state)

@@ -242,10 +242,6 @@ impl App {
         let message = options
             .warning
             .clone()
-            .or_else(|| {
-                (resumed && !options.notes.is_empty())
-                    .then(|| format!("resumed: {}", options.notes.join(". ")))
-            })
             .or_else(|| resumed.then(|| messages::RESUMED.to_owned()));
         Ok(Self {
             screen,
@@ -256,12 +252,13 @@ impl App {
             leader: board.get(),
             leader_board: board,
             commands,
-            options,
             info,
             ui: UiState {
                 message,
+                notes: options.notes.clone(),
                 ..UiState::default()
             },
+            options,
             started,
             last_frame: started,
             dirty: true,

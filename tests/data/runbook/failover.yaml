@@ -14,13 +14,13 @@ phases:
     may_skip: true
 - title: 1. Prepare
   steps:
-  - title: 1. Prepare (1 of 3)
+  - title: Tell the on-call team (https://chat.example/on-call)
     instructions: |
       Never do this during a backup.
 
       1. Tell the [on-call team](https://chat.example/on-call).
     may_skip: true
-  - title: 1. Prepare (2 of 3)
+  - title: Stop the writers
     instructions: |
       Never do this during a backup.
 
@@ -33,7 +33,7 @@ phases:
     checklist:
     - No writer is left
     may_skip: true
-  - title: 1. Prepare (3 of 3)
+  - title: List the containers on <host>
     instructions: |
       Never do this during a backup.
 

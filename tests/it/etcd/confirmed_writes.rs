@@ -96,8 +96,8 @@ fn a_later_term_outweighs_a_longer_log() {
     }
     let drill = Drill::up("healthy");
     drill.shell(
-        r#"all=$(sed -n s/^CLIENT=//p m?/settings | paste -sd,); . m1/settings
-        etcdctl --endpoints $all move-leader $(etcdctl --endpoints $all member list | sed -n 's/, started, m1,.*//p')"#,
+        r"all=$(sed -n s/^CLIENT=//p m?/settings | paste -sd,); . m1/settings
+        etcdctl --endpoints $all move-leader $(etcdctl --endpoints $all member list | sed -n 's/, started, m1,.*//p')",
     );
     // Without a quorum, a leader steps down after its election timeout. Paused, it does not notice that time.
     drill.shell(

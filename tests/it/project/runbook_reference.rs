@@ -174,7 +174,7 @@ impl<'a> Page<'a> {
             .filter(|about| !about.is_empty())
             .unwrap_or_else(|| one_line_description(whole));
         // Conditions have their own section.
-        if whole != self.definition("Condition") {
+        if whole != self.definition("Condition") && whole != self.definition("JsonBody") {
             about.push_str(&self.shapes(whole));
         }
         about

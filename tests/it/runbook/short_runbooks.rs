@@ -143,7 +143,7 @@ fn ids_are_made_from_the_first_words() {
 #[test]
 fn needs_are_worked_out() {
     let text = with_steps(
-        "{ title: T, on: db, by_hand: '{{ host.dir }} {{ cluster.zone }} {{ hosts.web.url }}', gates: [service: { running: pg }] }",
+        "{ title: T, on: db, on_return: Repeat it, by_hand: '{{ host.dir }} {{ cluster.zone }} {{ hosts.web.url }}', gates: [service: { running: pg }] }",
     );
     let short = "needs: { groups: { db: { remain: majority } } }";
     let long = "needs: { cluster: [zone], services: [pg], groups: { db: { vars: [dir], remain: majority }, web: { vars: [url] } } }";

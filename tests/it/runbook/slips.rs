@@ -37,6 +37,14 @@ fn each_slip_is_a_warning() {
             runbook("title: S, on: all") + "needs: { groups: { all: { remain: 1 } } }",
             "add `on_return`",
         ),
+        (
+            action("http: { url: 'http://a', json: [] }"),
+            "add `method: POST`",
+        ),
+        (
+            runbook("title: S") + "secrets: { a: { env: $A } }",
+            "without `$`",
+        ),
     ] {
         let problems = lint_source("own", text.as_bytes());
         assert!(

@@ -54,7 +54,7 @@ fn every_shipped_runbook_has_the_points_outside_its_outage() {
             .rposition(|step| step.starts_service() || Some(*step) == runbook.cleanup_step());
         assert_eq!(Some(own[1] + 1), stop);
         assert!(Some(own[2]) > start && steps[own[2]].has_register("team-found"));
-        assert_eq!(own[3..], Vec::from_iter(steps.len() - 3..steps.len()));
+        assert_eq!(own[3..], [3, 2, 1].map(|back| steps.len() - back));
         for at in own {
             assert_eq!(runbook.item_of(&steps[at].id).unwrap().steps.len(), 1);
         }
@@ -124,7 +124,10 @@ impl World for Silent {
         Outcome::Done(Report::passes("sent").with_outputs(serde_json::json!({ "id": 7 })))
     }
 
-    fn check(&mut self, _: &CheckRequest) -> Report {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        if check.kind.describe().contains(self.0) {
+            return Report::fails("down");
+        }
         Report::passes("up")
     }
 }
@@ -156,6 +159,20 @@ fn a_dead_pager_blocks_neither_the_stop_nor_the_end() {
             "{:?}",
             state.reminders()
         );
+    }
+}
+
+#[test]
+fn a_failed_step_gets_no_tick_and_a_failed_check_no_second_recovery() {
+    for (dead, title) in [("secret", "Tell the chat"), ("shop", "Check the shop")] {
+        let mut sim = at_the_stop(Silent(dead));
+        for _ in 0..2 {
+            sim.run().unwrap();
+            sim.settle(100);
+        }
+        let list = ui::checklist_text(&sim.state, sim.now);
+        assert!(list.contains(&format!("{title}: FAILED")), "{list}");
+        assert_eq!(sim.state.has_only_team_problems(), dead == "shop");
     }
 }
 
@@ -220,7 +237,7 @@ fn an_old_or_hidden_copy_is_named() {
             .run(&["plan", &rig.file("copy.yaml", text)])
             .expect(0)
             .err;
-        assert_eq!(said.contains("is newer"), is_old, "{said}");
+        assert_eq!(said.contains("older"), is_old, "{said}");
     }
     std::fs::create_dir_all(rig.path("config/firstlight/runbooks")).unwrap();
     let hidden = rig.file(&format!("config/firstlight/runbooks/{name}.yaml"), &copy);

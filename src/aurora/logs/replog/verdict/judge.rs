@@ -293,7 +293,7 @@ impl<'e> VerdictBuilder<'e> {
                 .then_some(VerdictReason::TOO_MANY_HOLES);
             let codes = [VerdictReason::OLDER_THAN_RESTORE].into_iter().chain(holes);
             self.add_reason(
-                explained(&old.description, &old.advice),
+                explained(&old.description, old.advice),
                 codes
                     .map(|code| EvidencePointer::on_host(&old.host, code, &[]))
                     .collect(),
