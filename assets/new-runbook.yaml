@@ -1,4 +1,4 @@
-# `firstlight manual runbooks` explains every part of a runbook. `firstlight lint NEW-RUNBOOK` checks this one.
+# `firstlight manual runbooks` shows how to write a runbook. `firstlight lint NEW-RUNBOOK` checks this one.
 format: 1
 id: NEW-RUNBOOK
 title: What it does, in one line

@@ -34,7 +34,7 @@
 //!    Later steps wait until its `AttemptFinished` is on disk. If the journal cannot be written, the session stops. A failed sync is not repeated.
 //! 4. An attempt without a result is *in doubt*: it neither failed nor succeeded, unless its host kept the result. A
 //!    check decides, or else the engineer. Firstlight repeats the attempt without asking only if the runbook declares
-//!    it idempotent. No host begins the same attempt twice.
+//!    it idempotent. No host begins the same attempt twice. A step with `best_effort` only warns, and goes on.
 //! 5. A gate passes on results that are recent enough. Right before an action, the code that runs it checks again what
 //!    the action relies on: its guard. Conditions that the host can check itself are part of the command that makes the
 //!    change.
@@ -88,6 +88,7 @@
 //! | prepared | a scheduler that is isolated from the Mesos master by its flags, so that it kills no tasks |
 //! | staged | a backup that the leader has loaded into memory, but not committed |
 //! | survivor | the last good copy of the replicated log |
+//! | point | a place in a runbook for a team's own steps |
 //! | sweep | Aurora's first implicit reconciliation after a restore. It kills running tasks that Aurora does not know |
 //!
 //! Events, YAML keys and JSON members never change, so some have older words than the code around them, such as `seen`

@@ -164,7 +164,10 @@ enum Command {
 }
 
 fn after_help() -> String {
-    format!("{}\n{}", Exit::help_table(&Exit::ALL), appearance::ENV_HELP)
+    format!(
+        "{}\n\nExit codes: `firstlight manual exit-codes`",
+        appearance::ENV_HELP.trim()
+    )
 }
 
 pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {

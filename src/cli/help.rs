@@ -36,11 +36,8 @@ const FIRST_COMMANDS: &str = "
 /// The command line, as programs and people see it.
 pub fn command() -> Command {
     let command = Cli::command();
-    let plain = command
-        .get_arguments()
-        .find(|arg| arg.get_id() == "plain")
-        .cloned();
-    let command = adjust_args(command, plain.as_ref()).term_width(80);
+    let global: Vec<_> = command.get_arguments().cloned().collect();
+    let command = adjust_args(command, &global).term_width(80);
     let template = format!(
         "{{about}}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\n{{usage-heading}} {{usage}}\n\n{}Options:\n{{options}}{{after-help}}",
         render_groups(&command)
@@ -65,7 +62,7 @@ pub fn short() -> String {
         })
         .collect();
     format!(
-        "{}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\nOther commands:\n{lines}\n`firstlight --help` lists all commands, options and exit codes.",
+        "{}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\nOther commands:\n{lines}\n`firstlight --help` lists all commands and options.",
         about(&command)
     )
 }
@@ -77,20 +74,19 @@ pub fn for_man() -> Command {
     command.long_about(format!("{about}.\n\n{WARNING}\n{FIRST_COMMANDS}"))
 }
 
-/// Hides `--plain` where nothing is asked. Released versions accept it everywhere, so that it stays an option of all
-/// commands.
-fn adjust_args(command: Command, plain: Option<&Arg>) -> Command {
+/// Hides a global option where it has no effect. Released versions accept `--plain` everywhere.
+fn adjust_args(command: Command, global: &[Arg]) -> Command {
     let name = command.get_name();
     let is_interactive =
         INTERACTIVE_COMMANDS.contains(&name) || crate::systems::named(name).is_some();
-    let command = command.args(
-        plain
-            .filter(|_| !is_interactive)
-            .map(|plain| plain.clone().hide(true)),
-    );
+    let reads_team_steps = ["plan", "run", "doctor"].contains(&name);
+    let unused = global
+        .iter()
+        .filter(|arg| !(is_interactive || reads_team_steps && arg.get_id() == "team_steps"));
+    let command = command.args(unused.map(|arg| arg.clone().hide(true)));
     command
         .mut_args(with_full_stop)
-        .mut_subcommands(|subcommand| adjust_args(subcommand, plain))
+        .mut_subcommands(|subcommand| adjust_args(subcommand, global))
 }
 
 /// The derive macro drops the last full stop, which several sentences need.

@@ -7,6 +7,7 @@ use clap::{
     Arg,
     builder::{PossibleValue, TypedValueParser},
 };
+use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 
 use crate::{
     system::{Document, documents},
@@ -14,47 +15,57 @@ use crate::{
 };
 use driver::{exit::Exit, output::print, page::TextPage};
 
-/// The pages before those of the systems.
-const GUIDES: &[Document] = documents! {
+/// The pages of the systems follow these. Each reader begins with the first page of a list.
+const IN_AN_OUTAGE: &[Document] = documents! {
     "manual/", ".md";
-    "quickstart": "Recover a real cluster, from ssh to the last page",
-    "clusters": "Find a cluster, check it, describe it",
-    "hosts": "ssh, services, flags, firewall",
-    "sessions": "Recover, interrupt, resume, abort",
-    "unattended": "Recover without a terminal",
-    "training": "An exercise on your real cluster",
-    "procedure": "Aurora's own procedure, and where ours differs",
-    "direct": "Restore a backup with one start, and without changed flags",
-    "readiness": "What losing the log now would cost, and alerts",
-};
-
-const REFERENCES: &[Document] = documents! {
-    "manual/", ".md";
-    "drills": "Practise with a hidden fault, and compare drills",
-    "team": "Add your own steps: chat, pager, a last check",
-    "runbooks": "Write your own runbook",
-    "kinds": "Every key and kind of a runbook",
-    "changes": "Files that Firstlight writes on hosts, and how to remove them",
-    "security": "Root access, trust, and stored data",
+    "quickstart": "Your cluster is down: begin here",
+    "sessions": "Leave, resume, abort, take over; dead hosts",
     "troubleshooting": "Frequent problems and their solutions",
-    "measurements": "How fast Firstlight is, and how to measure it",
+    "direct": "Restore a backup with one start, and without changed flags",
     "glossary": "Words that Firstlight uses",
 };
 
-fn pages() -> impl Iterator<Item = &'static Document> {
+const TO_PREPARE: &[Document] = documents! {
+    "manual/", ".md";
+    "prepare": "Install, check and practise: begin here",
+    "clusters": "Find a cluster, check it, describe it",
+    "hosts": "ssh, services, flags, firewall",
+    "readiness": "What losing the log now would cost, and alerts",
+    "drills": "Practise with a hidden fault, and compare drills",
+    "training": "An exercise on your real cluster",
+    "team": "Add your own steps: chat, pager, a last check",
+    "unattended": "Recover without a terminal",
+    "exit-codes": "The meaning of each exit code",
+    "procedure": "Aurora's own procedure, and where ours differs",
+    "changes": "Files that Firstlight writes on hosts, and how to remove them",
+    "security": "Root access, trust, and stored data",
+    "measurements": "How fast Firstlight is, and how to measure it",
+};
+
+const FOR_AUTHORS: &[Document] = documents! {
+    "manual/", ".md";
+    "runbooks": "Write your own runbook: begin here",
+    "advanced": "Routes, decisions, shared parts and rehearsals",
+    "kinds": "Every key and kind of a runbook",
+};
+
+fn pages_by_reader() -> [(&'static str, Vec<&'static Document>); 3] {
     let of_systems = SYSTEMS
         .iter()
         .rev()
         .flat_map(|system| system.manual_pages());
-    GUIDES.iter().chain(of_systems).chain(REFERENCES)
+    [
+        (
+            "In an outage:",
+            IN_AN_OUTAGE.iter().chain(of_systems).collect(),
+        ),
+        ("To prepare:", TO_PREPARE.iter().collect()),
+        ("To write a runbook:", FOR_AUTHORS.iter().collect()),
+    ]
 }
 
-fn title(page: &Document) -> &'static str {
-    page.text
-        .lines()
-        .next()
-        .unwrap_or_default()
-        .trim_start_matches("# ")
+fn pages() -> impl Iterator<Item = &'static Document> {
+    pages_by_reader().into_iter().flat_map(|(_, pages)| pages)
 }
 
 /// Accepts any word, and offers the names of the pages in help and completions.
@@ -90,15 +101,14 @@ fn render(topic: Option<&str>) -> Option<String> {
     let mut text = TextPage::default();
     match topic {
         None => {
-            for page in pages() {
-                text.line(&format!(
-                    "firstlight manual {:<17}{}",
-                    page.name,
-                    title(page)
-                ));
+            text.line("firstlight manual PAGE prints a page. Any other word searches all of them.");
+            for (reader, pages) in pages_by_reader() {
+                text.blank();
+                text.line(reader);
+                for page in pages {
+                    text.hanging(&format!("  {:<17}", page.name), page.about);
+                }
             }
-            text.blank();
-            text.line("firstlight manual WORD searches all pages.");
         }
         Some(name)
             if let Some(page) = pages().find(|page| page.name.eq_ignore_ascii_case(name)) =>
@@ -123,14 +133,14 @@ fn print_passages(page: &Document, word: &str, text: &mut TextPage) {
     let (mut heading, mut printed) = ("", "");
     for block in parse_blocks(page.text) {
         if let Block::Heading(title) = block {
-            heading = title.trim_start_matches(['#', ' ']);
+            heading = title;
         }
         if !block.contains(&needle) && !heading.to_lowercase().contains(&needle) {
             continue;
         }
         if printed != heading {
             text.blank();
-            text.paragraph(&format!("== {}: {heading}", page.name));
+            text.paragraph(&format!("== {}: {}", page.name, plain(heading)));
             printed = heading;
         }
         if !matches!(block, Block::Heading(_)) {
@@ -143,7 +153,8 @@ fn print_passages(page: &Document, word: &str, text: &mut TextPage) {
 enum Block<'a> {
     Heading(&'a str),
     Paragraph(&'a str),
-    Item(&'a str),
+    /// With its dash or its number.
+    Item(&'a str, &'a str),
     Code(Vec<&'a str>),
     /// A row of a table, each cell with the title of its column.
     Row(Vec<(String, String)>),
@@ -154,7 +165,7 @@ impl Block<'_> {
     fn contains(&self, word: &str) -> bool {
         let has = |text: &str| text.to_lowercase().contains(word);
         match self {
-            Self::Heading(text) | Self::Paragraph(text) | Self::Item(text) => has(text),
+            Self::Heading(text) | Self::Paragraph(text) | Self::Item(_, text) => has(text),
             Self::Code(lines) => lines.iter().copied().any(has),
             Self::Row(cells) => cells.iter().any(|(_, cell)| has(cell)),
             Self::Blank => false,
@@ -163,8 +174,13 @@ impl Block<'_> {
 
     fn print(&self, text: &mut TextPage) {
         match self {
-            Self::Heading(line) | Self::Paragraph(line) => text.paragraph(line),
-            Self::Item(line) => text.hanging("- ", line),
+            Self::Heading(line) => {
+                let line = plain(line);
+                text.paragraph(&line);
+                text.line(&"─".repeat(line.chars().count()));
+            }
+            Self::Paragraph(line) => text.paragraph(&plain(line)),
+            Self::Item(mark, line) => text.hanging(&format!("{mark} "), &plain(line)),
             Self::Code(lines) => lines.iter().for_each(|line| text.code(line)),
             Self::Row(cells) => {
                 let mut cells = cells.iter().filter(|(_, cell)| !cell.is_empty());
@@ -203,9 +219,14 @@ fn parse_blocks(markdown: &str) -> Vec<Block<'_>> {
         } else if line.is_empty() {
             Block::Blank
         } else if line.starts_with('#') {
-            Block::Heading(line)
-        } else if let Some(item) = line.strip_prefix("- ") {
-            Block::Item(item)
+            Block::Heading(line.trim_start_matches(['#', ' ']))
+        } else if let Some((mark, item)) = line.split_once(' ')
+            && (mark == "-"
+                || mark
+                    .strip_suffix('.')
+                    .is_some_and(|number| number.parse::<u8>().is_ok()))
+        {
+            Block::Item(mark, item)
         } else if line.starts_with("|---") {
             continue;
         } else if line.starts_with('|') {
@@ -222,11 +243,36 @@ fn parse_blocks(markdown: &str) -> Vec<Block<'_>> {
     blocks
 }
 
+/// Returns a line without its markup. A link names its page.
+fn plain(line: &str) -> String {
+    let mut text = String::new();
+    let mut target = String::new();
+    // The first character keeps a line such as `1. Install` from being read as a list.
+    for event in Parser::new(&format!(". {line}")) {
+        match event {
+            Event::Text(words) | Event::InlineHtml(words) => text.push_str(&words),
+            Event::Code(code) => text.extend(["‘", &code, "’"]),
+            Event::Start(Tag::Link { dest_url, .. }) => {
+                target = match dest_url.split_once(".md") {
+                    _ if dest_url.starts_with('#') => String::new(),
+                    Some((page, _)) if !page.contains('/') => {
+                        format!(" (firstlight manual {page})")
+                    }
+                    _ => format!(" ({dest_url})"),
+                };
+            }
+            Event::End(TagEnd::Link) => text.push_str(&target),
+            _ => {}
+        }
+    }
+    text.get(2..).unwrap_or_default().to_owned()
+}
+
 /// The cells of a table's row. `\\|` is a bar within a cell.
 fn split_cells(line: &str) -> Vec<String> {
     let line = line.trim().trim_matches('|').replace("\\|", "\u{0}");
     line.split('|')
-        .map(|cell| cell.trim().replace('\u{0}', "|"))
+        .map(|cell| plain(&cell.trim().replace('\u{0}', "|")))
         .collect()
 }
 
@@ -238,10 +284,7 @@ mod tests {
     fn every_page_is_printed_completely() {
         let pages = render(None).unwrap();
         for page in super::pages() {
-            assert!(
-                pages.contains(&format!("firstlight manual {}", page.name)),
-                "{pages}"
-            );
+            assert!(pages.contains(&format!("\n  {} ", page.name)), "{pages}");
             let printed = render(Some(page.name)).unwrap();
             let words = |text: &str| -> Vec<String> {
                 text.split(|c: char| !c.is_alphanumeric())
@@ -249,9 +292,19 @@ mod tests {
                     .map(str::to_owned)
                     .collect()
             };
+            assert!(
+                !printed.contains("](") && !printed.contains("**") && !printed.contains("\n## "),
+                "{printed}"
+            );
             let mut printed = words(&printed).into_iter();
             let fences = |line: &&str| !line.starts_with("```") && !is_header(page.text, line);
-            for word in page.text.lines().filter(fences).flat_map(words) {
+            for word in page
+                .text
+                .lines()
+                .filter(fences)
+                .flat_map(without_targets)
+                .flat_map(words)
+            {
                 assert!(
                     printed.any(|candidate| candidate == word),
                     "{word} is missing on the page {}",
@@ -259,6 +312,14 @@ mod tests {
                 );
             }
         }
+    }
+
+    fn without_targets(line: &str) -> impl Iterator<Item = &str> {
+        let mut parts = line.split("](");
+        let first = parts.next();
+        first
+            .into_iter()
+            .chain(parts.filter_map(|part| Some(part.split_once(')')?.1)))
     }
 
     /// Whether a line has the titles of a table, which are printed with each cell.
@@ -274,20 +335,17 @@ mod tests {
                 .unwrap()
         };
         let page = render(Some(&parse("hosts"))).unwrap();
-        assert!(page.starts_with("# Hosts"), "{page}");
+        assert!(page.starts_with("Hosts"), "{page}");
         let passages = render(Some(&parse("Known_Hosts"))).unwrap();
-        assert!(
-            passages.starts_with("== quickstart: 1. Test ssh"),
-            "{passages}"
-        );
+        assert!(passages.contains("== prepare: 2. Test ssh"), "{passages}");
         assert!(passages.contains("== hosts: Over ssh"), "{passages}");
         assert!(
             passages.contains("== security: What is trusted"),
             "{passages}"
         );
-        let section = render(Some(&parse("pause"))).unwrap();
+        let section = render(Some(&parse("test ssh"))).unwrap();
         assert!(
-            section.contains("Nobody can reach the schedulers"),
+            section.contains("only if you do not log in as root"),
             "{section}"
         );
         assert_eq!(render(Some(&parse("no-such-word"))), None);

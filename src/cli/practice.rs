@@ -78,7 +78,7 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
 #[derive(clap::Parser)]
 #[command(name = "firstlight practice", term_width = 80)]
 struct OwnSystemArgs {
-    /// The directory of the practice system. `firstlight manual runbooks` explains it.
+    /// The directory of the practice system. `firstlight manual advanced` explains it.
     #[arg(value_name = "DIR")]
     system: PathBuf,
     #[command(flatten)]

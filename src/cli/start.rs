@@ -30,13 +30,11 @@ const OFFERED_MAX: usize = 9;
 
 /// Printed by `firstlight` without a command.
 const FIRST_COMMANDS: &str = "
-  firstlight practice                  practise on a small cluster on this machine
-  firstlight start --host HOST         recover a cluster, with nothing prepared
-  firstlight discover CLUSTER          find a cluster's hosts, write its inventory
-  firstlight doctor CLUSTER            check its health: could it be restored?
-  firstlight start --cluster CLUSTER   recover it; diagnoses first
-  firstlight resume --from HOST        take over a session; its machine is lost
-  firstlight --help                    all commands
+  firstlight start --host HOST    recover a cluster that is down
+  firstlight resume --from HOST   take over a session whose machine is lost
+  firstlight practice             practise on a small cluster on this machine
+  firstlight manual prepare       what to do on a normal day
+  firstlight --help               all commands
 ";
 
 #[derive(clap::Args)]

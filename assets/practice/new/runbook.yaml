@@ -1,4 +1,4 @@
-# `firstlight manual runbooks` explains every part of a runbook.
+# `firstlight manual runbooks` shows how to write a runbook.
 format: 1
 id: repair-clocks
 title: Repair the clocks

@@ -335,7 +335,7 @@ pub fn create_from_template(dir: &str) -> Result<()> {
         format!("./{dir}")
     };
     tell!(
-        "{dir}\nPractise on it with `{}`. `firstlight manual runbooks` explains its files.",
+        "{dir}\nPractise on it with `{}`. `firstlight manual advanced` explains its files.",
         page::shell_command(&["firstlight", "practice", &dir])
     );
     Ok(())

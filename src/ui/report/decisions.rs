@@ -184,7 +184,7 @@ fn add_done(
         _ => decisions.last_mut(),
     };
     let Some(cause) = cause else { return };
-    if !cause.done.contains(title) {
+    if !cause.done.contains(title) && state.failures_of(&model.id).is_empty() {
         cause.done.push(title.clone());
     }
     cause.had_nothing_to_do =

@@ -4,6 +4,7 @@ pub mod debian_package;
 mod editors;
 pub mod fuzz_corpus;
 pub mod guide;
+mod links;
 pub mod runbook_reference;
 pub mod schemas;
 pub mod static_names;

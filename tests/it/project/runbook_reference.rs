@@ -11,23 +11,38 @@ use runbook::{
     schema::NEEDED_KEYWORD,
 };
 
-/// The parts of a runbook, in the order in which readers see them, by the names of their types.
+/// The parts that every runbook has, each with the keys that the author's first page teaches.
+const USUAL: [(&str, &str, &str); 3] = [
+    (
+        "",
+        "A runbook",
+        "format id title summary consequences phases",
+    ),
+    ("Phase", "A phase (`phases`)", "id title steps"),
+    (
+        "Step",
+        "A step (`steps`)",
+        "id title why by_hand on when danger confirm do gates undo idempotent settles",
+    ),
+];
+/// The other parts, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[
-    ("Phase", "A phase (`phases`)"),
-    ("Step", "A step (`steps`)"),
-    ("Route", "A route (`routes`)"),
-    ("Input", "A question (`inputs`)"),
-    ("Choice", "An answer of a choice (`choices`)"),
-    ("Decision", "A decision (`decision`)"),
+    ("Route", "A route (`routes`, advanced)"),
+    ("Input", "A question (`inputs`, advanced)"),
+    ("Choice", "An answer of a choice (`choices`, advanced)"),
+    ("Decision", "A decision (`decision`, advanced)"),
     ("ConditionKeys", "A condition (`when`)"),
     (
         "GroupNeeds",
-        "A group that the inventory must have (`needs.groups`)",
+        "A group that the inventory must have (`needs.groups`, advanced)",
     ),
-    ("End", "An early end (`ends`)"),
-    ("InDoubt", "An unknown result (`in_doubt`)"),
-    ("OutlineItem", "An item of the checklist (`outline`)"),
-    ("Clock", "A clock (`clocks`)"),
+    ("End", "An early end (`ends`, advanced)"),
+    ("InDoubt", "An unknown result (`in_doubt`, advanced)"),
+    (
+        "OutlineItem",
+        "An item of the checklist (`outline`, advanced)",
+    ),
+    ("Clock", "A clock (`clocks`, advanced)"),
 ];
 /// The keys next to the kind in an entry of `do` and of `gates`.
 const ENTRIES: &[(&str, &str)] = &[
@@ -52,7 +67,17 @@ fn page(schema: &Value) -> String {
         root: schema,
         text: HEAD.to_owned(),
     };
-    page.part("A runbook", schema, &|_| true);
+    for (name, title, usual) in USUAL {
+        let part = if name.is_empty() {
+            schema
+        } else {
+            page.definition(name)
+        };
+        let is_usual = |key: &str| usual.split(' ').any(|one| one == key);
+        page.part(title, part, &is_usual);
+        page.line("\nAdvanced keys:\n");
+        page.keys(part, &|key| !is_usual(key));
+    }
     for (name, title) in PARTS {
         page.part(title, page.definition(name), &|_| true);
     }

@@ -289,13 +289,9 @@ fn the_outline_of_a_shipped_runbook_has_every_change_and_decision_on_one_page() 
 }
 
 #[test]
-fn the_quick_start_has_the_outline_of_the_default_runbook() {
+fn the_outline_marks_the_decisions_of_the_default_runbook() {
     let page = Home::new().run("plan --outline", "", 0);
     assert!(page.contains("? Choose what to do") && page.contains("~ Choose the backup"));
-    assert!(
-        include_str!("../../../assets/manual/quickstart.md").contains(&page),
-        "{page}"
-    );
 }
 
 #[test]
