@@ -3,6 +3,7 @@
 use std::{fs, path::Path, process::Command};
 
 const GUIDE: &str = include_str!("../../../assets/manual/runbooks.md");
+const ADVANCED: &str = include_str!("../../../assets/manual/advanced.md");
 /// The section that develops one runbook from an empty file to its run.
 const EXAMPLE: &str = "## A complete example";
 
@@ -56,7 +57,7 @@ fn the_first_runbook_has_ten_lines_and_grows() {
 #[test]
 fn the_example_runs_as_the_page_prints_it() {
     let home = tempfile::tempdir().unwrap();
-    let section = GUIDE
+    let section = ADVANCED
         .split(EXAMPLE)
         .nth(1)
         .unwrap()
@@ -110,7 +111,7 @@ fn the_example_runs_as_the_page_prints_it() {
 #[ignore = "long"]
 fn the_practice_system_runs_as_the_page_prints_it() {
     let home = tempfile::tempdir().unwrap();
-    let section = GUIDE.split("## How do I rehearse it?").nth(1).unwrap();
+    let section = ADVANCED.split("## How do I rehearse it?").nth(1).unwrap();
     let section = section.split("\n## ").next().unwrap();
     let programs = Path::new(crate::binary())
         .parent()
