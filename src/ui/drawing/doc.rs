@@ -238,20 +238,20 @@ impl Doc {
                 self.line(false, [(TextRole::Code, text::clean::text(line))]);
                 continue;
             }
-            // The rest of a comment must not become a command.
-            let lead = only_if(line.trim_start().starts_with('#'), "# ");
             let line = self.theme.clean(line);
             let pieces = text::break_code(
                 &line,
                 self.text_width().saturating_sub(indent),
-                self.remaining_width(lead.len()),
+                self.remaining_width(comment_mark(&line).len()),
             );
+            let mut shown = String::new();
             for (index, piece) in pieces.iter().enumerate() {
                 let lead = if index == 0 {
                     " ".repeat(indent)
                 } else {
-                    lead.to_owned()
+                    comment_mark(&shown).to_owned()
                 };
+                shown.push_str(piece);
                 let mark = only_if(index + 1 < pieces.len(), "\\".to_owned());
                 self.line(
                     index == 0,
@@ -350,4 +350,14 @@ pub fn centred_start(index: usize, height: usize, count: usize) -> usize {
     index
         .saturating_sub(height / 2)
         .min(count.saturating_sub(height))
+}
+
+/// Returns what the next line must begin with, so that the rest of a comment does not become a command.
+fn comment_mark(code: &str) -> &'static str {
+    // Only in a comment does one more letter change no word.
+    let words = shlex::split(code);
+    only_if(
+        words.is_some() && words == shlex::split(&format!("{code}x")),
+        "# ",
+    )
 }

@@ -244,3 +244,23 @@ fn an_abort_during_the_first_change_does_not_deny_it() {
     fixture.char('A');
     fixture.assert_shows("A change is still running");
 }
+
+#[test]
+fn the_rest_of_a_comment_does_not_become_a_command() {
+    for (open, close, is_comment) in [("", "", true), ("'", "'", false)] {
+        let line = format!("echo {open}a # {}reboot{close}", "never ".repeat(15));
+        let mut fixture = with_page(&format!("## Work\n\n```\n{line}\n```\n"));
+        let frame = fixture.frame();
+        let last = frame
+            .content
+            .chunks(frame.area.width.into())
+            .map(|row| {
+                row.iter()
+                    .map(ratatui::buffer::Cell::symbol)
+                    .collect::<String>()
+            })
+            .find(|row| row.contains("reboot"))
+            .unwrap();
+        assert_eq!(last.contains("# "), is_comment, "{last}");
+    }
+}
