@@ -256,7 +256,7 @@ fn plain(line: &str) -> String {
                 target = match dest_url.split_once(".md") {
                     _ if dest_url.starts_with('#') => String::new(),
                     Some((page, _)) if !page.contains('/') => {
-                        format!(" (firstlight manual {page})")
+                        format!(" (see ‘firstlight manual {page}’)")
                     }
                     _ => format!(" ({dest_url})"),
                 };
@@ -292,10 +292,15 @@ mod tests {
                     .map(str::to_owned)
                     .collect()
             };
-            assert!(
-                !printed.contains("](") && !printed.contains("**") && !printed.contains("\n## "),
-                "{printed}"
-            );
+            // Three stars are what a record has instead of a password.
+            let prose = printed.replace("‘***’", "");
+            for markup in ["](", "**", "\n## "] {
+                assert!(
+                    !prose.contains(markup),
+                    "{markup} on the page {}",
+                    page.name
+                );
+            }
             let mut printed = words(&printed).into_iter();
             let fences = |line: &&str| !line.starts_with("```") && !is_header(page.text, line);
             for word in page

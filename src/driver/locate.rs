@@ -301,7 +301,7 @@ pub fn no_inventory(source: &RunbookSource) -> Result<(String, Inventory)> {
     let runbook = parse_runbook(source)?;
     if runbook.needs_inventory() {
         return Err(Exit::Usage.error(format!(
-            "{} needs an inventory: add `--cluster CLUSTER`. `firstlight discover` writes one",
+            "{} needs an inventory: add `--cluster CLUSTER`. `firstlight discover` writes one, and so does `firstlight start --host HOST`",
             runbook.id
         )));
     }
