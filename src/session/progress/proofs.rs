@@ -33,12 +33,13 @@ impl Proof<'_> {
 
 impl State {
     /// The gates that later steps rely on, and those since the previous item of the checklist began, as far as their
-    /// results still stand.
+    /// results still stand. A team's step does not count as that item.
     pub fn proofs_before(&self, id: &StepId) -> Vec<Proof<'_>> {
         let items = self.runbook().items();
         let previous = items
             .iter()
             .take_while(|item| !item.has(id))
+            .filter(|item| !item.first.id.is_of_team())
             .filter(|item| {
                 item.steps
                     .iter()

@@ -142,6 +142,24 @@ fn at_the_stop(world: Silent) -> Sim<Silent> {
 }
 
 #[test]
+fn the_stop_shows_the_checks_from_before_the_steps_of_the_team() {
+    let runbook = SMALL.replace(
+        "danger: reads",
+        "danger: reads, gates: [http: { url: 'http://a' }]",
+    );
+    let mut sim = Sim::new(
+        &joined(&runbook, example()),
+        Mode::Recovery,
+        Silent("nobody"),
+    );
+    sim.begin();
+    sim.settle(100);
+    assert_eq!(sim.current().as_deref(), Some("stop"));
+    let proofs = sim.state.proofs_before(&"stop".into());
+    assert!(proofs.iter().any(|proof| proof.step.as_str() == "choose"));
+}
+
+#[test]
 fn a_dead_pager_blocks_neither_the_stop_nor_the_end() {
     for (dead, says) in [
         ("pager", "Check “Silence the pager” by hand"),
