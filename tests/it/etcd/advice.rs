@@ -136,5 +136,14 @@ fn members_that_no_flag_names_are_found_and_added() {
         "{said}"
     );
     let (code, said) = drill.doctor();
-    assert!(code == Some(0) && said.contains("m3"), "{said}");
+    // A script starts the practice's members, so no unit or manifest names their settings file. Only a replacement needs it.
+    assert_eq!(code, Some(22), "{said}");
+    for line in [
+        "To fix: 1; unknown: 0",
+        "hosts[2].vars.settings_file: it is missing",
+        "it has what `etcd-restore` needs",
+        "m1, m2, m3: etcd runs",
+    ] {
+        assert!(said.contains(line), "{line}: {said}");
+    }
 }
