@@ -44,7 +44,7 @@ steps:
   title: Check the backup on this machine
   why: You have named it with --backup. It counts like a backup on a host.
   expect: It can be read to its last byte.
-  by_hand: firstlight backup inspect FILE
+  by_hand: firstlight backup inspect BACKUP
   when: has_local_backups
   danger: reads
   may_skip: true
@@ -146,8 +146,8 @@ steps:
     without a scheduler.
   expect: One id in the logs and the backups, and no other framework of this cluster with tasks at the master.
   by_hand: |-
-    firstlight backup inspect FILE   # its framework id
-    curl -sL MASTER/frameworks       # also inactive ones; MASTER is one of {{ cluster.master_url }}
+    firstlight backup inspect BACKUP   # its framework id
+    curl -sL MASTER/frameworks         # also inactive ones; MASTER is one of {{ cluster.master_url }}
   danger: reads
   timeout: 40s
   warning: "{{ outputs.frameworks.warning }}"
@@ -329,7 +329,7 @@ steps:
     A damaged log usually still has changes from after the backup. Firstlight builds every state that the files allow, and
     compares it with the running tasks.
   expect: Each plan with the tasks that it kills, and the jobs, releases, quotas and cron jobs that it loses.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   when: { not: wants_earlier_state }
   danger: reads
   may_skip: true
@@ -346,7 +346,7 @@ steps:
   title: List the recent changes
   why: The log is good, so only a mistake calls for a restore. Firstlight saves the entries before Aurora truncates them.
   expect: The changes that can be undone, and what the newest backup would lose.
-  by_hand: firstlight log dump DIRECTORY
+  by_hand: firstlight log dump LOG_COPY
   when: wants_earlier_state
   danger: reads
   may_skip: true

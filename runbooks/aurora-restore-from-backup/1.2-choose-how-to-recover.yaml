@@ -168,7 +168,7 @@ steps:
   expect: >-
     The master forbids no backup, or cannot be asked. A master that has restarted accepts every framework. Skip this
     step if you will bring a backup from somewhere else.
-  by_hand: firstlight backup impact FILE --cluster {{ cluster.name }}
+  by_hand: firstlight backup impact BACKUP --cluster {{ cluster.name }}
   when: { say: the master may refuse every backup, text: "{{ outputs.accepted.problem }}", known: true }
   # The kills of a log are counted only if the master accepts its framework.
   unless: { all: [chose_log, { not: { say: the master may refuse the log, text: "{{ outputs.early_log.kills }}", is: [unknown] } }] }

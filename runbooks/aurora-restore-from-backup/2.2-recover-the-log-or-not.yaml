@@ -46,7 +46,7 @@ steps:
     A log with holes can have two tasks for one instance, or none. Aurora starts with it, and fails later. A replay of the
     same entries over the newest backup repairs that.
   expect: Whether a replay is possible, what it repairs, and which tasks it kills. No host is changed.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   danger: reads
   may_skip: true
   timeout: 300s

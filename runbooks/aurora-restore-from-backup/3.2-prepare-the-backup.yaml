@@ -32,7 +32,7 @@ steps:
   title: Read the backup on this machine again
   why: You have named it with --backup. It counts like a backup on a host.
   expect: It can be read to its last byte.
-  by_hand: firstlight backup inspect FILE
+  by_hand: firstlight backup inspect BACKUP
   when: has_local_backups
   danger: reads
   may_skip: true
@@ -69,7 +69,7 @@ steps:
   title: Make the backup of the chosen plan
   why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   when: { all: [{ say: the stopped log is not lost, not: log_is_lost }, { not: wants_earlier_state }] }
   danger: reads
   may_skip: true
@@ -86,7 +86,7 @@ steps:
   title: Make the backup of the earlier state
   why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   when: { all: [{ say: the stopped log is not lost, not: log_is_lost }, wants_earlier_state] }
   danger: reads
   may_skip: true
@@ -104,11 +104,11 @@ steps:
   title: Look for later changes to add to the backup
   why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-  by_hand: firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   on_paper: |-
     # Optional, and recommended: it kills fewer tasks. Copy the renamed logs to one machine.
     # Name the result scheduler-backup-SOMETHING, and choose it in the next step.
-    firstlight backup replay FILE --log DIRECTORY --cluster {{ cluster.name }} --to NEW
+    firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   when: log_is_lost
   danger: reads
   confirm: key

@@ -33,8 +33,8 @@
   why: The log has every change since its last snapshot. The cluster goes back to just before the one that you choose.
   expect: The changes that people have made, newest first. All later ones are undone, too.
   by_hand: |-
-    firstlight log dump DIRECTORY
-    firstlight backup replay FILE --log DIRECTORY --until POSITION --to NEW   # the position before the change
+    firstlight log dump LOG_COPY
+    firstlight backup replay BACKUP --log LOG_COPY --until POSITION --to NEW_BACKUP   # the position before the change
   when: { say: you chose to undo a mistake, text: "{{ inputs.course }}", is: [undo a mistake] }
   decision:
     headline: Undo a change, and all later ones
