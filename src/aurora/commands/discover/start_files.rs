@@ -154,10 +154,15 @@ pub(super) fn lines_that_reset(
 /// Returns the absolute paths in a script or a service's file, and remembers its plain variables.
 fn paths_in(code: &str, variables: &mut BTreeMap<String, String>) -> Vec<String> {
     let mut paths = Vec::new();
+    let mut after_redirect = false;
     for word in code
         .replace(['"', '\''], "")
         .split(|char: char| char.is_whitespace() || ";&|()".contains(char))
+        .filter(|word| !word.is_empty())
     {
+        // Output is no script, and the scheduler's own messages quote `mesos-log initialize`.
+        let is_output = after_redirect || Path::new(word).extension() == Some("log".as_ref());
+        after_redirect = word.ends_with('>');
         // The value of a flag is data, and may be a file with a password.
         let Some(word) = expand(word, variables).filter(|word| !word.starts_with('-')) else {
             continue;
@@ -169,6 +174,7 @@ fn paths_in(code: &str, variables: &mut BTreeMap<String, String>) -> Vec<String>
             .trim_start_matches(['-', '@']);
         variables.extend(parts.next().map(|name| (name.to_owned(), value.to_owned())));
         if value.starts_with('/')
+            && !is_output
             && !value.contains([':', '*'])
             && !SKIPPED.iter().any(|place| value.starts_with(place))
         {
@@ -243,6 +249,12 @@ mod tests {
             ),
             (". ${CONF:-/etc/a}/flags; . $UNSET/flags", "/etc/a/flags"),
             ("run -shiro_ini_path=/etc/users < /dev/zero", ""),
+            (
+                "/opt/run >>  /srv/out 2>&1\n/opt/next",
+                "/opt/run /opt/next",
+            ),
+            ("OUT=/srv/scheduler.log; /opt/run > $OUT", "/opt/run"),
+            ("render > /srv/run; sh /srv/run", "/srv/run"),
         ] {
             assert_eq!(paths_in(code, &mut BTreeMap::new()).join(" "), expected);
         }
