@@ -269,7 +269,7 @@ async fn check_reachable(context: &Context<'_>, url: &Text, at: &Text) -> CheckR
             .with_outputs(
                 session::shared_outputs::Tolerated {
                     problem: Some(format!(
-                        "if a firewall rejects this machine at {address}, no way leads there: {why}"
+                        "the firewall must let this machine reach {address}, because {why}"
                     )),
                     no_result: Some(true),
                 }

@@ -485,6 +485,7 @@ fn describe(cluster: &Cluster) -> String {
         "To use it like a real cluster, type in another terminal:\n\
          \x20 export AURORA_CONFIG_ROOT={dir}\n\
          \x20 firstlight discover {name}\n\
+         \x20 firstlight start --cluster {name}\n\
          Ctrl-C stops the cluster.\n"
     );
     text

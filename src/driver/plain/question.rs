@@ -325,10 +325,8 @@ fn table_lines(path: &str) -> anyhow::Result<String> {
 fn begin_question(state: &State) -> LineQuestion {
     let context = RenderContext::local(state);
     let runbook = state.runbook();
-    let opened = &state.session.opened;
     let mut text = session_title(state);
-    let mode = mode_sentence(opened.mode, opened.inventory.practice);
-    text += &wrapped("", mode);
+    text += &wrapped("", mode_sentence(state));
     text += &wrapped("", runbook.summary.trim_end());
     if let Some(why) = &state.missing_lock {
         text += &wrapped(

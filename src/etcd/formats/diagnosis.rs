@@ -336,9 +336,14 @@ impl<'a> ComparedMembers<'a> {
                 reasons.entry(why).or_default().push(member);
             }
         }
-        let reasons = reasons
-            .into_iter()
-            .map(|(why, side)| format!("{} cannot start: {why}. ", hosts_of(side)));
+        let reasons = reasons.into_iter().map(|(why, side)| {
+            let each = if side.len() > 1 {
+                ", each for the same reason"
+            } else {
+                ""
+            };
+            format!("{} cannot start{each}: {why}. ", hosts_of(side))
+        });
         Diagnosis {
             course,
             headline,

@@ -80,11 +80,14 @@ pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
 }
 
 /// The mode, for the plan.
-pub fn mode_sentence(mode: Mode, practice: bool) -> &'static str {
-    match (practice, mode) {
+pub fn mode_sentence(state: &State) -> &'static str {
+    match (state.inventory().practice, state.session.opened.mode) {
         (true, Mode::Recovery) => "PRACTICE on this machine. No real cluster is touched.",
         (true, Mode::Training) => {
             "TRAINING on a practice cluster on this machine. No real cluster is touched."
+        }
+        (false, Mode::Recovery) if !state.runbook().needs_inventory() => {
+            "This is a real run, not a practice."
         }
         (false, Mode::Recovery) => "RECOVERY of a real cluster. These steps change it.",
         (false, Mode::Training) => "TRAINING on a real, healthy cluster. These steps change it.",

@@ -20,8 +20,7 @@ impl DialogContent for Begin {
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let opened = &state.session.opened;
-        let mode = messages::mode_sentence(opened.mode, opened.inventory.practice);
+        let mode = messages::mode_sentence(state);
         doc.text(TextRole::Strong, &state.runbook().title);
         doc.labelled("cluster  ", TextRole::Strong, &state.inventory().cluster);
         doc.labelled("mode     ", TextRole::Strong, mode);

@@ -33,7 +33,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     }
     let phases = runbook.outline.iter().map(|section| &section.title);
     doc.optional_fact("phases   ", &phases.joined(doc.theme.symbol(" → ", " > ")));
-    let mode = messages::mode_sentence(state.session.opened.mode, state.inventory().practice);
+    let mode = messages::mode_sentence(state);
     doc.labelled(
         "mode     ",
         TextRole::Strong,

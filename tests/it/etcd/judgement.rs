@@ -189,7 +189,7 @@ fn each_state_has_its_way_on() {
         (
             "leaderless 9, stopped 4 damaged, stopped 4 damaged",
             Course::Restore,
-            "m2, m3 cannot start: its log",
+            "m2, m3 cannot start, each for the same reason: its log",
         ),
         ("stopped 99, up 4, up 4", Course::Restore, "lost data"),
         ("up 1, up 1, up 1", Course::Restore, "unless it is new"),

@@ -241,7 +241,7 @@ fn without_forwarding_a_port_that_refuses_is_in_doubt() {
         said.contains("Choose a number").then_some(":quit")
     });
     assert!(
-        said.contains("To check before the stop: on s1 (also check s2, s3), if a firewall"),
+        said.contains("To check before the stop: on s1 (also check s2, s3), the firewall must"),
         "{said}"
     );
 }

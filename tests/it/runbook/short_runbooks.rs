@@ -273,6 +273,14 @@ fn an_imported_page_runs_without_an_inventory_and_none_of_its_commands_does() {
 }
 
 #[test]
+fn a_runbook_without_hosts_does_not_claim_to_change_a_cluster() {
+    let home = Home::new();
+    home.run("new own --from -", PAGE, 0);
+    let said = home.run("start own --plain", ":quit\n", 11);
+    assert!(said.contains("This is a real run"), "{said}");
+}
+
+#[test]
 fn the_outline_of_a_shipped_runbook_has_every_change_and_decision_on_one_page() {
     for shipped in RUNBOOKS.iter() {
         let runbook = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
