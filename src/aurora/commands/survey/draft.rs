@@ -673,7 +673,7 @@ mod tests {
             ),
             (
                 vec![("s1", two, "0.22.0"), ("s2", two, "0.22.0")],
-                "belongs to 3 schedulers, and 2 were found",
+                "belongs to 3 schedulers, but Firstlight found 2",
             ),
             (
                 vec![

@@ -142,7 +142,7 @@ fn check_scheduler_count(survey: &ClusterSurvey) -> Option<String> {
     };
     (found != expected && survey.restarted.is_empty()).then(|| {
         format!(
-            "a quorum of {quorum} belongs to {expected} schedulers, and {found} were found: {advice}"
+            "a quorum of {quorum} belongs to {expected} schedulers, but Firstlight found {found}: {advice}"
         )
     })
 }
