@@ -218,6 +218,10 @@ impl Kind {
         self.make_mut().assign_attempt_names(tag);
     }
 
+    pub fn clear_read_texts(&mut self) {
+        self.make_mut().clear_read_texts();
+    }
+
     /// True if it starts a service.
     pub fn starts_service(&self) -> bool {
         matches!(self.role(), Some(Role::Starts(_)))

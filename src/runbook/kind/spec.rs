@@ -157,6 +157,9 @@ pub trait Spec: Fields + ErasedSpec {
     /// Fills in the names that depend only on the attempt.
     fn assign_attempt_names(&mut self, _tag: &str) {}
 
+    /// Empties the texts that name only something that it reads. The inventory may correct their values after it has run.
+    fn clear_read_texts(&mut self) {}
+
     /// True if these outputs say that there was nothing to change.
     fn changed_nothing(&self, _outputs: &Value) -> bool {
         false

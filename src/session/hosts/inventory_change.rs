@@ -152,7 +152,8 @@ fn why_value_is_used(
 ) -> Option<String> {
     let difference = changed_used_value(step, host, old, new)?;
     Some(format!(
-        "{difference}, but “{}” has used the old value for a change on {host}: abort the session, which undoes it, and start a new one",
+        "{difference}, but “{}” has used the old value for a change on {host}. Put the old value back. If the session \
+         can still undo its changes, you can also abort it, and start a new one",
         step.title
     ))
 }
@@ -181,6 +182,7 @@ fn changed_used_value(
         // Only the values that the undo needs count; values that were only read may change.
         let mut action = kind.clone();
         action.assign_attempt_names("a1");
+        action.clear_read_texts();
         for name in placeholder_names(&action.inverse().unwrap_or(action)) {
             let parts = name.parts();
             let (Ok(old_value), Ok(new_value)) = (before.get(&parts), after.get(&parts)) else {

@@ -10,7 +10,6 @@ format: 1
 id: flags
 title: Flags
 summary: An edit, and a step after it.
-needs: { groups: { schedulers: { vars: [flags_file, log_file] } } }
 phases:
   - id: only
     title: Only
@@ -23,12 +22,21 @@ phases:
         on: schedulers
         danger: changes
         confirm: key
+        undo: { none: Put the flag back. }
         do:
           - flags:
               edit:
                 file: "{{ host.flags_file }}"
                 log: "{{ host.log_file }}"
                 set: { max_registration_delay: 360mins }
+          - isolation:
+              try:
+                service: scheduler
+                master: zk://localhost:1111/mesos
+                url: "{{ host.api_url }}"
+                log: "{{ host.log_file }}"
+                path: "{{ host.log_dir }}"
+                user: aurora
       - { id: after, title: After, why: w, expect: e, by_hand: b, danger: reads, confirm: key, do: [ { command: { argv: [after], reads: true } } ] }
 "#;
 
@@ -57,5 +65,6 @@ fn inventory_values_can_be_fixed_unless_used_for_a_change() {
             .is_err_and(|why| why.contains("has used the old value for a change on s1")),
         "{refused:?}"
     );
+    assert!(take("/var/lib/aurora/scheduler/db", "/srv/db").is_err());
     assert!(take("/var/log/aurora/scheduler.log", "journal:aurora-scheduler").is_ok());
 }

@@ -127,6 +127,12 @@ impl Spec for Isolation {
         }
     }
 
+    fn clear_read_texts(&mut self) {
+        if let Self::Try { log, .. } = self {
+            log.0.clear();
+        }
+    }
+
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         match self {
             Self::Tried(register) => read_as::<Trial>([register]),
