@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use text::compose::text_if;
+
 use crate::member::{
     EtcdMemberFacts, ListedMember, MemberData, MemberState, Obstacle, count_voters, hosts_of,
 };
@@ -337,11 +339,7 @@ impl<'a> ComparedMembers<'a> {
             }
         }
         let reasons = reasons.into_iter().map(|(why, side)| {
-            let each = if side.len() > 1 {
-                ", each for the same reason"
-            } else {
-                ""
-            };
+            let each = text_if(side.len() > 1, ", each for the same reason");
             format!("{} cannot start{each}: {why}. ", hosts_of(side))
         });
         Diagnosis {
