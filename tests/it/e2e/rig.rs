@@ -114,7 +114,8 @@ impl Running {
         }
     }
 
-    fn read(&self) -> Ran {
+    /// What it has printed so far.
+    pub fn read(&self) -> Ran {
         let text =
             |path| String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into_owned();
         Ran {

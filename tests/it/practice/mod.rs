@@ -6,6 +6,7 @@ mod odd_paths;
 pub mod own_system;
 pub mod recorded;
 pub mod returning;
+mod up;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
