@@ -6,6 +6,7 @@ mod odd_paths;
 pub mod own_system;
 pub mod recorded;
 pub mod returning;
+mod start_block;
 mod up;
 
 use std::{

@@ -344,12 +344,14 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
     let timeout = core
         .plan
         .compress_time(core.flags.time("native_log_election_timeout"));
-    let mut tries = core.flags.int::<u32>("native_log_election_retries").max(1);
+    let tries = core.flags.int::<u32>("native_log_election_retries").max(1);
     // Behind a block nothing restarts it, and Firstlight starts the others in real time. So it waits as long as a real one.
-    if core.home.no_start_file().exists() {
-        tries = tries.saturating_mul(core.plan.speed.ceil() as u32);
-    }
-    for _ in 0..tries {
+    let tries_if_blocked = tries.saturating_mul(core.plan.speed.ceil() as u32);
+    for tried in 0..tries_if_blocked {
+        // The block is lifted for the start, so it may still be missing at the first try.
+        if tried == tries && !core.home.no_start_file().exists() {
+            break;
+        }
         mesos_info("log.cpp:549", "Attempting to start the writer");
         let deadline = Instant::now() + timeout;
         match time::timeout_at(deadline.max(Instant::now() + FLUSH_DELAY), log.elect()).await {
