@@ -1,6 +1,6 @@
-//! A practice scheduler that runs while its start is blocked.
+//! A practice scheduler must survive its start behind a block, because nothing restarts it there.
 
-use std::fs;
+use std::{fs, thread};
 
 use practice::{ControlVerb, Scenario};
 
@@ -28,4 +28,24 @@ fn a_leader_keeps_waiting_for_its_quorum_if_the_block_returns_late() {
     wait_for_try(1);
     fs::write(home.no_start_file(), "").unwrap();
     wait_for_try(2);
+}
+
+/// Otherwise it could elect a scheduler that has just restarted, and be gone before that one's first write.
+#[test]
+fn the_replica_of_a_stopping_scheduler_does_not_answer() {
+    let up = super::up(Scenario::Healthy, 3, false);
+    let leader = up.leader();
+    let log = up.cluster.layout().home(&leader.name).log_file();
+    fs::write(&log, "").unwrap();
+    let ask_replica = || super::status(&leader.libprocess_address(), "/log-replica(1)/recover");
+    assert_eq!(ask_replica(), Some(200));
+
+    thread::scope(|scope| {
+        scope.spawn(|| up.serve(&leader, ControlVerb::Stop));
+        up.wait("the beginning of the stop", || {
+            let text = fs::read_to_string(&log).unwrap();
+            text.contains("Stopping scheduler services").then_some(())
+        });
+        assert_eq!(ask_replica(), None);
+    });
 }

@@ -91,6 +91,11 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
             ExitReason::Failed
         }
     };
+    // Unlike a JVM, another scheduler can restart before this one has ended. If this replica elected it, that leader
+    // would lose its quorum at its first write, and end.
+    if end == ExitReason::Signal {
+        drop(log_server);
+    }
     if end != ExitReason::Abort {
         shut_down(&core, end, ports, term).await;
     }
