@@ -36,3 +36,8 @@ fn binary() -> &'static str {
 fn sample<T>(cases: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     cases.step_by(std::env::var("FIRSTLIGHT_EVERY").map_or(1, |text| text.parse().unwrap()))
 }
+
+/// Closes a port at once. After a `drop`, a child that another test is just starting can still hold it open.
+fn stop_listening(listener: &std::net::TcpListener) {
+    rustix::net::shutdown(listener, rustix::net::Shutdown::Both).unwrap();
+}

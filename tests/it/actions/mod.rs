@@ -577,11 +577,9 @@ async fn ports_are_open_closed_or_unknown() {
             .finding,
         Finding::Fails
     );
-    let dead = TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap()
-        .port();
+    let other = TcpListener::bind("127.0.0.1:0").unwrap();
+    let dead = other.local_addr().unwrap().port();
+    crate::stop_listening(&other);
     for (address, wanted) in [
         (
             format!("zk://localhost:{dead}/mesos/master"),
@@ -612,7 +610,7 @@ async fn ports_are_open_closed_or_unknown() {
         assert_eq!(report.finding, wanted, "{address}: {}", report.seen);
         assert!(!report.seen.contains("secret"));
     }
-    drop(listener);
+    crate::stop_listening(&listener);
     assert_eq!(
         bench
             .check(Kind::from(Port::Closed(at.clone())))

@@ -1160,7 +1160,7 @@ async fn machine(case: &Case<'_>) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let at = listener.local_addr().unwrap().to_string();
     assert_eq!(host.probe_port(&at, WITHIN).await, PortState::Open);
-    drop(listener);
+    crate::stop_listening(&listener);
     assert_eq!(host.probe_port(&at, WITHIN).await, PortState::Refused);
     assert!(matches!(
         host.probe_port("no address; echo", WITHIN).await,
