@@ -856,8 +856,8 @@ async fn save_deleted_recovers_files_that_a_process_has_open() {
         "all is there"
     );
     assert!(!bench.path("a log.deleted").exists());
-    // Like LevelDB, keep everything but CURRENT open. One file is not deleted.
-    let held: Vec<fs::File> = ["MANIFEST-000004", "000005.log", "LOCK"]
+    // Like LevelDB, keep everything but CURRENT open. One file is not deleted, and one is open twice.
+    let held: Vec<fs::File> = ["MANIFEST-000004", "000005.log", "000005.log", "LOCK"]
         .map(|name| fs::File::open(log.join(name)).unwrap())
         .into();
     for name in ["CURRENT", "MANIFEST-000004", "000005.log"] {

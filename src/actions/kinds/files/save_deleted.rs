@@ -3,70 +3,78 @@
 //! They are lost when that process ends. The whole directory is saved as the process sees it, with existing and
 //! deleted files. Nothing is written to the directory itself.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::{prelude::*, program::sh};
 use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 
-/// Lists the deleted files of `$1` that a process has open: path and name.
-const LIST: &str = r#"
-LC_ALL=C; export LC_ALL
-open=$(ls -l /proc/[0-9]*/fd 2>/dev/null | awk -v dir="$1/" '
-  /^\/proc\// { sub(/:$/, ""); process = $0; next }
-  (at = index($0, " -> " dir)) && / \(deleted\)$/ {
-    name = substr($0, at + 4 + length(dir)); sub(/ \(deleted\)$/, "", name)
-    if (name !~ /\//) print process "/" $9, name
-  }')
-"#;
-/// Copies existing and deleted files to `$2`. Prints the name with a slash in front if the file was closed
-/// before it was read, which LevelDB does with replaced files. LevelDB does not keep CURRENT open, so it is
-/// written with the name of the newest manifest.
-const SAVE: &str = r#"
-[ -n "$open" ] || exit 0
-umask 077
-mkdir -p "$2" || exit 1
-if [ -d "$1" ]; then cp -pR "$1/." "$2/" || exit 1; fi
-printf '%s\n' "$open" | while read -r from name; do
-  if cat "$from" >"$2/$name"; then read=yes; else read=no; fi
-  case $(ls -l "$from" 2>/dev/null) in
-    *"/$name (deleted)") [ "$read" = yes ] || exit 1; printf '%s\n' "$name" ;;
-    *) rm -f "$2/$name"; printf '/%s\n' "$name" ;;
-  esac
-done || exit 1
-if [ ! -e "$2/CURRENT" ]; then
-  manifest=$(cd "$2" && ls -1 | grep '^MANIFEST-' | tail -n 1)
-  [ -z "$manifest" ] || printf '%s\n' "$manifest" >"$2/CURRENT"
-fi
-"#;
+const FUNCTIONS: &str = include_str!("save_deleted.sh");
+
+/// A deleted file. Several processes can hold it, and another file can have had the same name.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct DeletedFile {
+    name: String,
+    /// Its device and inode.
+    id: String,
+}
 
 pub async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
-    let ran = run_script(context, &[LIST, SAVE], &[path, to], &context.sink).await?;
-    let (closed, names): (Vec<String>, Vec<String>) = stdout_lines(&ran)
-        .into_iter()
-        .partition(|name| name.starts_with('/'));
-    if ran.end != ProgramEnd::Exited(0) {
-        let why = clean::lines(&ran.stderr, 3).join("; ");
+    let call = r#"save "$1" "$2" "$(list "$1")""#;
+    let ran = run_script(context, call, &[path, to], &context.sink).await?;
+    if let Some(why) = failure(&ran) {
         return failed(format!("deleted files of {path} could not be saved: {why}"));
     }
-    let saved = if names.is_empty() { "none" } else { to };
-    let mut summary = match names.len() {
-        0 => format!("no running process has deleted files of {path} open: nothing to save"),
+    let copies = Copies::read(&ran.stdout);
+    let saved = if copies.names.is_empty() { "none" } else { to };
+    let mut summary = match copies.names.len() {
+        0 => nothing_to_save(path),
         count => format!("saved {count} deleted files that a running process had open to {to}"),
     };
-    if names.is_empty() && !is_root(context).await {
+    if copies.names.is_empty() && !is_root(context).await {
         summary += " (without root, processes of other users cannot be checked)";
     }
-    if !closed.is_empty() {
-        let names = closed
-            .iter()
-            .map(|name| name.trim_start_matches('/'))
-            .joined(", ");
+    if !copies.renamed.is_empty() {
+        let names = copies.renamed.join(", ");
+        summary = format!("{summary}; different files had one name, so also look at {names}");
+    }
+    if !copies.lost.is_empty() {
+        let names = copies.lost.join(", ");
         summary = format!("{summary}; its process closed these before they were read: {names}");
     }
-    Ok(Report::passes(summary).with_details(names).with_outputs(
-        super::Saved {
-            to: saved.to_owned(),
+    let outputs = super::Saved {
+        to: saved.to_owned(),
+    };
+    Ok(Report::passes(summary)
+        .with_details(copies.names)
+        .with_outputs(outputs.into()))
+}
+
+/// The result of the script's `save`.
+#[derive(Debug, Default, PartialEq)]
+struct Copies {
+    /// The names of all copies.
+    names: Vec<String>,
+    /// The copies that could not have the name of their file.
+    renamed: Vec<String>,
+    /// The files that every holder closed before they were read.
+    lost: Vec<String>,
+}
+
+impl Copies {
+    fn read(stdout: &[u8]) -> Self {
+        // The script stops at the first holder that still has a file, so the file's last line counts.
+        let states: BTreeMap<DeletedFile, String> = files_in(stdout).collect();
+        let mut copies = Self::default();
+        for (DeletedFile { name, id }, state) in states {
+            match state.as_str() {
+                "saved" => copies.names.push(name),
+                "renamed" => copies.renamed.push(format!("other-{id}-{name}")),
+                _ => copies.lost.push(name),
+            }
         }
-        .into(),
-    ))
+        copies.names.extend(copies.renamed.clone());
+        copies
+    }
 }
 
 async fn is_root(context: &Context<'_>) -> bool {
@@ -75,77 +83,187 @@ async fn is_root(context: &Context<'_>) -> bool {
 }
 
 pub async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
-    let ran = run_script(
-        context,
-        &[LIST, "printf '%s\\n' \"$open\""],
-        &[path],
-        &DiscardOutput,
-    )
-    .await?;
-    Ok(feasible(match stdout_lines(&ran).len() {
-        0 => format!("no running process has deleted files of {path} open: nothing to save"),
+    let ran = run_script(context, r#"list "$1""#, &[path], &DiscardOutput).await?;
+    if let Some(why) = failure(&ran) {
+        return failed(format!(
+            "deleted files of {path} could not be listed: {why}"
+        ));
+    }
+    let files: BTreeSet<DeletedFile> = files_in(&ran.stdout).map(|(file, _)| file).collect();
+    Ok(feasible(match files.len() {
+        0 => nothing_to_save(path),
         count => {
             format!("would save {count} deleted files of {path} that a running process has open")
         }
     }))
 }
 
+fn nothing_to_save(path: &str) -> String {
+    format!("no running process has deleted files of {path} open: nothing to save")
+}
+
 async fn run_script(
     context: &Context<'_>,
-    program: &[&str],
+    call: &str,
     args: &[&str],
     output: &dyn OutputSink,
 ) -> Result<RunResult, ActionError> {
-    let argv = sh(&program.concat(), &[&["firstlight"], args].concat());
+    let script = format!("{FUNCTIONS}{call}");
+    let argv = sh(&script, &[&["firstlight"], args].concat());
     let mut run = Run::new(argv, context.time_left());
     run.stdout_limit = 256 * 1024;
     Ok(context.exec(&run, output).await?)
 }
 
-fn stdout_lines(ran: &RunResult) -> Vec<String> {
-    clean::lines(&ran.stdout, usize::MAX)
-        .into_iter()
-        .filter(|line| !line.is_empty())
-        .collect()
+/// Returns the script's complaint if it has failed.
+fn failure(ran: &RunResult) -> Option<String> {
+    (ran.end != ProgramEnd::Exited(0)).then(|| clean::lines(&ran.stderr, 3).join("; "))
+}
+
+/// Reads lines of the form `WORD ID NAME`, and returns each file with its word.
+fn files_in(stdout: &[u8]) -> impl Iterator<Item = (DeletedFile, String)> {
+    let lines = clean::lines(stdout, usize::MAX);
+    lines.into_iter().filter_map(|line| {
+        let (word, rest) = line.split_once(' ')?;
+        let (id, name) = rest.split_once(' ')?;
+        let file = DeletedFile {
+            name: name.to_owned(),
+            id: id.to_owned(),
+        };
+        Some((file, word.to_owned()))
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use std::{fs::File, os::fd::AsRawFd as _, process::Command};
+    use std::{
+        fs::{self, File},
+        os::{fd::AsRawFd as _, unix::fs::MetadataExt as _},
+        path::PathBuf,
+        process::{Command, Stdio},
+    };
 
-    use super::SAVE;
+    use super::{Copies, FUNCTIONS};
 
-    /// A process closes a file between the list and the copy, and keeps another.
+    /// A log directory, and a place for its copy.
+    struct Log(tempfile::TempDir);
+
+    impl Log {
+        fn new() -> Self {
+            let log = Self(tempfile::tempdir().unwrap());
+            fs::create_dir(log.path("db")).unwrap();
+            log
+        }
+
+        fn path(&self, name: &str) -> PathBuf {
+            self.0.path().join(name)
+        }
+
+        fn deleted_file(&self, name: &str, text: &str) -> File {
+            let path = self.path("db").join(name);
+            fs::write(&path, text).unwrap();
+            let held = File::open(&path).unwrap();
+            fs::remove_file(path).unwrap();
+            held
+        }
+
+        /// Runs `call` with the log as `$1`, the place for the copy as `$2`, and the list as `$3`.
+        fn run(&self, call: &str, list: &[String]) -> Copies {
+            let ran = Command::new("/bin/sh")
+                .args(["-c", &format!("{FUNCTIONS}{call}"), "sh"])
+                .args([self.path("db"), self.path("saved")])
+                .arg(list.join("\n"))
+                .output()
+                .unwrap();
+            assert!(ran.status.success(), "{ran:?}");
+            Copies::read(&ran.stdout)
+        }
+
+        fn save(&self, list: &[String]) -> Copies {
+            self.run(r#"save "$@""#, list)
+        }
+
+        fn copy_of(&self, name: &str) -> String {
+            fs::read_to_string(self.path("saved").join(name)).unwrap()
+        }
+    }
+
+    fn id(file: &File) -> String {
+        let metadata = file.metadata().unwrap();
+        format!("{}-{}", metadata.dev(), metadata.ino())
+    }
+
+    /// A line of the list, for a descriptor of this process.
+    fn line(descriptor: i32, file: &File, name: &str) -> String {
+        let process = std::process::id();
+        format!("/proc/{process}/fd/{descriptor} {} {name}", id(file))
+    }
+
+    const CLOSED: i32 = 99_999;
+
     #[test]
-    fn closed_files_are_reported_and_open_files_are_saved() {
-        let dir = tempfile::tempdir().unwrap();
-        let (log, to) = (dir.path().join("db"), dir.path().join("saved"));
-        std::fs::create_dir(&log).unwrap();
-        std::fs::write(log.join("000007.log"), "held").unwrap();
-        let held = File::open(log.join("000007.log")).unwrap();
-        std::fs::remove_file(log.join("000007.log")).unwrap();
-        let fds = format!("/proc/{}/fd", std::process::id());
-        let open = format!(
-            "{fds}/{} 000007.log\n{fds}/99999 000005.log",
-            held.as_raw_fd()
-        );
+    fn a_file_is_saved_once_if_any_holder_still_has_it() {
+        for is_open in [[true, false], [false, true], [true, true]] {
+            let log = Log::new();
+            let held = log.deleted_file("000007.log", "held");
+            let list = is_open.map(|is_open| {
+                let descriptor = if is_open { held.as_raw_fd() } else { CLOSED };
+                line(descriptor, &held, "000007.log")
+            });
+            let expected = Copies {
+                names: vec!["000007.log".to_owned()],
+                ..Copies::default()
+            };
+            assert_eq!(log.save(&list), expected, "{is_open:?}");
+            assert_eq!(log.copy_of("000007.log"), "held");
+        }
+    }
+
+    #[test]
+    fn a_closed_file_is_reported_and_replaces_no_copy() {
+        let log = Log::new();
+        let closed = log.deleted_file("000005.log", "closed");
+        let other = log.deleted_file("000007.log", "other");
+        fs::write(log.path("db/000005.log"), "existing").unwrap();
+        // The second holder has used the descriptor's number for another file.
+        let list = [CLOSED, other.as_raw_fd()].map(|number| line(number, &closed, "000005.log"));
+        let expected = Copies {
+            lost: vec!["000005.log".to_owned()],
+            ..Copies::default()
+        };
+        assert_eq!(log.save(&list), expected);
+        assert_eq!(log.copy_of("000005.log"), "existing");
+    }
+
+    #[test]
+    fn a_missing_program_is_no_empty_list() {
         let ran = Command::new("/bin/sh")
-            .args(["-c", SAVE, "sh"])
-            .args([&log, &to])
-            .env("open", open)
+            .args(["-c", &format!("{FUNCTIONS}list /db")])
+            .env("PATH", "/nonexistent")
             .output()
             .unwrap();
-        assert_eq!(
-            (
-                ran.status.code(),
-                String::from_utf8(ran.stdout).unwrap().as_str()
-            ),
-            (Some(0), "000007.log\n/000005.log\n")
-        );
-        assert_eq!(
-            std::fs::read_to_string(to.join("000007.log")).unwrap(),
-            "held"
-        );
-        assert!(!to.join("000005.log").exists());
+        assert_eq!(ran.status.code(), Some(1));
+        assert_eq!(ran.stderr, b"cut is not installed\n");
+    }
+
+    #[test]
+    fn files_of_one_name_are_all_saved_and_the_database_keeps_the_name() {
+        let log = Log::new();
+        let older = log.deleted_file("MANIFEST-000002", "a reader's");
+        let renamed = format!("other-{}-MANIFEST-000002", id(&older));
+        let mut reader = Command::new("cat")
+            .stdin(Stdio::piped())
+            .stderr(older)
+            .spawn()
+            .unwrap();
+        let _database = ["MANIFEST-000002", "LOCK"].map(|name| log.deleted_file(name, "database"));
+        let copies = log.run(r#"save "$1" "$2" "$(list "$1")""#, &[]);
+        // This closes its input first.
+        reader.wait().unwrap();
+        assert_eq!(copies.names, ["LOCK", "MANIFEST-000002", &renamed]);
+        assert_eq!(log.copy_of("MANIFEST-000002"), "database");
+        assert_eq!(log.copy_of(&renamed), "a reader's");
+        assert_eq!(log.copy_of("CURRENT"), "MANIFEST-000002\n");
+        assert_eq!(copies.renamed, [renamed]);
     }
 }
