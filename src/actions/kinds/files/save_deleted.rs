@@ -236,6 +236,17 @@ mod tests {
     }
 
     #[test]
+    fn files_are_found_through_a_symbolic_link_to_a_deleted_directory() {
+        let log = Log::new();
+        let _held = log.deleted_file("000007.log", "held");
+        fs::remove_dir(log.path("db")).unwrap();
+        std::os::unix::fs::symlink("db", log.path("db.link")).unwrap();
+        let copies = log.run(r#"save "$1.link" "$2" "$(list "$1.link")""#, &[]);
+        assert_eq!(copies.names, ["000007.log"]);
+        assert_eq!(log.copy_of("000007.log"), "held");
+    }
+
+    #[test]
     fn a_missing_program_is_no_empty_list() {
         let ran = Command::new("/bin/sh")
             .args(["-c", &format!("{FUNCTIONS}list /db")])

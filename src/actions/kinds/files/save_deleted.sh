@@ -27,7 +27,9 @@ descriptors() {
 
 # The same lines. The process with the most files comes first: it is more likely the database than a reader of one file.
 list() {
-  all=$(descriptors "$1")
+  # The kernel shows paths without symbolic links. Busybox has no -m, and its -f needs the parent to exist.
+  real=$(readlink -m -- "$1" 2>/dev/null || readlink -f -- "$1") || real=$1
+  all=$(descriptors "$real")
   [ -n "$all" ] || return 0
   printf '%s\n' "$all" | cut -d / -f 3 | uniq -c | sort -rn | while read -r _ pid; do
     printf '%s\n' "$all" | grep "^/proc/$pid/"
