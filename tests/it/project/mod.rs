@@ -8,4 +8,5 @@ mod links;
 pub mod runbook_reference;
 pub mod schemas;
 pub mod static_names;
+mod test_runner;
 pub mod tidy;

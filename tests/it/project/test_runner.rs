@@ -1,0 +1,53 @@
+//! `tests/own-process`, which runs the tests on a machine without nextest.
+
+use std::{collections::BTreeSet, fs, os::unix::fs::PermissionsExt as _, process::Command};
+
+/// Behaves like a test binary with four tests. Each test notes its process.
+const BINARY: &str = r#"#!/bin/sh
+case "$*" in
+--list*--ignored) echo 'long: test'; exit ;;
+--list*) printf '%s: test\n' passes fails crashes long; exit ;;
+esac
+echo $$ >>"$0.processes"
+case "$*" in
+'--exact passes' | '--exact --ignored long') ;;
+'--exact crashes') kill -KILL $$ ;;
+*) echo 'the reason'; echo 'test result: FAILED. 0 passed; 1 failed'; exit 101 ;;
+esac
+"#;
+
+#[test]
+fn each_test_has_its_own_process_and_every_failure_counts() {
+    for (options, ran, result) in [
+        (&[][..], 3, "test result: 1 passed; 2 failed; 1 ignored"),
+        (
+            &["--include-ignored"],
+            4,
+            "test result: 2 passed; 2 failed; 0 ignored",
+        ),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let binary = dir.path().join("binary");
+        fs::write(&binary, BINARY).unwrap();
+        fs::set_permissions(&binary, fs::Permissions::from_mode(0o755)).unwrap();
+        let output = Command::new("bash")
+            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/own-process"))
+            .arg("2")
+            .arg(&binary)
+            .args(options)
+            .env("FIRSTLIGHT_TEST_RUN", dir.path())
+            .env("FIRSTLIGHT_TEST_MINIMAL", std::env::var("PATH").unwrap())
+            .output()
+            .unwrap();
+        let stdout = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(output.status.code(), Some(1), "{stdout}");
+        assert!(stdout.contains("---- fails ----\n  the reason"), "{stdout}");
+        assert!(stdout.contains("---- crashes ----"), "{stdout}");
+        let results = stdout
+            .lines()
+            .filter(|line| line.starts_with("test result"));
+        assert_eq!(results.collect::<Vec<_>>(), [result]);
+        let processes = fs::read_to_string(dir.path().join("binary.processes")).unwrap();
+        assert_eq!(processes.lines().collect::<BTreeSet<_>>().len(), ran);
+    }
+}
