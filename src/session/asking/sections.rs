@@ -14,7 +14,7 @@ pub struct SkippableSection<'a> {
 }
 
 impl State {
-    /// The sections around the current step in which every step may be skipped, the innermost first.
+    /// The sections around the current step in which every open step may be skipped, the innermost first.
     pub fn skippable_sections(&self) -> Vec<SkippableSection<'_>> {
         let current = self
             .current_step()
@@ -49,7 +49,7 @@ impl State {
                 let open = all
                     .clone()
                     .filter(|model| self.step(&model.id).is_some_and(|step| !step.is_closed()));
-                all.clone()
+                open.clone()
                     .all(|model| model.may_skip)
                     .then(|| SkippableSection {
                         title,

@@ -174,6 +174,19 @@ fn a_section_is_skipped_with_its_subsections() {
 }
 
 #[test]
+fn the_rest_of_a_section_is_skipped_after_its_required_step() {
+    let mut fixture =
+        with_steps("{ title: A }, { title: B, may_skip: true }, { title: C, may_skip: true }");
+    assert!(fixture.state.skippable_sections().is_empty());
+    fixture.enter();
+    fixture.enter();
+    fixture.char('S');
+    fixture.assert_shows("skips 2 steps");
+    fixture.enter();
+    assert!(fixture.state.is_over());
+}
+
+#[test]
 fn by_hand_is_no_markdown() {
     let shell = format!(
         "# *all* of them\n    rm `ls` {}--dry-run",
