@@ -187,6 +187,19 @@ fn the_rest_of_a_section_is_skipped_after_its_required_step() {
 }
 
 #[test]
+fn the_check_of_an_earlier_step_does_not_look_like_this_step_s() {
+    let mut fixture = with_steps(
+        "{ title: Copy, confirm: key, gates: [{ files: { exists: { path: /a } } }] }, { title: Call }",
+    );
+    fixture.run(&"copy".into());
+    fixture.finish_checks(|_| session::Report::passes("/a exists"));
+    assert!(fixture.state.is_current(&"call".into()));
+    let screen = fixture.screen();
+    let places = ["Checks before this step", "✓ /a exists"].map(|text| screen.find(text));
+    assert!(places[0].is_some() && places.is_sorted(), "{screen}");
+}
+
+#[test]
 fn by_hand_is_no_markdown() {
     let shell = format!(
         "# *all* of them\n    rm `ls` {}--dry-run",

@@ -129,6 +129,10 @@ pub fn write(state: &State, now: Stamp, doc: &mut Doc, id: &StepId) {
         && step.status == StepStatus::Ready
     {
         let mut all = rows(doc, &state.proofs_before(id), now);
+        if !all.is_empty() {
+            // Without it, a tick below the instructions would say that this step is done.
+            doc.text(TextRole::Dim, "Checks before this step");
+        }
         all.extend(guard_rows(state, doc, step, model));
         write_rows(doc, &all);
     }
