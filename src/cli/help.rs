@@ -27,7 +27,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
 const INTERACTIVE_COMMANDS: [&str; 5] = ["firstlight", "start", "resume", "practice", "drill"];
 
 /// For a reader whose cluster is down.
-const WARNING: &str = "\
+pub const WARNING: &str = "\
 Is your cluster down? Do not start a scheduler or an etcd member, and do not
 delete or initialize any log. Running tasks continue. Then run:";
 const FIRST_COMMANDS: &str = "

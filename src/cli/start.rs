@@ -31,6 +31,8 @@ const OFFERED_MAX: usize = 9;
 /// Printed by `firstlight` without a command.
 const FIRST_COMMANDS: &str = "
   firstlight start --host HOST    recover a cluster that is down
+
+Other commands:
   firstlight resume --from HOST   take over a session whose machine is lost
   firstlight practice             practise on a small cluster on this machine
   firstlight manual prepare       what to do on a normal day
@@ -144,7 +146,8 @@ pub fn offer_unfinished() -> Result<Exit> {
         1 => "One session is not finished: `firstlight resume` continues it.".to_owned(),
         many => format!("{many} sessions are not finished: `firstlight sessions` lists them."),
     };
-    stdout().write_all(format!("{headline}\n{FIRST_COMMANDS}").as_bytes())?;
+    let warning = super::help::WARNING;
+    stdout().write_all(format!("{headline}\n\n{warning}\n{FIRST_COMMANDS}").as_bytes())?;
     Ok(Exit::Done)
 }
 

@@ -292,3 +292,16 @@ fn time_zones_work_without_the_system_zone_database() {
         assert!(text.contains("11-22 08:15:01"), "{args:?}: {text}");
     }
 }
+
+#[test]
+fn every_way_in_warns_and_names_the_same_command_for_an_outage() {
+    let home = Home::new();
+    let mut texts = vec![include_str!("../../../README.md").to_owned()];
+    for args in [&[][..], &["-h"], &["--help"], &["manual", "quickstart"]] {
+        texts.push(home.run(args).1);
+    }
+    for text in texts {
+        assert!(text.contains("Do not start a scheduler"), "{text}");
+        assert!(text.contains(" start --host "), "{text}");
+    }
+}
