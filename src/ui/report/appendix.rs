@@ -170,7 +170,8 @@ fn add_checks(evidence: &[&CheckEntry], lines: &mut Vec<ReportLine>) {
             .into_iter()
             .partition(|check| check.finding == Some(Finding::Holds));
         if let Some(first) = passed.first() {
-            let seen = only_if(passed.len() == 1, format!(": {}", first.seen));
+            let says_more = passed.len() == 1 && first.seen != *gate;
+            let seen = only_if(says_more, format!(": {}", first.seen));
             let hosts = passed.iter().map(|check| check.host.as_str()).collect();
             lines.push(
                 on_hosts(hosts)

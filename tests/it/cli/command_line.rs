@@ -305,3 +305,17 @@ fn every_way_in_warns_and_names_the_same_command_for_an_outage() {
         assert!(text.contains(" start --host "), "{text}");
     }
 }
+
+#[test]
+fn the_report_does_not_repeat_a_check_as_its_result() {
+    let home = Home::new();
+    home.cluster("shop");
+    let gate = "        gates: [{ files: { exists: { path: / } } }]\n";
+    let look = runbook("look", "reads", "{ argv: [date], reads: true }", gate);
+    home.write("look.yaml", &look);
+    home.answers("look", "shop", "");
+    let (code, _, said) = home.walk("look", "shop");
+    assert_eq!(code, Some(0), "{said}");
+    let (_, report, _) = home.run(&["report", "last"]);
+    assert!(report.contains("passed: / exists\n"), "{report}");
+}
