@@ -4,14 +4,15 @@ use std::{
     fmt::Write as _,
     io::Write as _,
     path::{Path, PathBuf},
+    pin::pin,
     time::Duration,
 };
 
 use anyhow::{Context as _, Result};
-use tokio::signal::unix::{SignalKind, signal};
+use futures_util::future::poll_immediate;
 
 use crate::practice_clusters::life_cycle::close_replaced;
-use driver::{exit::Exit, locate};
+use driver::{exit::Exit, locate, run::wait_for_signal};
 use practice::{
     Cluster, ControlReply, ControlVerb, Options, PracticeService, Scenario, default_dir,
     exec_bound, run_master, run_mesos_log, run_scheduler, run_supervisor,
@@ -425,12 +426,11 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 fn up(args: &ClusterArgs) -> Result<i32> {
     let runtime = driver::runtime().context("starting")?;
     // Before the cluster starts: from now on, no signal ends this process without stopping the cluster.
-    let (mut interrupt, mut term) = runtime.block_on(async {
-        anyhow::Ok((
-            signal(SignalKind::interrupt())?,
-            signal(SignalKind::terminate())?,
-        ))
-    })?;
+    let mut signal = pin!(wait_for_signal());
+    // Its first poll installs the handlers.
+    if runtime.block_on(poll_immediate(&mut signal)).is_some() {
+        return Ok(0);
+    }
     let cluster = Cluster::create(&args.options()?)?;
     close_replaced(&locate::sessions()?, &cluster.inventory_path())?;
     cluster.start()?;
@@ -442,8 +442,7 @@ fn up(args: &ClusterArgs) -> Result<i32> {
             }
         };
         tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = term.recv() => {}
+            _ = signal => {}
             // From another terminal.
             () = stopped => {}
         }

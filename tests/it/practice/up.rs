@@ -40,3 +40,17 @@ fn the_commands_that_it_prints_begin_a_recovery() {
     discover.expect(0);
     assert_eq!(rig.sessions().len(), 1, "{}", start.tail());
 }
+
+#[test]
+fn closing_its_terminal_stops_the_cluster() {
+    let rig = Rig::bare();
+    let dir = rig.path("cluster").display().to_string();
+    let mut up = rig.start(&["practice", "up", "--no-zookeeper", "--dir", &dir]);
+    wait_for("the cluster's description", SHORT, || {
+        (up.read().out.contains("Ctrl-C stops") || up.ended()).then_some(())
+    });
+    up.signal(Signal::HUP);
+    up.wait(SHORT).expect(0);
+    let cluster = practice::Cluster::open(&rig.path("cluster")).unwrap();
+    assert!(!cluster.is_supervised());
+}
