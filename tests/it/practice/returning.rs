@@ -84,13 +84,14 @@ fn returning(begins_beyond: bool) -> [BTreeSet<String>; 3] {
     living
         .iter()
         .for_each(|host| up.serve(host, ControlVerb::Stop));
-    // With both other hosts running, chance decides which answers first, and the states may mix.
-    let others = if begins_beyond {
-        living
-    } else {
-        living.get(..1).unwrap()
-    };
-    [comes_back_first(&up, dead, others), old, backup]
+    let now = comes_back_first(&up, dead, to_start(living, begins_beyond));
+    [now, old, backup]
+}
+
+/// The living hosts that start after the old replica. A log that begins beyond it must be safe with all of them. To show the
+/// fault, only one starts: two could answer first, and form a quorum without the old replica.
+fn to_start(living: &[PlannedScheduler], begins_beyond: bool) -> &[PlannedScheduler] {
+    if begins_beyond { living } else { &living[..1] }
 }
 
 /// Starts the old replica so that it leads before the others are up. Returns the running tasks according to the leader's
@@ -194,7 +195,8 @@ fn recovered(begins_beyond: bool) -> [BTreeSet<String>; 2] {
     living
         .iter()
         .for_each(|host| up.serve(host, ControlVerb::Stop));
-    [first, comes_back_first(&up, dead, living)]
+    let now = comes_back_first(&up, dead, to_start(living, begins_beyond));
+    [first, now]
 }
 
 /// The result of `doctor` for this host's log.
