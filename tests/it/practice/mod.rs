@@ -603,6 +603,30 @@ fn down_stops_all_processes_after_the_supervisor_was_killed() {
     up.leader();
 }
 
+/// Only a leader that was never ACTIVE stays after its commit.
+#[test]
+fn an_active_leader_ends_after_its_commit_even_if_it_has_lost_the_master() {
+    let up = up(Scenario::Healthy, 1, false);
+    let leader = up.leader();
+    let pid_of = |wanted: &str| {
+        let mut processes = up.cluster.status().processes.into_iter();
+        processes.find_map(|(name, pid)| (name == wanted).then_some(pid))
+    };
+    let before = pid_of(&leader.name).unwrap();
+    let master = rustix::process::Pid::from_raw(pid_of("mesos-master").unwrap()).unwrap();
+    rustix::process::kill_process(master, rustix::process::Signal::KILL).unwrap();
+    up.wait("a lost connection", || {
+        let vars = vars(&leader.http_address());
+        (vars.get("framework_registered") == Some(&0.into())).then_some(())
+    });
+    up.stage(&leader);
+    let committed = call(&leader.http_address(), "commitRecovery", Struct::new()).unwrap();
+    assert_eq!(code_of(&committed), 1);
+    up.wait("a new process", || {
+        pid_of(&leader.name).filter(|pid| *pid != before)
+    });
+}
+
 #[test]
 fn a_framework_that_was_removed_never_registers() {
     let up = up(Scenario::Healthy, 1, false);

@@ -61,8 +61,8 @@ pub enum ExitReason {
     Quit,
     /// `/abortabortabort`.
     Abort,
-    /// A backup was committed.
-    Committed,
+    /// A backup was committed. The commit makes the scheduler DEAD, so this keeps whether it was ACTIVE.
+    Committed { was_active: bool },
     /// It could not register in time.
     NotRegistered,
     /// A failure that was logged already.

@@ -445,9 +445,12 @@ async fn shut_down(
     ports: [AbortOnDrop; 2],
     mut term: tokio::signal::unix::Signal,
 ) {
-    let was_active = core.lifecycle.get() == SchedulerLifecycle::Active
-        || (end == ExitReason::Committed && core.registered.get());
-    if end != ExitReason::Committed {
+    let stays = match end {
+        ExitReason::Committed { was_active } => !was_active,
+        ExitReason::NotRegistered => core.lifecycle.get() != SchedulerLifecycle::Active,
+        ExitReason::Signal | ExitReason::Quit | ExitReason::Abort | ExitReason::Failed => false,
+    };
+    if !matches!(end, ExitReason::Committed { .. }) {
         step_down(core).await;
         log_info("main", "SchedulerMain", "Stopping scheduler services.");
     }
@@ -470,7 +473,6 @@ async fn shut_down(
     );
     drop(ports);
     log_info("main", "SchedulerMain", "Application run() exited.");
-    let stays = matches!(end, ExitReason::Committed | ExitReason::NotRegistered) && !was_active;
     if stays {
         // A thread of the task-SLA client keeps the process alive, and its replica continues to vote.
         term.recv().await;

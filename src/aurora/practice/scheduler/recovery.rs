@@ -205,7 +205,7 @@ pub async fn commit(core: &Core) -> Result<(), CallError> {
     // Another scheduler already leads, but this one still answers that it does.
     tokio::time::sleep(COMMIT_RESPONSE_DELAY).await;
     log_info("main", "SchedulerMain", "Stopping scheduler services.");
-    core.request_exit(ExitReason::Committed);
+    core.request_exit(ExitReason::Committed { was_active });
     Ok(())
 }
 
