@@ -117,6 +117,8 @@ fn the_printed_plan_recovers_a_lost_log() {
         reader.follow(title);
     }
     let leader = showing("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1");
+    // A leader refuses the commit until it has read its log. Only then does it show the sizes of its stores.
+    showing("mem_storage_quota_size ");
     let backup = fs::read_dir(home("s1").backup_dir())
         .unwrap()
         .map(|file| file.unwrap().path())
