@@ -31,6 +31,8 @@ pub enum Release {
     Fifth,
     /// Commit `a9a3e022`, version 0.6.0.
     Sixth,
+    /// Commit `5e5213f7`, version 0.7.0.
+    Seventh,
 }
 
 /// The keys that each release added to the runbook language.
@@ -76,7 +78,7 @@ macro_rules! packed {
 }
 
 /// The shipped runbooks of each release, with their scripts.
-const RUNBOOKS: [(Release, &str, &[u8]); 16] = [
+const RUNBOOKS: [(Release, &str, &[u8]); 19] = [
     packed!(First, "b8edef4", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "etcd-restore"),
@@ -93,16 +95,20 @@ const RUNBOOKS: [(Release, &str, &[u8]); 16] = [
     packed!(Sixth, "a9a3e022", "aurora-restore-from-backup"),
     packed!(Sixth, "a9a3e022", "etcd-restore"),
     packed!(Sixth, "a9a3e022", "etcd-replace-member"),
+    packed!(Seventh, "5e5213f7", "aurora-restore-from-backup"),
+    packed!(Seventh, "5e5213f7", "etcd-restore"),
+    packed!(Seventh, "5e5213f7", "etcd-replace-member"),
 ];
 
 impl Release {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::First,
         Self::Second,
         Self::Third,
         Self::Fourth,
         Self::Fifth,
         Self::Sixth,
+        Self::Seventh,
     ];
 
     /// Returns the text of the shipped runbook with this id, if the release had it.

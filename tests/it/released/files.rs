@@ -34,6 +34,7 @@ impl Files {
             Release::Fourth => include_bytes!("../../data/released/594a4f28.json.gz"),
             Release::Fifth => include_bytes!("../../data/released/969f22da.json.gz"),
             Release::Sixth => include_bytes!("../../data/released/a9a3e022.json.gz"),
+            Release::Seventh => include_bytes!("../../data/released/5e5213f7.json.gz"),
         };
         let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
         Self(serde_json::from_str(&text).unwrap())
@@ -46,6 +47,14 @@ impl Files {
             .iter()
             .filter_map(|(path, text)| Some((path.strip_prefix(dir)?, text.as_str())));
         files.collect()
+    }
+
+    /// Copies the contents of a directory into a test's directory.
+    fn put_all(&self, rig: &Rig, dir: &str) {
+        for (path, text) in self.below(dir) {
+            fs::create_dir_all(rig.path(path).parent().unwrap()).unwrap();
+            rig.file(path, text);
+        }
     }
 
     /// Copies a file into a test's directory.
@@ -291,7 +300,7 @@ fn a_runbook_with_a_newer_key_has_no_digest_of_a_release() {
         .map(|release| release.digest(data("every-kind.yaml").as_bytes(), &inventory, None));
     assert_eq!(
         digests.map(|digest| digest.is_some()),
-        [false, false, true, true, true, true]
+        [false, false, true, true, true, true, true]
     );
 }
 
@@ -300,15 +309,13 @@ fn a_runbook_with_a_newer_key_has_no_digest_of_a_release() {
 fn own_runbooks_of_releases_keep_their_digests() {
     assert_own_digests(Release::Fifth, &["move", "sale"]);
     assert_own_digests(Release::Sixth, &["move", "sale", "routes"]);
+    assert_own_digests(Release::Seventh, &["move", "sale", "routes"]);
 }
 
 /// Checks the runbooks for the inventory `shop`, and the two imported pages, which need none.
 fn assert_own_digests(release: Release, for_shop: &[&str]) {
     let (rig, files) = (Rig::bare(), Files::of(release));
-    fs::create_dir(rig.path("move")).unwrap();
-    for (path, text) in files.below("runbooks/") {
-        rig.file(path, text);
-    }
+    files.put_all(&rig, "runbooks/");
     let shop = files.put(&rig, "inventories/shop.yaml");
     let in_shop = ["--cluster", shop.as_str()];
     let for_shop = for_shop.iter().map(|name| (*name, &in_shop[..]));
@@ -318,6 +325,28 @@ fn assert_own_digests(release: Release, for_shop: &[&str]) {
         let printed = rig.run(&[&plan[..], cluster].concat()).expect(0).out;
         let released = answers(&files.0[&format!("answers/{name}.answers.yaml")]);
         assert_eq!(printed.trim(), released.plan, "{name}");
+    }
+}
+
+/// The answers name an unknown step, which is found after the digest. So nothing runs.
+#[test]
+#[ignore = "long"]
+fn released_digests_with_a_teams_steps_are_accepted() {
+    let (rig, files) = (Rig::bare(), Files::of(Release::Seventh));
+    files.put_all(&rig, "runbooks/");
+    files.put_all(&rig, "inventories/");
+    let path = |name: &str| rig.path(&format!("{name}.yaml")).display().to_string();
+    for (runbook, inventory, name) in [
+        (path("notify").as_str(), "shop-team", "notify"),
+        ("aurora-restore-from-backup", "held", "held"),
+        ("etcd-restore", "etcd", "etcd-replay"),
+    ] {
+        let text = files.0[&format!("answers/{name}.answers.yaml")].replace("skip: {}\n", "");
+        let answers = rig.file("answers.yaml", &(text + "skip: { no-such-step: why }\n"));
+        let run = ["run", runbook, "--answers", &answers];
+        let site = ["--cluster", &path(inventory), "--team-steps", &path("team")];
+        let said = rig.run(&[run, site].concat()).expect(4).err;
+        assert!(said.contains("no-such-step"), "{name}: {said}");
     }
 }
 

@@ -10,6 +10,7 @@ const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/released");
 const FOURTH: &str = "594a4f28";
 const FIFTH: &str = "969f22da";
 const SIXTH: &str = "a9a3e022";
+const SEVENTH: &str = "5e5213f7";
 const UNSHARE: &str = "unshare --mount --net --pid --fork --kill-child --mount-proc";
 /// The program and the test's `PATH` may be in the real `/tmp`.
 const SET_UP: &str = r#"
@@ -21,16 +22,54 @@ const SET_UP: &str = r#"
     unset XDG_STATE_HOME XDG_CONFIG_HOME
     cd "$HOME"
 "#;
+/// Starts the stand-in for a team's chat and pager. It ends with the namespace.
+const START_TEAM_SERVER: &str = "
+    export CHAT_WEBHOOK=http://127.0.0.1:8099/chat
+    python3 server.py >&2 &
+    until (: </dev/tcp/127.0.0.1/8099) 2>/dev/null; do kill -0 $!; sleep 0.1; done
+";
+const COUNT_KEYS: &str = r#"
+    for name in m1 m2 m3; do etcd/member start $name >&2; done
+    . etcd/m1/settings
+    ETCDCTL_API=3 etcdctl --command-timeout 60s --endpoints "$CLIENT" get "" --prefix --keys-only | grep -c ."#;
 
 /// Resumes a session, and returns what `check` prints after its end. `None` if the test is skipped.
 fn resume(release: &str, id: &str, answers: &str, check: &str) -> Option<String> {
+    resume_after("", release, id, answers, check)
+}
+
+/// Like `resume`. The session must also lift its silence, and then tell the chat.
+fn resume_with_team(id: &str, answers: &str, check: &str) -> Option<String> {
+    if !needs::programs(&["python3"]) {
+        return None;
+    }
+    let check = format!("cat requests.log; echo; {check}");
+    let printed = resume_after(START_TEAM_SERVER, SEVENTH, id, answers, &check)?;
+    let (requests, checked) = printed.split_once("\n\n").unwrap();
+    let (_, later) = requests
+        .split_once(r#""DELETE", "/silences/41""#)
+        .unwrap_or_default();
+    assert!(
+        later.contains("/chat") && later.contains("is UP"),
+        "{requests}"
+    );
+    Some(checked.to_owned())
+}
+
+fn resume_after(
+    prepare: &str,
+    release: &str,
+    id: &str,
+    answers: &str,
+    check: &str,
+) -> Option<String> {
     let can_unshare = || needs::succeeds(&["sh", "-c", &format!("{UNSHARE} true")]);
     if !needs::programs(&["xz", "ip"]) || !needs::that(can_unshare(), "needs the right to mount") {
         return None;
     }
     let dir = tempfile::tempdir().unwrap();
     let script = format!(
-        "{SET_UP}
+        "{SET_UP}{prepare}
         firstlight resume {id} --answers {answers}.answers.yaml >&2
         firstlight journal verify {id} >&2
         {check}"
@@ -82,6 +121,7 @@ fn a_runbook_with_includes_and_a_watch_is_completed_after_a_failed_check() {
     for (release, id) in [
         (FIFTH, "20261231-030307-shop-d2jw"),
         (SIXTH, "20270101-015618-shop-n5k9"),
+        (SEVENTH, "20270103-001026-shop-pm6g"),
     ] {
         if let Some(found) = resume(release, id, "move", check) {
             assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
@@ -93,11 +133,7 @@ fn assert_etcd_is_restored(release: &str, id: &str, answers: &str) {
     if !needs::programs(&["etcd", "etcdctl"]) {
         return;
     }
-    let count_keys = r#"
-        for name in m1 m2 m3; do etcd/member start $name >&2; done
-        . etcd/m1/settings
-        ETCDCTL_API=3 etcdctl --command-timeout 60s --endpoints "$CLIENT" get "" --prefix --keys-only | grep -c ."#;
-    if let Some(keys) = resume(release, id, answers, count_keys) {
+    if let Some(keys) = resume(release, id, answers, COUNT_KEYS) {
         assert_eq!(keys, "123\n");
     }
 }
@@ -152,4 +188,37 @@ fn a_mistake_is_undone_after_the_renaming_of_the_logs_was_interrupted() {
 fn the_direct_route_is_completed_after_one_host_got_the_new_log() {
     let id = "20270101-021934-practice-bqv0";
     assert_aurora_is_restored(SIXTH, id, "direct", "7 tasks");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_direct_route_is_completed_with_a_file_from_this_machine() {
+    let id = "20270103-001819-practice-xk7y";
+    assert_aurora_is_restored(SEVENTH, id, "direct", "7 tasks");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_staged_backup_is_committed_behind_start_blocks_and_the_team_is_told() {
+    let id = "20270103-001927-practice-anns";
+    let check = format!("firstlight brief {id}; find aurora -name '*.held' -o -name '*.no-start'");
+    if let Some(found) = resume_with_team(id, "held", &check) {
+        assert!(
+            found.contains("practice is UP") && found.contains("3 tasks"),
+            "{found}"
+        );
+        assert!(!found.contains("\naurora/"), "{found}");
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn etcd_is_restored_from_a_replayed_log_and_the_team_is_told() {
+    if !needs::programs(&["etcd", "etcdctl"]) {
+        return;
+    }
+    let id = "20270103-001450-practice-etcd-sxqv";
+    if let Some(keys) = resume_with_team(id, "etcd-replay", COUNT_KEYS) {
+        assert_eq!(keys, "103\n");
+    }
 }
