@@ -65,6 +65,14 @@ async fn only_a_start_with_another_directory_is_evidence() {
         (&["real"], &["db", "real"], Finding::Holds, None),
         (&["real", "db"], &["real"], Finding::Holds, None),
         (&["link"], &[], Finding::Holds, None),
+        (&["old-disk"], &[], Finding::Holds, None),
+        (
+            &["old-disk"],
+            &["real"],
+            Finding::Holds,
+            Some("real may be"),
+        ),
+        (&["unreadable"], &[], Finding::Fails, None),
         (
             &["in-a-container"],
             &[],
@@ -81,6 +89,9 @@ async fn only_a_start_with_another_directory_is_evidence() {
         }
         fs::create_dir_all(path("db")).unwrap();
         std::os::unix::fs::symlink("db", path("link")).unwrap();
+        fs::create_dir_all(path("old-disk/lost+found")).unwrap();
+        // Not even root can follow this link.
+        std::os::unix::fs::symlink("unreadable", path("unreadable")).unwrap();
         let lines: Vec<_> = starts
             .iter()
             .map(|name| {

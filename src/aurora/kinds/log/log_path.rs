@@ -141,22 +141,20 @@ impl Evidence {
             snapshot: None,
         };
         let found = Probe::check(&search, context).await?;
-        match found
-            .details
-            .last()
-            .and_then(|line| line.split_once(&label))
-        {
-            Some((_, used)) => {
-                Self::compare(
-                    context,
-                    path,
-                    used.trim(),
-                    "the scheduler's last start used",
-                )
-                .await
-            }
-            None => Ok(Self::None),
-        }
+        let last = found.details.last();
+        let Some((_, used)) = last.and_then(|line| line.split_once(&label)) else {
+            return Ok(Self::None);
+        };
+        let used = used.trim();
+        let compared =
+            Self::compare(context, path, used, "the scheduler's last start used").await?;
+        Ok(match (compared, is_empty(context, used).await) {
+            // Nothing is left there, as after a move to a new disk.
+            (Self::Other(_), Ok(true)) => Self::None,
+            // A directory that cannot be read may have the log.
+            (Self::Unclear(both), Err(_)) if used.starts_with('/') => Self::Other(both),
+            (compared, _) => compared,
+        })
     }
 
     async fn compare(
