@@ -1,6 +1,7 @@
 //! Sessions, answers, runbooks and inventories of the released version (0.1.0) must keep working.
 
 pub mod files;
+pub mod line_numbers;
 pub mod recorded_sessions;
 pub mod sessions;
 

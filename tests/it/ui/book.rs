@@ -8,6 +8,7 @@ use std::{cell::RefCell, fmt::Write as _, process::Command as Process};
 
 use serde::{Deserialize, Serialize};
 
+use crate::released::line_numbers::{assert_numbers_kept, numbered_answers};
 use crate::screen::{Terminal, asked_phrase, decision_hint, flowed, in_page, program};
 use engine::journal::SessionStore;
 use session::{Command, Event, Refusal, Stamp, State};
@@ -141,7 +142,7 @@ fn draw(session: &mut Paused) -> String {
         .collect()
 }
 
-fn chapter(mut recording: Recording) -> String {
+fn chapter(system: &str, mut recording: Recording) -> String {
     let (at, Event::Opened(mut opened)) = recording.events.remove(0) else {
         panic!("it was never opened")
     };
@@ -151,6 +152,7 @@ fn chapter(mut recording: Recording) -> String {
         .clone_into(&mut opened.runbook);
     let mut session = Paused(State::open(*opened, at).unwrap());
     let mut text = String::new();
+    let mut numbers = Vec::new();
     for (count, (at, event)) in (2..).zip(&recording.events) {
         let applied = session.0.apply(*at, event);
         assert!(
@@ -158,6 +160,7 @@ fn chapter(mut recording: Recording) -> String {
             "the steps have changed: set FIRSTLIGHT_RECORD=1 ({applied:?})"
         );
         if recording.pages.contains(&count) {
+            numbers.extend(numbered_answers(&session.0, *at));
             let page = draw(&mut session);
             let (body, keys) = page.trim_end().rsplit_once('\n').unwrap();
             assert!(keys.matches('[').count() <= 6, "{page}");
@@ -183,6 +186,7 @@ fn chapter(mut recording: Recording) -> String {
             .unwrap();
         }
     }
+    assert_numbers_kept(&format!("{system} {}", recording.scenario), &numbers);
     text
 }
 
@@ -217,7 +221,10 @@ fn assert_book(system: &str, command: &[&str]) {
             .collect::<Vec<_>>(),
         scenarios
     );
-    let book: String = recordings.into_iter().map(chapter).collect();
+    let book: String = recordings
+        .into_iter()
+        .map(|recording| chapter(system, recording))
+        .collect();
     insta::assert_snapshot!(system, book);
 }
 
