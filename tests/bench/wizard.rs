@@ -23,7 +23,7 @@ use portable_pty::CommandBuilder;
 
 use crate::pty::{Pty, Result};
 use engine::{journal::SessionStore, system_clock};
-use practice::{Cluster, Options, SPEED_DEFAULT, Scenario};
+use practice::{Cluster, Options};
 use runbook::{
     Mode,
     inventory::{Inventory, load_inventory},
@@ -119,18 +119,9 @@ fn session(place: &Path, number: usize) -> Result<String> {
     let path = dir.join("inventory.yaml");
     if !path.exists() {
         let options = Options {
-            blocks_starts: true,
-            busy: false,
-            tasks: None,
             dir: Some(dir),
-            scenario: Scenario::CorruptLog,
-            schedulers: 3,
-            seed: 1,
-            speed: SPEED_DEFAULT,
             zookeeper: false,
-            machines: None,
-            hide_scenario: false,
-            program: program(),
+            ..Options::new(program())
         };
         Cluster::create(&options)?;
     }

@@ -73,7 +73,8 @@ pub struct ClusterArgs {
     #[arg(long)]
     pub busy: bool,
     /// How many times faster than a real cluster this one waits. Without it, 60, or 300 if Firstlight answers its own
-    /// questions.
+    /// questions. Limits after which a scheduler gives up keep their real length. During a session, so does the hour
+    /// between two backups.
     #[arg(long)]
     pub speed: Option<f64>,
     /// The cluster's directory. Without it, one below `$XDG_STATE_HOME/firstlight/practice`.

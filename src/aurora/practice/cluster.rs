@@ -202,6 +202,11 @@ impl Cluster {
         )
     }
 
+    /// Chooses the next leader. Schedulers that start from now on enter the election only after it has won.
+    pub fn choose_leader(&self, host: &str) -> Result<()> {
+        write_file(&self.layout.chosen_leader(), host)
+    }
+
     /// Makes the disk of a scheduler's host count as full, until someone deletes the file.
     pub fn fill_disk(&self, host: &str) -> Result<()> {
         let text = format!("This file fills the disk of {host}. Delete it to free space.\n");
@@ -306,7 +311,7 @@ fn make_plan(options: &Options) -> Result<ClusterPlan> {
         tasks: options.tasks,
         busy: options.busy,
         blocks_starts: options.blocks_starts && options.machines.is_none(),
-        slow_snapshots: options.scenario == crate::Scenario::KilledJobs,
+        slow_snapshots: options.slow_snapshots || options.scenario == Scenario::KilledJobs,
         speed: options.speed,
         program,
         created_ms: now_ms(),

@@ -86,6 +86,11 @@ impl Layout {
         self.dir.join("pids.json")
     }
 
+    /// The name of the scheduler that has to win the next election, if one was chosen.
+    pub fn chosen_leader(&self) -> PathBuf {
+        self.dir.join("chosen-leader")
+    }
+
     /// The supervisor's socket.
     pub fn socket(&self) -> PathBuf {
         self.dir.join("control")
@@ -145,6 +150,11 @@ impl SchedulerHome {
     /// The native log.
     pub fn log_dir(&self) -> PathBuf {
         self.dir.join("var/lib/aurora/scheduler/db")
+    }
+
+    /// It exists while a session has locked this host.
+    pub fn session_lock(&self) -> PathBuf {
+        self.log_dir().with_added_extension("session")
     }
 
     pub fn backup_dir(&self) -> PathBuf {

@@ -192,6 +192,8 @@ pub struct Options {
     pub blocks_starts: bool,
     /// The factor by which waits are shortened.
     pub speed: f64,
+    /// Whether periodic snapshots and backups keep their real interval of an hour.
+    pub slow_snapshots: bool,
     /// Whether a real ZooKeeper may be used if one is installed.
     pub zookeeper: bool,
     /// Separate machines for the schedulers.
@@ -214,6 +216,7 @@ impl Options {
             busy: false,
             blocks_starts: true,
             speed: SPEED_DEFAULT,
+            slow_snapshots: false,
             zookeeper: true,
             machines: None,
             hide_scenario: false,

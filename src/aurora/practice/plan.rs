@@ -47,7 +47,7 @@ pub struct ClusterPlan {
     /// Whether its inventory has commands that block a start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub blocks_starts: bool,
-    /// Whether snapshots come in real time, because they truncate the log.
+    /// Whether periodic snapshots and backups come in real time. A snapshot truncates the log.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub slow_snapshots: bool,
     /// The factor by which waits are shortened.
@@ -180,7 +180,8 @@ impl ClusterPlan {
         Ok((layout, plan, scheduler))
     }
 
-    /// Shortens a wait of a real cluster by this cluster's speed.
+    /// Shortens a wait of a real cluster by this cluster's speed. A limit that declares a failure keeps its length,
+    /// because the processor is no faster.
     pub fn compress_time(&self, real: Duration) -> Duration {
         real.div_f64(self.speed)
     }

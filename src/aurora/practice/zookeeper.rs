@@ -15,14 +15,14 @@ use super::{
 const JAR: &str = "/usr/share/java/zookeeper.jar";
 /// Its configuration of logging, first on the class path.
 const CONF: &str = "/etc/zookeeper/conf";
-/// With half a second, a dead session is noticed after some seconds instead of fifteen.
-const TICK_MS: u32 = 500;
-/// Long enough that a leader on a busy machine keeps its session.
-pub const SESSION_TIMEOUT: Duration = Duration::from_secs(4);
+/// ZooKeeper allows sessions of up to 20 ticks.
+const TICK_MS: u32 = 750;
+/// Aurora's `-zk_session_timeout`.
+pub const SESSION_TIMEOUT: Duration = Duration::from_secs(15);
 /// The cluster's data are a few dozen nodes.
 const HEAP: &str = "-Xmx96m";
-/// Connecting takes milliseconds once the server is up.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Aurora's `-zk_connection_timeout`.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns whether Debian's package and Java are installed.
 pub fn installed() -> bool {

@@ -51,31 +51,24 @@ pub fn remove_locks(rig: &Rig) {
     .expect(0);
 }
 
-/// Makes the others elect a leader together with the host that came back.
+/// Makes `s1` the leader, with only the host that came back for its quorum. `practice::returning` lets that host win.
 pub fn force_election(rig: &Rig) {
-    let led = leader(rig);
-    let led = rig
-        .cluster()
-        .plan()
-        .schedulers
-        .iter()
-        .find(|one| one.http_address() == led)
-        .unwrap();
-    rig.cluster()
-        .service(&led.name, PracticeService::Scheduler, ControlVerb::Stop)
-        .unwrap();
-    wait_for("another leader", SHORT * 2, || {
-        (leader(rig) != led.http_address()).then_some(())
-    });
-    rig.cluster()
-        .service(&led.name, PracticeService::Scheduler, ControlVerb::Start)
-        .unwrap();
-    // A scheduler with an old log can win the election, and then ends. It still answers for a moment before its restart.
-    for scheduler in &rig.cluster().plan().schedulers {
-        wait_for("every scheduler answers, and is not ending", SHORT, || {
-            let (_, vars) = get(&scheduler.http_address(), "/vars")?;
-            let is_ending = String::from_utf8_lossy(&vars).contains("scheduler_lifecycle_DEAD 1");
-            (!is_ending).then_some(())
+    let cluster = rig.cluster();
+    let control = |hosts: &[&str], verb| {
+        for host in hosts {
+            cluster
+                .service(host, PracticeService::Scheduler, verb)
+                .unwrap();
+        }
+    };
+    control(&[DEAD, "s2", "s1"], ControlVerb::Stop);
+    cluster.choose_leader("s1").unwrap();
+    control(&["s1", DEAD], ControlVerb::Start);
+    assert_eq!(leader(rig), cluster.plan().schedulers[0].http_address());
+    control(&["s2"], ControlVerb::Start);
+    for scheduler in &cluster.plan().schedulers {
+        wait_for("every scheduler answers", SHORT, || {
+            get(&scheduler.http_address(), "/vars")
         });
     }
 }

@@ -11,7 +11,7 @@ use practice::Scenario;
 #[ignore = "long"]
 fn a_scheduler_that_ignores_sigterm_is_named_and_killed_on_request() {
     let rig = Rig::up(Scenario::Healthy, 3);
-    // Until there is a leader, a scheduler may give up and restart, which would end the deadlock.
+    // A start would remove the file of the deadlock.
     leader(&rig);
     let home = rig.cluster().layout().home("s2");
     std::fs::write(home.deadlock_file(), "").unwrap();

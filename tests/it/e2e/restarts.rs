@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use serde_json::Value;
 
 use super::rig::Rig;
-use practice::{ControlVerb, PracticeService, Scenario};
+use practice::{ControlVerb, PracticeService};
 use runbook::{
     inventory::{Inventory, load_inventory},
     model::HostName,
@@ -47,7 +47,7 @@ fn schedulers_that_crash_are_found_with_their_own_values() {
     if !needs::zookeeper() {
         return;
     }
-    let rig = Rig::with_zookeeper(Scenario::CorruptLog, 3);
+    let rig = Rig::crashing();
     let file = rig.path("config/firstlight/practice.yaml");
     fs::create_dir_all(file.parent().unwrap()).unwrap();
 

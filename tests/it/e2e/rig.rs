@@ -26,7 +26,7 @@ pub const RECOVERY_TIMEOUT: Duration = Duration::from_mins(4);
 pub const SHORT: Duration = Duration::from_mins(1);
 /// The cluster's waits are shorter by this factor: a reconciliation after 31 minutes comes after
 /// six seconds.
-pub const SPEED: f64 = 300.0;
+const SPEED: f64 = 300.0;
 /// How many lines of each log a failed test prints.
 const TAIL_LINES: usize = 30;
 /// The maximum number of characters in each of those lines.
@@ -191,12 +191,19 @@ impl Rig {
         Self::create(scenario, schedulers, false)
     }
 
+    /// With a ZooKeeper and a corrupt log. Each leader gives up after a second, and is restarted.
+    pub fn crashing() -> Self {
+        let rig = Self::create(Scenario::CorruptLog, 3, needs::zookeeper());
+        add_flags(rig.cluster(), "-native_log_election_timeout=50ms");
+        rig.started()
+    }
+
     /// With a busy cluster that runs.
     pub fn busy(scenario: Scenario) -> Self {
         Self::create_from(
             Options {
                 busy: true,
-                ..Options::new(crate::binary())
+                ..quiet_options()
             },
             scenario,
             3,
@@ -206,12 +213,7 @@ impl Rig {
     }
 
     fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Self {
-        Self::create_from(
-            Options::new(crate::binary()),
-            scenario,
-            schedulers,
-            zookeeper,
-        )
+        Self::create_from(quiet_options(), scenario, schedulers, zookeeper)
     }
 
     fn create_from(
@@ -225,7 +227,6 @@ impl Rig {
         options.dir = Some(rig.path("cluster"));
         options.scenario = scenario;
         options.schedulers = schedulers;
-        options.speed = SPEED;
         options.zookeeper = zookeeper;
         rig.cluster = Some(Cluster::create(&options).unwrap());
         rig
@@ -239,13 +240,6 @@ impl Rig {
     /// With a cluster that runs, and a real ZooKeeper. Without one, the test still runs, but counts as skipped.
     pub fn with_zookeeper(scenario: Scenario, schedulers: usize) -> Self {
         Self::create(scenario, schedulers, needs::zookeeper()).started()
-    }
-
-    /// A healthy cluster that writes no hourly backup. On a slow machine, one would change what a restore kills.
-    pub fn without_hourly_backups() -> Self {
-        let rig = Self::created(Scenario::Healthy, 3);
-        stop_hourly_backups(rig.cluster());
-        rig.started()
     }
 
     fn started(self) -> Self {
@@ -502,9 +496,21 @@ pub fn get(at: &str, path: &str) -> Option<(u16, Vec<u8>)> {
     Some((code, answer.split_off(split + 4)))
 }
 
-/// Before the start: keeps the real interval of snapshots and backups, so that none comes during a test.
-pub fn stop_hourly_backups(cluster: &Cluster) {
-    let mut plan = cluster.plan().clone();
-    plan.slow_snapshots = true;
-    std::fs::write(cluster.layout().plan(), serde_json::to_vec(&plan).unwrap()).unwrap();
+/// The options of every test's cluster. It waits less, and writes a snapshot or a backup only on request.
+pub fn quiet_options() -> Options {
+    Options {
+        speed: SPEED,
+        slow_snapshots: true,
+        ..Options::new(crate::binary())
+    }
+}
+
+/// Gives all schedulers more flags, from their next start on.
+pub fn add_flags(cluster: &Cluster, flags: &str) {
+    let extra = "EXTRA_SCHEDULER_ARGS=\"";
+    for scheduler in &cluster.plan().schedulers {
+        let file = cluster.layout().home(&scheduler.name).flags_file();
+        let text = std::fs::read_to_string(&file).unwrap();
+        std::fs::write(file, text.replace(extra, &format!("{extra}{flags} "))).unwrap();
+    }
 }

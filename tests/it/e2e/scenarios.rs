@@ -192,7 +192,7 @@ fn assert_kills_match_prediction(rig: &Rig, before: &Before) {
 #[test]
 #[ignore = "long"]
 fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
-    let rig = Rig::without_hourly_backups();
+    let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let wrong = answers_text(Scenario::Healthy).replace(
         "inputs:\n",
@@ -638,7 +638,7 @@ fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
 #[test]
 #[ignore = "long"]
 fn training_with_the_recommended_backup_kills_no_task_and_keeps_its_old_phrase() {
-    let rig = Rig::without_hourly_backups();
+    let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy).replace(
         "  course: restore",

@@ -55,7 +55,6 @@ fn a_wrong_inventory_stops_no_scheduler() {
             .map(|home| std::fs::read_to_string(home.pid_file()).unwrap())
             .collect::<Vec<_>>()
     };
-    // Until there is a leader, a scheduler may give up and restart.
     leader(&rig);
     let before = processes();
     for (value, instead, says) in WRONG {

@@ -17,11 +17,11 @@ use super::init::Init;
 use crate::{
     actions::firewall::net,
     aurora::zk::ensemble,
-    e2e::rig::{RECOVERY_TIMEOUT, Rig, SPEED, wait_for},
+    e2e::rig::{RECOVERY_TIMEOUT, Rig, quiet_options, wait_for},
     hosts::ssh::rig::keygen,
 };
 use hosts::EXEC_STUB;
-use practice::{Cluster, Layout, Machines, Options, Scenario};
+use practice::{Cluster, Layout, Machines, Scenario};
 use testing::needs;
 
 /// How many bridge numbers are tried before giving up.
@@ -85,11 +85,10 @@ impl Site {
             .iter()
             .map(|one| format!("{}:{}", one.address, ZOOKEEPER_PORTS.0))
             .collect();
-        let mut options = Options::new(crate::binary());
+        let mut options = quiet_options();
         options.dir = Some(rig.path("cluster"));
         options.scenario = scenario;
         options.schedulers = schedulers;
-        options.speed = SPEED;
         options.machines = Some(Machines {
             here: site.here.clone(),
             schedulers: members
@@ -174,7 +173,7 @@ impl Site {
             fs::create_dir_all(&data).unwrap();
             fs::write(data.join("myid"), format!("{}\n", at + 1)).unwrap();
             let config = format!(
-                "dataDir={}\nclientPort={client}\ntickTime=500\ninitLimit=20\nsyncLimit=6\nadmin.enableServer=false\n\
+                "dataDir={}\nclientPort={client}\ntickTime=750\ninitLimit=20\nsyncLimit=6\nadmin.enableServer=false\n\
                  maxClientCnxns=0\npreAllocSize=64\nautopurge.purgeInterval=0\n{servers}",
                 data.display()
             );

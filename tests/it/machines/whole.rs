@@ -97,9 +97,7 @@ fn a_recovery_in_the_wizard_survives_a_reboot_of_a_host() {
 #[test]
 #[ignore = "long"]
 fn discover_finds_a_cluster_over_ssh() {
-    // `doctor` may be unable to judge a log while a snapshot is written to it.
-    let quiet = crate::e2e::rig::stop_hourly_backups;
-    let Some((site, rig)) = Site::up_with(Init::Systemd, Scenario::Healthy, 3, quiet) else {
+    let Some((site, rig)) = Site::up(Init::Systemd, Scenario::Healthy, 3) else {
         return;
     };
     wait_for("one leads and two stand by", RECOVERY_TIMEOUT, || {

@@ -6,7 +6,7 @@ mod odd_paths;
 pub mod own_system;
 pub mod recorded;
 pub mod returning;
-mod start_block;
+mod timers;
 mod up;
 
 use std::{
@@ -17,6 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use crate::e2e::rig::quiet_options;
 use aurora::{
     tjson,
     value::{Seq, Struct, TType, ThriftMessage, Value},
@@ -30,7 +31,7 @@ use testing::needs;
 /// Long enough for a machine with one busy core.
 const PATIENCE: Duration = Duration::from_mins(1);
 /// Longer than the session timeout of the practice cluster's ZooKeeper.
-const SESSION_ENDS: Duration = Duration::from_secs(8);
+const SESSION_ENDS: Duration = Duration::from_secs(24);
 const BYPASS: &str = "Bypass-Leader-Redirect: true\r\n";
 
 /// A cluster that is stopped when the test ends.
@@ -47,13 +48,17 @@ impl Drop for TestCluster {
 }
 
 pub fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> TestCluster {
+    create_with(Options {
+        scenario,
+        schedulers,
+        zookeeper,
+        ..quiet_options()
+    })
+}
+
+fn create_with(mut options: Options) -> TestCluster {
     let dir = tempfile::tempdir().unwrap();
-    let mut options = Options::new(crate::binary());
     options.dir = Some(dir.path().join("cluster"));
-    options.scenario = scenario;
-    options.schedulers = schedulers;
-    options.zookeeper = zookeeper;
-    options.speed = 120.0;
     TestCluster {
         cluster: Cluster::create(&options).unwrap(),
         _dir: dir,

@@ -94,31 +94,15 @@ fn to_start(living: &[PlannedScheduler], begins_beyond: bool) -> &[PlannedSchedu
     if begins_beyond { living } else { &living[..1] }
 }
 
-/// Starts the old replica so that it leads before the others are up. Returns the running tasks according to the leader's
+/// Starts the old replica as the leader, and then the others. Returns the running tasks according to the leader's
 /// state.
 fn comes_back_first(
     up: &TestCluster,
     dead: &PlannedScheduler,
     others: &[PlannedScheduler],
 ) -> BTreeSet<String> {
-    // It must wait for the others, however long they take.
-    let delay = "-max_registration_delay=360mins ";
-    up.set_flags(
-        dead,
-        &[(
-            delay,
-            &format!("{delay}-native_log_election_timeout=2mins "),
-        )],
-    );
-    // It may have led before.
-    let log = || std::fs::read_to_string(up.cluster.layout().home(&dead.name).log_file()).unwrap();
-    let before = log().len();
+    up.cluster.choose_leader(&dead.name).unwrap();
     up.serve(dead, ControlVerb::Start);
-    up.wait("the old replica at the head", || {
-        log()[before..]
-            .contains("Attempting to start the writer")
-            .then_some(())
-    });
     others
         .iter()
         .for_each(|host| up.serve(host, ControlVerb::Start));

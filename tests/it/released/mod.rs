@@ -256,8 +256,8 @@ fn an_old_unfinished_session_can_be_resumed() {
     let there = attempt_names(&rig.id(), &rig.events());
     fs::remove_dir_all(rig.session()).unwrap();
     for scheduler in &rig.cluster().plan().schedulers {
-        let log = rig.cluster().layout().home(&scheduler.name).log_dir();
-        fs::remove_dir_all(format!("{}.session", log.display())).unwrap();
+        let home = rig.cluster().layout().home(&scheduler.name);
+        fs::remove_dir_all(home.session_lock()).unwrap();
     }
 
     let old = records(UNFINISHED);

@@ -6,7 +6,7 @@ use std::{
     cell::{Cell, OnceCell, RefCell},
     collections::BTreeMap,
     rc::Rc,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use aurora::value::Struct;
@@ -195,6 +195,16 @@ impl Core {
     /// Increases a counter.
     pub fn count(&self, name: &'static str, amount: i64) {
         *self.counters.borrow_mut().entry(name).or_default() += amount;
+    }
+
+    /// The time between two snapshots, or two backups. A session works in real time, so a shorter interval would let
+    /// the machine's speed decide which backup it finds.
+    pub fn saving_interval(&self, real: Duration) -> Duration {
+        if self.plan.slow_snapshots || self.home.session_lock().exists() {
+            real
+        } else {
+            self.plan.compress_time(real)
+        }
     }
 
     /// The frame size of the log.

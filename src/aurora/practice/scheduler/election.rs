@@ -6,7 +6,7 @@
 
 use std::{
     cell::RefCell,
-    fs::File,
+    fs::{self, File},
     io::{Seek as _, Write as _},
     path::{Path, PathBuf},
     time::Duration,
@@ -17,6 +17,7 @@ use zookeeper_client as zk;
 
 use crate::{
     error::{IoContext as _, Result},
+    layout::Layout,
     plan::PlannedScheduler,
     zookeeper,
 };
@@ -86,8 +87,21 @@ impl LeaderElection {
         })
     }
 
-    /// Takes part in the election, and returns once it has won.
-    pub async fn win(&self) -> Result<()> {
+    /// Takes part in the election, and returns once it has won. If another leader was chosen, that one wins first.
+    pub async fn win_in_turn(&self, layout: &Layout) -> Result<()> {
+        let file = layout.chosen_leader();
+        let chosen = || fs::read_to_string(&file).ok();
+        while chosen().is_some_and(|name| name != self.own.name) {
+            tokio::time::sleep(LOCK_RETRY_INTERVAL).await;
+        }
+        self.win().await?;
+        if chosen().is_some_and(|name| name == self.own.name) {
+            fs::remove_file(&file).context("removing", &file)?;
+        }
+        Ok(())
+    }
+
+    async fn win(&self) -> Result<()> {
         match &self.backend {
             ElectionBackend::LockFile {
                 path,
@@ -232,7 +246,7 @@ fn read_lock(path: &Path, is_held: bool) -> Option<Vec<u8>> {
     if !is_held && File::open(path).ok()?.try_lock_shared().is_ok() {
         return None;
     }
-    std::fs::read(path).ok()
+    fs::read(path).ok()
 }
 
 /// The digits at the end of a node's name.

@@ -83,17 +83,24 @@ impl RegisteredLeader<'_> {
         self.reschedule().await?;
         let pause = plan.for_size(plan.compress_time(busy::ROUND).max(Duration::from_secs(2)));
         let mut rounds = ticker(now, Duration::ZERO, pause);
+        let transient_timeout = plan.compress_time(TRANSIENT_TIMEOUT);
+        // On a slow machine, several timers are due at once. They must still act in their real order.
+        let mut awaits_explicit = initial < transient_timeout;
         loop {
+            let awaits_timeouts = !timeouts_done && transient_timeout < initial + spread;
             tokio::select! {
                 _ = rounds.tick(), if plan.busy => self.do_routine().await,
-                _ = explicit.tick() => self.reconcile_explicitly().await,
-                _ = implicit.tick() => self.reconcile_implicitly().await,
+                _ = explicit.tick() => {
+                    awaits_explicit = false;
+                    self.reconcile_explicitly().await
+                }
+                _ = implicit.tick(), if !awaits_explicit && !awaits_timeouts => self.reconcile_implicitly().await,
                 Some(request) = requests.recv() => match request {
                     DriverRequest::ReconcileExplicitly => self.reconcile_explicitly().await,
                     DriverRequest::ReconcileImplicitly => self.reconcile_implicitly().await,
                     DriverRequest::LaunchPending => self.launch_pending().await,
                 },
-                () = sleep_until(now + plan.compress_time(TRANSIENT_TIMEOUT)), if !timeouts_done => {
+                () = sleep_until(now + transient_timeout), if !timeouts_done && !awaits_explicit => {
                     timeouts_done = true;
                     self.time_out(&transient).await
                 }

@@ -41,10 +41,8 @@ pub const CLASS: &str = "org.apache.aurora.scheduler.app.SchedulerMain";
 const LEADER_THREAD: &str = "LeaderSelector-0";
 /// The time limit for leaving the election.
 const LEAVE_TIMEOUT: Duration = Duration::from_millis(900);
-/// An engineer sets a limit of an hour or more to have time for the recovery, so it is not shortened.
-const UNCOMPRESSED_FROM: Duration = Duration::from_hours(1);
-/// The smallest limit. A shorter one would depend on the machine's load, and not on the master.
-const LIMIT_MIN: Duration = Duration::from_secs(3);
+/// A shorter pause between two tries to start the writer would only fill the log.
+const WRITER_PAUSE_MIN: Duration = Duration::from_millis(100);
 /// The time limit for sending the last answers.
 const FLUSH_DELAY: Duration = Duration::from_millis(150);
 
@@ -82,7 +80,7 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
             if core.plan.busy && !core.registered.get() {
                 sleep(Duration::from_secs(1)).await;
             }
-            tokio::time::timeout(Duration::from_secs(2), core.routine.lock()).await
+            core.routine.lock().await
         } => ExitReason::Signal,
         failed = start_and_lead(&core, &mut log_server) => {
             if let Err(error) = failed {
@@ -98,6 +96,10 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
     }
     if end != ExitReason::Abort {
         shut_down(&core, end, ports, term).await;
+    }
+    if let Ok(log) = core.log() {
+        // The end of its ZooKeeper session has the same effect, only later.
+        let _ = time::timeout(LEAVE_TIMEOUT, log.members.leave()).await;
     }
     Ok(0)
 }
@@ -231,7 +233,7 @@ async fn start_and_lead(core: &Rc<Core>, log_server: &mut Option<AbortOnDrop>) -
     };
     let election = core.election.get_or_init(|| election);
     tokio::select! {
-        result = async { election.win().await?; lead(core).await } => result,
+        result = async { election.win_in_turn(&core.layout).await?; lead(core).await } => result,
         () = election.until_lost() => {
             log_error(LEADER_THREAD, "SchedulerLifecycle", "Lost leadership, committing suicide.");
             core.fail().await
@@ -273,7 +275,7 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
             log_error("Lifecycle-0", "SchedulerLifecycle", "Framework has not been registered within the tolerated delay.");
             core.request_exit(ExitReason::NotRegistered);
         }
-        () = sleep(scaled_timeout(core, "max_leading_duration")) => {
+        () = sleep(core.flags.time("max_leading_duration")) => {
             log_info("Lifecycle-0", "SchedulerLifecycle", "Triggering automatic failover.");
             core.request_exit(ExitReason::Quit);
         }
@@ -282,19 +284,8 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
     pending().await
 }
 
-fn scaled_timeout(core: &Core, flag: &str) -> Duration {
-    let real = core.flags.time(flag);
-    if real >= UNCOMPRESSED_FROM {
-        real
-    } else {
-        core.plan
-            .compress_time(real)
-            .max(core.plan.for_size(LIMIT_MIN))
-    }
-}
-
 async fn registration_limit(core: &Core) {
-    sleep(scaled_timeout(core, "max_registration_delay")).await;
+    sleep(core.flags.time("max_registration_delay")).await;
     if core.lifecycle.get() != SchedulerLifecycle::LeaderAwaitingRegistration {
         pending::<()>().await;
     }
@@ -303,15 +294,16 @@ async fn registration_limit(core: &Core) {
 /// Writes snapshots at their interval while the scheduler is active, as since 0.20.
 async fn write_snapshots(core: &Core) {
     let real = core.flags.time("dlog_snapshot_interval");
-    let interval = if core.plan.slow_snapshots {
-        real
-    } else {
-        core.plan.compress_time(real)
-    };
-    let interval = core.plan.for_size(interval.max(Duration::from_secs(1)));
+    let pause = core
+        .plan
+        .for_size(core.plan.compress_time(real).max(Duration::from_secs(1)));
+    let mut last = Instant::now();
     loop {
-        sleep(interval).await;
-        if core.lifecycle.get() == SchedulerLifecycle::Active {
+        sleep(pause).await;
+        if core.lifecycle.get() == SchedulerLifecycle::Active
+            && last.elapsed() >= core.saving_interval(real)
+        {
+            last = Instant::now();
             // If the log cannot be written, the scheduler is already ending.
             let _ = recovery::snapshot(core).await;
         }
@@ -345,33 +337,32 @@ async fn start_storage(core: &Rc<Core>) -> bool {
     }
 }
 
+/// Without a quorum, it tries more often than a real scheduler, but for just as long: the others start in real time.
 async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
-    let timeout = core
-        .plan
-        .compress_time(core.flags.time("native_log_election_timeout"));
+    let one_try = core.flags.time("native_log_election_timeout");
     let tries = core.flags.int::<u32>("native_log_election_retries").max(1);
-    // Behind a block nothing restarts it, and Firstlight starts the others in real time. So it waits as long as a real one.
-    let tries_if_blocked = tries.saturating_mul(core.plan.speed.ceil() as u32);
-    for tried in 0..tries_if_blocked {
-        // The block is lifted for the start, so it may still be missing at the first try.
-        if tried == tries && !core.home.no_start_file().exists() {
-            break;
-        }
-        mesos_info("log.cpp:549", "Attempting to start the writer");
-        let deadline = Instant::now() + timeout;
-        match time::timeout_at(deadline.max(Instant::now() + FLUSH_DELAY), log.elect()).await {
-            Ok(Ok(_)) => return true,
-            outcome => {
-                mesos_info(
-                    "log.cpp:569",
-                    "Could not start the writer, but can be retried",
-                );
-                // After a higher proposal it tries again immediately. Without a quorum it waits for the whole time.
-                if !matches!(outcome, Ok(Err(LogError::PromiseLost))) {
-                    time::sleep_until(deadline).await;
-                }
+    let elected = async {
+        let mut refusals = 0;
+        while refusals < tries {
+            mesos_info("log.cpp:549", "Attempting to start the writer");
+            let Err(error) = log.elect().await else {
+                return true;
+            };
+            mesos_info(
+                "log.cpp:569",
+                "Could not start the writer, but can be retried",
+            );
+            // After a higher proposal it tries again immediately.
+            if matches!(error, LogError::PromiseLost) {
+                refusals += 1;
+            } else {
+                sleep(core.plan.compress_time(one_try).max(WRITER_PAUSE_MIN)).await;
             }
         }
+        false
+    };
+    if time::timeout(one_try.saturating_mul(tries), elected).await == Ok(true) {
+        return true;
     }
     let text = "Caught unchecked exception: org.apache.aurora.scheduler.log.Log$Stream$StreamAccessException: \
                 Problem writing to log: Retry limit has been reached during election";

@@ -1,7 +1,10 @@
 //! The members of the replicated log: the children of the group's node in `ZooKeeper`, or the schedulers of the
 //! cluster's plan if there is no `ZooKeeper`.
 
-use std::{cell::RefCell, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    time::Duration,
+};
 
 use tokio::time::Instant;
 
@@ -18,6 +21,8 @@ pub enum Members {
     Group {
         client: zookeeper_client::Client,
         path: String,
+        /// This replica's node, once it has joined.
+        node: Cell<Option<String>>,
         /// The last answer, with its time.
         cache: RefCell<(Option<Instant>, Vec<String>)>,
     },
@@ -30,13 +35,17 @@ impl Members {
         Ok(Self::Group {
             client,
             path: path.to_owned(),
+            node: Cell::default(),
             cache: RefCell::default(),
         })
     }
 
     /// Joins the group until the session ends.
     pub async fn join(&self, own: &PlannedScheduler) -> Result<()> {
-        let Self::Group { client, path, .. } = self else {
+        let Self::Group {
+            client, path, node, ..
+        } = self
+        else {
             return Ok(());
         };
         mesos_info(
@@ -44,8 +53,18 @@ impl Members {
             "Attempting to join replica to ZooKeeper group",
         );
         let data = format!("log-replica(1)@{}", own.libprocess_address());
-        zookeeper::announce(client, &format!("{path}/"), data.as_bytes()).await?;
+        let created = zookeeper::announce(client, &format!("{path}/"), data.as_bytes()).await?;
+        node.set(Some(created));
         Ok(())
+    }
+
+    /// Leaves the group, so that nobody has to wait for the end of the session.
+    pub async fn leave(&self) {
+        if let Self::Group { client, node, .. } = self
+            && let Some(node) = node.take()
+        {
+            let _ = client.delete(&node, None).await;
+        }
     }
 
     /// The addresses of all members.
@@ -56,6 +75,7 @@ impl Members {
                 client,
                 path,
                 cache: last,
+                ..
             } => (client, path, last),
         };
         if let (Some(at), peers) = &*last.borrow()

@@ -53,11 +53,14 @@ pub enum LogError {
 /// The log of one scheduler.
 pub struct NativeLog {
     replica: RefCell<PaxosReplica>,
-    members: Rc<Members>,
+    pub(super) members: Rc<Members>,
     client: reqwest::Client,
     pub(super) quorum: usize,
     address: String,
     proposal: Cell<u64>,
+    /// A proposal that found no quorum. It is repeated, or the many tries of a fast cluster would outbid a replica that
+    /// starts late.
+    undecided: Cell<Option<u64>>,
     index: Cell<u64>,
 }
 
@@ -78,6 +81,7 @@ impl NativeLog {
             quorum,
             address: scheduler.libprocess_address(),
             proposal: Cell::new(0),
+            undecided: Cell::new(None),
             index: Cell::new(0),
         });
         let listener = TcpListener::bind(&log.address)
@@ -289,9 +293,14 @@ impl NativeLog {
             return Err(LogError::NoQuorum("get elected"));
         }
         // One more than the local replica promised. A higher number from the last attempt is not remembered.
-        let proposal = self.replica.borrow().promised + 1;
+        let next = self.replica.borrow().promised + 1;
+        let proposal = self.undecided.take().unwrap_or(next);
         self.proposal.set(proposal);
-        let index = match self.promise(proposal, None).await {
+        let ballot = self.promise(proposal, None).await;
+        if matches!(ballot, Ballot::Ignored(_) | Ballot::Unanswered) {
+            self.undecided.set(Some(proposal));
+        }
+        let index = match ballot {
             Ballot::Accepted(responses) => responses
                 .iter()
                 .map(|response| response.end)

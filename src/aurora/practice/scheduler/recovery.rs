@@ -270,7 +270,7 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
         );
         log_info("SnapshotService", "SnapshotService", &text);
     }
-    let interval = core.plan.compress_time(core.flags.time("backup_interval"));
+    let interval = core.saving_interval(core.flags.time("backup_interval"));
     if core.last_backup.get().elapsed() >= interval {
         save(core, &snapshot);
     }
