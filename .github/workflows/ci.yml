@@ -5,9 +5,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
-  # An advisory can appear without a commit.
-  schedule:
-    - cron: "17 5 * * 1"
+    inputs:
+      all:
+        description: Run every test, with all seeds
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -15,7 +17,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.all && 180 || 90 }}
     # The tests use Debian's packages, and need root for mounts and network namespaces.
     container:
       image: rust:1.95-bookworm
@@ -26,7 +28,10 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest
-      - run: bash .ci/run
+      - if: ${{ !inputs.all }}
+        run: bash .ci/run
+      - if: ${{ inputs.all }}
+        run: bash tests/run --all
 
   dependencies:
     runs-on: ubuntu-latest

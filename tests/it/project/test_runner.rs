@@ -1,10 +1,12 @@
-//! `tests/own-process`, which runs the tests on a machine without nextest.
+//! The scripts behind `tests/run`: `own-process` for a machine without nextest, and `left-out` for CI.
 
 use std::{collections::BTreeSet, fs, os::unix::fs::PermissionsExt as _, process::Command};
 
 /// Behaves like a test binary with four tests. Each test notes its process.
 const BINARY: &str = r#"#!/bin/sh
 case "$*" in
+--list*'--skip long --ignored') exit ;;
+--list*'--skip long') printf '%s: test\n' passes fails crashes; exit ;;
 --list*--ignored) echo 'long: test'; exit ;;
 --list*) printf '%s: test\n' passes fails crashes long; exit ;;
 esac
@@ -24,6 +26,11 @@ fn each_test_has_its_own_process_and_every_failure_counts() {
             &["--include-ignored"],
             4,
             "test result: 2 passed; 2 failed; 0 ignored",
+        ),
+        (
+            &["--include-ignored", "--exact", "--skip", "long"],
+            3,
+            "test result: 1 passed; 2 failed; 0 ignored",
         ),
     ] {
         let dir = tempfile::tempdir().unwrap();
@@ -50,4 +57,29 @@ fn each_test_has_its_own_process_and_every_failure_counts() {
         let processes = fs::read_to_string(dir.path().join("binary.processes")).unwrap();
         assert_eq!(processes.lines().collect::<BTreeSet<_>>().len(), ran);
     }
+}
+
+#[test]
+fn ci_leaves_out_the_unlisted_long_tests_and_refuses_an_unknown_name() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(
+        dir.path().join("long"),
+        "a::one: test\na::one_more: test\nb::two: test\n",
+    )
+    .unwrap();
+    let left_out = |list: &str| {
+        fs::write(dir.path().join("list"), list).unwrap();
+        Command::new("bash")
+            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/left-out"))
+            .args(["list", "long"])
+            .current_dir(&dir)
+            .output()
+            .unwrap()
+    };
+    let good = left_out("# A heading\nb::two\n\na::one\n");
+    assert!(good.status.success());
+    assert_eq!(good.stdout, b"a::one_more\n");
+    let renamed = left_out("a::one\nb::tw\n");
+    assert_eq!(renamed.status.code(), Some(1));
+    assert!(renamed.stderr.ends_with(b":\nb::tw\n"), "{renamed:?}");
 }
