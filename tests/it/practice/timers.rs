@@ -125,6 +125,23 @@ fn shortened_backups_pause_during_a_session() {
 }
 
 #[test]
+fn timers_that_are_due_together_act_in_their_real_order() {
+    let up = fastest(true);
+    add_flags(&up.cluster, "-reconciliation_schedule_spread=0mins");
+    up.cluster.start().unwrap();
+    // Without the rule, chance decides the order at each start.
+    for _ in 0..5 {
+        up.wait_for_lines("s1", "Performing implicit", 1);
+        let log = up.log("s1");
+        let (before, _) = log.split_once("Performing implicit").unwrap();
+        assert!(before.contains("Performing explicit"), "{log}");
+        up.all(ControlVerb::Stop);
+        fs::write(up.cluster.layout().home("s1").log_file(), "").unwrap();
+        up.all(ControlVerb::Start);
+    }
+}
+
+#[test]
 fn the_chosen_scheduler_leads_although_it_starts_last() {
     let up = without_quorum();
     up.cluster.choose_leader("s3").unwrap();

@@ -285,7 +285,8 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
 }
 
 async fn registration_limit(core: &Core) {
-    sleep(core.flags.time("max_registration_delay")).await;
+    let limit = core.flags.time("max_registration_delay");
+    sleep(core.plan.for_size(limit)).await;
     if core.lifecycle.get() != SchedulerLifecycle::LeaderAwaitingRegistration {
         pending::<()>().await;
     }
