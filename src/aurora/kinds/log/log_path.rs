@@ -148,8 +148,11 @@ impl Evidence {
         let used = used.trim();
         let compared =
             Self::compare(context, path, used, "the scheduler's last start used").await?;
+        if matches!(compared, Self::Same) {
+            return Ok(compared);
+        }
         Ok(match (compared, is_empty(context, used).await) {
-            // Nothing is left there, as after a move to a new disk.
+            // The old directory is empty, so the log has moved, for example to a new disk.
             (Self::Other(_), Ok(true)) => Self::None,
             // A directory that cannot be read may have the log.
             (Self::Unclear(both), Err(_)) if used.starts_with('/') => Self::Other(both),
