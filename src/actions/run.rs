@@ -6,7 +6,7 @@ use futures_util::future::pending;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    Environment, EvidenceTag, Secrets, Sink, context::AttemptPrograms, foreign_data,
+    Environment, EvidenceTag, Sink, context::AttemptPrograms, foreign_data,
     predicted_host::EarlierActions, slow_host::slow_start_warning,
 };
 use crate::{
@@ -15,7 +15,6 @@ use crate::{
     prelude::*,
 };
 use hosts::{Host, StopSignal};
-use runbook::text::TextSlot;
 use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
 
 /// A safety check is short, because it runs right before the action.
@@ -102,7 +101,6 @@ async fn check_guards(
     sink: &Sink,
     stop: &StopSignal,
 ) -> Result<Arc<dyn Host>, Box<Outcome>> {
-    check_secrets(&request.kind).map_err(ActionError::Failed)?;
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
     let timeout = guard_time(Duration::from_millis(request.timeout_ms));
     let mut preconditions = Vec::new();
@@ -235,9 +233,6 @@ async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {
     if !kind.is_read_only() {
         return not_a_check().unwrap_or_else(Report::unknown);
     }
-    if let Err(why) = check_secrets(kind) {
-        return Report::unknown(why);
-    }
     let (started, limit) = (Instant::now(), context.time_left());
     let time_limit = time_text(limit);
     // A slow host may be the only reason for a timeout. Its delay is measured while the check runs, at no extra cost.
@@ -307,9 +302,6 @@ pub async fn predict_within(
 /// Predicts what an action would do. Ends shortly before the time is over, so that the result can still be
 /// reported.
 pub async fn predict_until_deadline(context: &Context<'_>, kind: &Kind) -> ActionPrediction {
-    if let Err(why) = check_secrets(kind) {
-        return ActionPrediction::new(Finding::Fails, why);
-    }
     let deadline = Instant::now() + context.time_left().saturating_sub(REPORT_MARGIN);
     match (
         timeout_at(deadline, predict_or_check(context, kind)).await,
@@ -337,23 +329,6 @@ async fn predict_or_check(context: &Context<'_>, kind: &Kind) -> ActionPredictio
     let report = check_once(context, kind).await;
     let would = format!("would check ({}); now: {}", kind.name(), report.seen);
     ActionPrediction::new(report.finding, would).with_details(report.details)
-}
-
-/// Secrets are only allowed in a request and in the environment of a program. Elsewhere
-/// they would appear in process lists, logs or on the screen.
-fn check_secrets(kind: &Kind) -> Result<(), String> {
-    let mut misplaced = false;
-    kind.clone().visit_texts(&mut |slot| {
-        misplaced |=
-            !matches!(slot, TextSlot::Private(_)) && Secrets::has_placeholder(slot.as_str());
-    });
-    if misplaced {
-        return Err(format!(
-            "{}: a secret is only allowed in the environment of a command, and in a request",
-            kind.name()
-        ));
-    }
-    Ok(())
 }
 
 impl From<ActionError> for Box<Outcome> {

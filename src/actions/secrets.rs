@@ -11,13 +11,8 @@ use serde_json::Value;
 
 use super::secret_search::{REDACTED, Redacted, SecretMatcher};
 use hosts::{RunResult, STDERR_KEPT_BYTES};
-use runbook::model::InputId;
+use runbook::{model::InputId, secret_mark, slot_values::in_url};
 use session::{Outcome, Report};
-
-/// Beginning of a placeholder for a secret, as in `session::Context`.
-const PLACEHOLDER_START: &str = "\u{27e6}secret:";
-/// End of a placeholder.
-const PLACEHOLDER_END: char = '\u{27e7}';
 
 /// The beginning of the name of a secret that nobody types.
 const NAMED: &str = "secrets.";
@@ -92,27 +87,19 @@ impl Secrets {
         self.known.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether a text has a placeholder for a secret.
-    pub fn has_placeholder(text: &str) -> bool {
-        text.contains(PLACEHOLDER_START)
+    fn get(&self, name: &str) -> Result<String, InputId> {
+        let input = InputId::from(name);
+        self.known().by_input.get(&input).cloned().ok_or(input)
     }
 
-    /// Replaces all placeholders with their secrets. The error names an input whose secret is unknown.
+    /// Replaces all marks with their secrets. The error names an input whose secret is unknown.
     pub fn reveal(&self, text: &str) -> Result<String, InputId> {
-        let known = self.known();
-        let mut out = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some((before, after)) = rest.split_once(PLACEHOLDER_START) {
-            let Some((name, after)) = after.split_once(PLACEHOLDER_END) else {
-                break;
-            };
-            let input = InputId::from(name);
-            out.push_str(before);
-            out.push_str(known.by_input.get(&input).ok_or(input)?);
-            rest = after;
-        }
-        out.push_str(rest);
-        Ok(out)
+        secret_mark::reveal(text, |_, name| self.get(name))
+    }
+
+    /// The same for a URL, whose path no secret may cut off.
+    pub fn reveal_url(&self, url: &str) -> Result<String, InputId> {
+        secret_mark::reveal(url, |before, name| Ok(in_url(before, &self.get(name)?)))
     }
 
     /// Removes all secrets from a text.

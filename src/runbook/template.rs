@@ -19,9 +19,10 @@ use super::{
     compare,
     kind::Kind,
     model::Condition,
+    slot_values,
     text::{ShellText, Text, TextSlot},
 };
-use text::shell::{quote, shell_quote};
+use text::shell::shell_quote;
 use text::units::meaning;
 
 /// The longest text after rendering, in bytes. It is longer than any command line can be.
@@ -160,6 +161,11 @@ pub trait Lookup {
         false
     }
 
+    /// True if a variable of the hosts is the data directory of the runbook's system.
+    fn is_data_directory(&self, _var: &str) -> bool {
+        false
+    }
+
     /// Returns the value of a name, given by its parts: `cluster.X`, `host.X`, `inputs.ID[.MEMBER]`,
     /// `outputs.REGISTER.MEMBER…`, `session.id`, `session.mode`, `session.started`; in `by_hand`, also
     /// `service.NAME.start` and the others of [`crate::inventory::SERVICE_VERBS`].
@@ -218,6 +224,14 @@ pub enum RenderError {
     /// The value cannot be part of a command line.
     #[error("the value of `{name}` contains a NUL byte, which no command line can hold")]
     Nul { name: String },
+    /// Other users could see it in the list of processes, a log or a file.
+    #[error("`{name}`: a secret is only allowed in the environment of a command, and in a request")]
+    ExposedSecret { name: String },
+    /// The request would go to the collection above the meant address.
+    #[error(
+        "`{name}` is empty or only dots, so the URL would name something else: check the answer that it comes from"
+    )]
+    NoPathPart { name: String },
     /// The result is too long.
     #[error("the text and its values are longer than {RENDERED_BYTES_MAX} bytes")]
     TooLong,
@@ -263,18 +277,13 @@ pub fn render(text: &Text, lookup: &dyn Lookup) -> Result<String, RenderError> {
     // Conditions are evaluated after every event, and nearly all of their texts are one name.
     match between_braces(text.as_str()).and_then(split_name) {
         Some(path) => scalar_at(&path, lookup).and_then(within_limit),
-        None => fill(text.as_str(), |name| scalar_value(name, lookup)),
+        None => fill(text.as_str(), lookup, |name| scalar_value(name, lookup)),
     }
 }
 
 /// Inserts the values, each quoted as one word for a POSIX shell.
 pub fn render_shell(text: &ShellText, lookup: &dyn Lookup) -> Result<String, RenderError> {
-    fill(text.as_str(), |name| {
-        let value = scalar_value(name, lookup)?;
-        quote(&value).ok_or_else(|| RenderError::Nul {
-            name: name.to_string(),
-        })
-    })
+    slot_values::render(&TextSlot::Shell(&mut text.clone()), lookup)
 }
 
 /// Inserts the values into every text of a kind. After an error the kind is only partly rendered and must not be used.
@@ -282,14 +291,12 @@ pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderErr
     let mut result = Ok(());
     kind.visit_texts(&mut |slot| {
         if result.is_ok() {
-            result = match slot {
-                TextSlot::Plain(text) | TextSlot::Private(text) => {
-                    render(text, lookup).map(|rendered| text.0 = rendered)
+            result = slot_values::render(&slot, lookup).map(|rendered| match slot {
+                TextSlot::Plain(text) | TextSlot::Private(text) | TextSlot::Url(text) => {
+                    text.0 = rendered
                 }
-                TextSlot::Shell(text) => {
-                    render_shell(text, lookup).map(|rendered| text.0 = rendered)
-                }
-            };
+                TextSlot::Shell(text) => text.0 = rendered,
+            });
         }
     });
     result
@@ -306,7 +313,7 @@ pub(crate) fn render_known_with(
     lookup: &dyn Lookup,
     insert: fn(&str) -> String,
 ) -> String {
-    fill(text.as_str(), |name| {
+    fill(text.as_str(), lookup, |name| {
         Ok(insert(&value_or_placeholder(name, lookup)))
     })
     .unwrap_or_else(|_| text.0.clone())
@@ -391,9 +398,11 @@ fn quote_in_context(value: &str, open: Option<char>) -> String {
 
 /// As [`render_known`], with the values quoted as in the real command.
 fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
-    let filled = fill(text.as_str(), |name| match scalar_value(name, lookup) {
-        Ok(value) => Ok(shell_quote(&value)),
-        Err(_) => Ok(value_or_placeholder(name, lookup)),
+    let filled = fill(text.as_str(), lookup, |name| {
+        match scalar_value(name, lookup) {
+            Ok(value) => Ok(shell_quote(&value)),
+            Err(_) => Ok(value_or_placeholder(name, lookup)),
+        }
     });
     filled.unwrap_or_else(|_| text.0.clone())
 }
@@ -401,7 +410,9 @@ fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
 /// Renders every text of a kind for display, as [`render_known`] does.
 pub fn render_known_kind(kind: &mut Kind, lookup: &dyn Lookup) {
     kind.visit_texts(&mut |slot| match slot {
-        TextSlot::Plain(text) | TextSlot::Private(text) => *text = Text(render_known(text, lookup)),
+        TextSlot::Plain(text) | TextSlot::Private(text) | TextSlot::Url(text) => {
+            *text = Text(render_known(text, lookup))
+        }
         TextSlot::Shell(text) => *text = ShellText(render_known_shell(text, lookup)),
     });
 }
@@ -462,30 +473,37 @@ fn evaluate_list(
 
 fn fill(
     text: &str,
+    lookup: &dyn Lookup,
     mut value: impl FnMut(&PlaceholderName) -> Result<String, RenderError>,
 ) -> Result<String, RenderError> {
     if !text.contains('{') {
         return within_limit(text.to_owned());
     }
     let mut rendered = String::with_capacity(text.len());
-    for part in parse(text)? {
+    let mut parts = parse(text)?.into_iter().peekable();
+    while let Some(part) = parts.next() {
         match part {
             TemplatePart::Literal(literal) => rendered.push_str(&literal),
-            TemplatePart::Placeholder(name) => rendered.push_str(&value(&name)?),
+            TemplatePart::Placeholder(name) => {
+                rendered += slot_values::before_suffix(&name, &value(&name)?, parts.peek(), lookup);
+            }
         }
         rendered = within_limit(rendered)?;
     }
     Ok(rendered)
 }
 
-fn within_limit(rendered: String) -> Result<String, RenderError> {
+pub(crate) fn within_limit(rendered: String) -> Result<String, RenderError> {
     if rendered.len() > RENDERED_BYTES_MAX {
         return Err(RenderError::TooLong);
     }
     Ok(rendered)
 }
 
-fn scalar_value(name: &PlaceholderName, lookup: &dyn Lookup) -> Result<String, RenderError> {
+pub(crate) fn scalar_value(
+    name: &PlaceholderName,
+    lookup: &dyn Lookup,
+) -> Result<String, RenderError> {
     scalar_at(&name.parts(), lookup)
 }
 

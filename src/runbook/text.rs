@@ -28,6 +28,8 @@ pub enum TextSlot<'a> {
     /// The value is inserted as it is, and other users cannot read the text: an environment variable, a header or a
     /// body. It can contain a secret.
     Private(&'a mut Text),
+    /// As `Private`, for the address of a request.
+    Url(&'a mut Text),
     /// The value is inserted with quotes.
     Shell(&'a mut ShellText),
 }
@@ -36,7 +38,7 @@ impl TextSlot<'_> {
     /// Returns the author's text before rendering, and the final text after it.
     pub fn as_str(&self) -> &str {
         match self {
-            Self::Plain(text) | Self::Private(text) => text.as_str(),
+            Self::Plain(text) | Self::Private(text) | Self::Url(text) => text.as_str(),
             Self::Shell(text) => text.as_str(),
         }
     }

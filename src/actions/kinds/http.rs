@@ -118,7 +118,11 @@ impl Spec for Http {
     }
 
     fn private_fields(&self) -> &'static [&'static str] {
-        &["url", "headers", "body", "json", "query"]
+        &["headers", "body", "json", "query"]
+    }
+
+    fn url_field(&self) -> Option<&'static str> {
+        Some("url")
     }
 
     fn facts(&self) -> KindFacts<'_> {
@@ -249,7 +253,11 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
         .as_ref()
         .map(|text| context.reveal(text))
         .transpose()?;
-    let url = context.reveal(&http.url)?;
+    let url = context
+        .env
+        .secrets
+        .reveal_url(http.url.as_str())
+        .map_err(|input| crate::Secrets::describe_missing(&input))?;
     let timeout = context.time_left().mul_f32(0.95);
     let client = if url.starts_with("https://") {
         let [ca, cert, key] =

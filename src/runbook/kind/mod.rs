@@ -153,10 +153,12 @@ impl Kind {
     /// Visits every text of this kind, for checking and for rendering.
     pub fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
         let (first, private) = (self.first_fields(), self.private_fields());
+        let url = self.url_field();
         let mut fields = self.make_mut().fields();
         fields.sort_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
         for (name, field) in fields {
             field.visit_texts(&mut |slot| match slot {
+                TextSlot::Plain(text) if url == Some(name) => visit(TextSlot::Url(text)),
                 TextSlot::Plain(text) if private.contains(&name) => visit(TextSlot::Private(text)),
                 slot => visit(slot),
             });

@@ -40,6 +40,11 @@ pub trait Spec: Fields + ErasedSpec {
         &[]
     }
 
+    /// Names the field with the address of its request. It is private, too.
+    fn url_field(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the exact command, request or check in one line, for people.
     fn describe(&self) -> String;
 

@@ -1,9 +1,6 @@
 //! The next question for a person, the questions of a step, and which answers can still change.
 
-use crate::{
-    RenderContext, State, StepState, StepStatus, state::SessionLifecycle,
-    values::context::secret_placeholder,
-};
+use crate::{RenderContext, State, StepState, StepStatus, state::SessionLifecycle};
 use runbook::{
     kind::Kind,
     model::{ChecklistItem, Input, InputId, InputKind, Step},
@@ -171,7 +168,7 @@ impl State {
 }
 
 pub(crate) fn mentions_input(kind: &Kind, secret: &InputId) -> bool {
-    let placeholder = secret_placeholder(secret.as_str());
+    let placeholder = runbook::secret_mark::of(secret.as_str());
     let mut is_used = false;
     kind.clone().visit_texts(&mut |slot| {
         let text = slot.as_str();

@@ -30,11 +30,6 @@ pub struct RenderContext<'a> {
     host: &'a HostName,
 }
 
-/// The placeholder for a secret in a rendered text. The code that runs the action replaces it with the secret.
-pub fn secret_placeholder(input: &str) -> String {
-    format!("\u{27e6}secret:{input}\u{27e7}")
-}
-
 impl<'a> RenderContext<'a> {
     /// Creates the context of a host.
     pub fn new(state: &'a State, host: &'a HostName) -> Self {
@@ -499,7 +494,7 @@ impl<'a> RenderContext<'a> {
             }
             (Some(RecordedAnswer::Picked { entry, .. }), rest) => nested_member(&entry, rest),
             (Some(RecordedAnswer::Secret), []) => {
-                Ok(Value::String(secret_placeholder(id.as_str())))
+                Ok(Value::String(runbook::secret_mark::of(id.as_str())))
             }
             (Some(RecordedAnswer::Text(_) | RecordedAnswer::Secret), _) => {
                 Err(LookupError::Undefined)
@@ -678,7 +673,7 @@ impl Lookup for RenderContext<'_> {
             ["inputs", id, rest @ ..] => return self.input_value(id, rest),
             ["outputs", register, rest @ ..] => return self.output_value(register, rest),
             ["remaining", group, rest @ ..] => return self.remaining_values(group, rest),
-            ["secrets", _] => Some(secret_placeholder(&path.join(".")).into()),
+            ["secrets", _] => Some(runbook::secret_mark::of(&path.join(".")).into()),
             ["session", name] => return self.session_value(name),
             _ => None,
         };

@@ -399,7 +399,7 @@ async fn secrets_reach_the_environment_and_nothing_else() {
         .secrets
         .insert(InputId::from("password"), "hunter2".to_owned());
     let mark = Text::from("\u{27e6}secret:password\u{27e7}");
-    let env = BTreeMap::from([("PASSWORD".to_owned(), mark.clone())]);
+    let env = BTreeMap::from([("PASSWORD".to_owned(), mark)]);
     let kind = Kind::from(Command {
         env,
         ..shell("test \"$PASSWORD\" = hunter2 && echo it is $PASSWORD")
@@ -408,16 +408,6 @@ async fn secrets_reach_the_environment_and_nothing_else() {
     assert_eq!(report.details, ["it is ***"]);
     assert!(bench.lines(Stream::Out).contains(&"it is ***".to_owned()));
     assert!(!String::from_utf8_lossy(&fs::read(bench.path("output")).unwrap()).contains("hunter2"));
-    let argv = Kind::from(Command {
-        argv: vec![Text::from("echo"), mark],
-        ..Command::default()
-    });
-    assert!(
-        bench
-            .failed(argv)
-            .await
-            .contains("a secret is only allowed")
-    );
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use runbook::{
     compare::{Comparison, compare_values},
     load_runbook,
     model::Condition,
-    scripts,
+    scripts, secret_mark,
     template::{
         Lookup, LookupError, RenderError, evaluate, parse, render, render_commands, render_known,
         render_shell,
@@ -411,4 +411,86 @@ fn scripts_are_embedded_in_every_style_of_yaml() {
         problems.contains("end with a carriage return"),
         "{problems}"
     );
+}
+
+/// Renders a kind with one captured value, and a secret.
+fn with_captured(kind: Value, value: &str) -> Result<Value, RenderError> {
+    let lookup = values(&[
+        ("outputs.a.b", json!(value)),
+        ("inputs.typed", json!(value)),
+        ("secrets.chat", json!(secret_mark::of("secrets.chat"))),
+    ]);
+    let mut kind = serde_json::from_value(kind).unwrap();
+    runbook::template::render_kind(&mut kind, &lookup)?;
+    Ok(json!(kind))
+}
+
+fn chat_secret() -> actions::Secrets {
+    let secrets = actions::Secrets::default();
+    secrets.insert("secrets.chat".into(), "to#ken".to_owned());
+    secrets
+}
+
+#[test]
+fn a_value_never_becomes_a_secret() {
+    let mark = secret_mark::of("secrets.chat");
+    // Two of the second value form a mark, and the third does so with the author's brackets.
+    for value in [
+        &mark,
+        "ret:secrets.chat⟧ ⟦sec",
+        "secret:secrets.chat",
+        "⟦secret:⟧",
+    ] {
+        let text = "{{ secrets.chat }} {{ outputs.a.b }}{{ inputs.typed }} ⟦{{ outputs.a.b }}⟧";
+        let command = json!({ "command": { "argv": ["{{ outputs.a.b }}"], "env": { "A": text } } });
+        let command = &with_captured(command, value).unwrap()["command"];
+        assert_eq!(command["argv"][0], value);
+        let revealed = chat_secret().reveal(command["env"]["A"].as_str().unwrap());
+        assert_eq!(
+            revealed.unwrap(),
+            format!("to#ken {value}{value} ⟦{value}⟧")
+        );
+    }
+}
+
+#[test]
+fn a_secret_is_refused_where_others_can_see_it() {
+    for command in [
+        json!({ "argv": ["{{ secrets.chat }}"] }),
+        json!({ "shell": "echo {{ secrets.chat }}" }),
+    ] {
+        let refused = with_captured(json!({ "command": command }), "");
+        assert!(matches!(refused, Err(RenderError::ExposedSecret { .. })));
+    }
+}
+
+#[test]
+fn a_value_cannot_cut_off_the_path_of_a_url() {
+    for (url, value, expected) in [
+        ("http://h/s/VALUE", "#41", Some("http://h/s/%2341")),
+        (
+            "http://h/{{ secrets.chat }}/VALUE/x",
+            "a#b",
+            Some("http://h/to%23ken/a%23b/x"),
+        ),
+        ("http://h/s/VALUE", "", None),
+        ("http://h/s/VALUE", " ", None),
+        ("http://h/s/VALUE", "..", None),
+        ("http://h/s{{ inputs.typed }}", "", Some("http://h/s")),
+        ("http://h/s?page=VALUE", "", Some("http://h/s?page=")),
+        ("VALUE", "http://h/a%20b#top", Some("http://h/a%20b#top")),
+        (
+            "http://hVALUE",
+            "/a/b?c=d&e#f",
+            Some("http://h/a/b?c=d&e#f"),
+        ),
+    ] {
+        let http = json!({ "http": { "url": url.replace("VALUE", "{{ outputs.a.b }}") } });
+        let sent = with_captured(http, value).map(|http| {
+            chat_secret()
+                .reveal_url(http["http"]["url"].as_str().unwrap())
+                .unwrap()
+        });
+        assert_eq!(sent.ok().as_deref(), expected, "{url} with {value:?}");
+    }
 }
