@@ -186,9 +186,15 @@ pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<(
         // The user has changed nothing if only a shipped runbook has.
         let was_shipped = |release: Release| {
             let source = shipped.and_then(|shipped| release.shipped_runbook(shipped.name));
-            source.is_some_and(|source| was_printed(release, &source))
+            source.is_some_and(|source| match &runbook.team_steps {
+                // Only from then on does a digest cover the team's steps.
+                Some(team) => {
+                    release >= Release::Seventh && was_printed(release, &team.add_to(&source))
+                }
+                None => was_printed(release, &source),
+            })
         };
-        if runbook.team_steps.is_none() && releases().any(was_shipped) {
+        if releases().any(was_shipped) {
             tell!(
                 "firstlight: the answers are for this cluster and an earlier version of {}, and still count. {advice}",
                 runbook.id
