@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::{
     Environment, EvidenceError, EvidenceTag, SavedEvidence, Sink, predicted_host::EarlierActions,
 };
-use hosts::{DetachedId, Host, HostError, OutputSink, Run, RunResult, Stat, StopSignal};
+use hosts::{DetachedId, Host, HostDir, HostError, OutputSink, Run, RunResult, Stat, StopSignal};
 use runbook::{
     model::{GroupName, HostName, Register},
     output::{EvidenceFile, Output},
@@ -261,6 +261,28 @@ impl<'a> Context<'a> {
     /// Reads what is at a path of this host, before any change.
     pub async fn stat(&self, path: &str) -> Result<Option<Stat>, ActionError> {
         self.host.stat(path).await.map_err(nothing_changed)
+    }
+
+    /// The same for the target of a link.
+    pub async fn stat_target(&self, path: &str) -> Result<Option<Stat>, ActionError> {
+        hosts::stat_target(&*self.host, path)
+            .await
+            .map_err(nothing_changed)
+    }
+
+    /// Finds a directory of this host, before any change.
+    pub async fn directory(&self, path: &str) -> Result<HostDir, ActionError> {
+        HostDir::find(&*self.host, path)
+            .await
+            .map_err(nothing_changed)
+    }
+
+    /// The session's id, for the names of its own files. Empty outside a session.
+    pub fn session_name(&self) -> String {
+        let evidence = self.env.evidence.as_ref();
+        evidence
+            .and_then(crate::EvidenceStore::session_name)
+            .unwrap_or_default()
     }
 
     /// Runs a program on this host.

@@ -150,8 +150,19 @@ impl EarlierActions {
                     match (moved, strip_directory(&path, from.as_str())) {
                         (Some(rest), _) => format!("{}{rest}", trim_slashes(from.as_str())),
                         (None, Some("")) => {
-                            let original =
-                                Box::pin(self.stat(&host_name, from.as_str(), index)).await?;
+                            let from = trim_slashes(from.as_str());
+                            let mut original = Box::pin(self.stat(&host_name, from, index)).await?;
+                            if original
+                                .as_ref()
+                                .is_some_and(|stat| stat.kind == PathKind::Link)
+                            {
+                                original =
+                                    hosts::stat_target(&*self.real_host(&host_name)?, from).await?;
+                                // A link without a target stays as it is.
+                                if original.is_none() {
+                                    continue;
+                                }
+                            }
                             let emptied =
                                 original.filter(|original| original.kind == PathKind::Directory);
                             return Ok((

@@ -14,6 +14,7 @@ pub mod file_locks;
 mod frame;
 pub mod helper;
 mod host;
+mod host_dir;
 mod host_set;
 mod identity;
 pub mod known_digests;
@@ -38,6 +39,7 @@ pub use disk::{
 };
 pub use exec_stub::{EXEC_STUB, exec_stub};
 pub use host::{AsidePlan, Host, HostError, PortState, RenameSurvey, Replacement, parent_dir};
+pub use host_dir::{HostDir, stat_target, without_final_slash};
 pub use host_set::{ConnectEvent, ConnectResult, Hosts, LoginPrompt};
 pub use identity::HostIdentity;
 pub use local::LocalHost;

@@ -507,6 +507,10 @@ pub(crate) struct RowContext<'a> {
 }
 
 impl Lookup for RowContext<'_> {
+    fn is_data_directory(&self, var: &str) -> bool {
+        self.runbook.is_data_directory(var)
+    }
+
     fn is_forecast(&self) -> bool {
         true
     }

@@ -107,6 +107,10 @@ impl Spec for EtcdMember {
         }
     }
 
+    fn data_directory_var(&self) -> Option<&'static str> {
+        Some("data_dir")
+    }
+
     fn host_vars(&self) -> &'static [&'static str] {
         VARS
     }

@@ -5,10 +5,8 @@
 //! Contents that were moved there before, and files of the file system itself, stay where they are.
 
 use super::files::{EXIT_IF_LOCKED, OwnerRule, SYNC, set_attributes_script};
-use crate::parent_dir;
+use crate::{host_dir::ASIDE_INFIX, parent_dir};
 
-/// Part of the name of every directory that was moved away, and of its files.
-const ASIDE_INFIX: &str = ".aside-";
 /// The directory where a file system check saves what it found.
 pub const LOST_AND_FOUND: &str = "lost+found";
 

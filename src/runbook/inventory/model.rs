@@ -414,6 +414,11 @@ impl Runbook {
                 .then(|| "".into())
         })
     }
+
+    pub fn is_data_directory(&self, var: &str) -> bool {
+        let mut kinds = self.all_steps().flat_map(crate::model::Step::kinds);
+        kinds.any(|kind| kind.data_directory_var() == Some(var))
+    }
 }
 
 #[cfg(test)]

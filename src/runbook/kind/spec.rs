@@ -85,6 +85,11 @@ pub trait Spec: Fields + ErasedSpec {
         &[]
     }
 
+    /// Names the hosts' variable with its system's data directory. A final slash of that value is no part of a neighbour's name.
+    fn data_directory_var(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns what it does or expects, if the session keeps track of that.
     fn role(&self) -> Option<Role<'_>> {
         None

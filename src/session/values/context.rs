@@ -660,6 +660,10 @@ impl<'a> RenderContext<'a> {
 }
 
 impl Lookup for RenderContext<'_> {
+    fn is_data_directory(&self, var: &str) -> bool {
+        self.state.runbook().is_data_directory(var)
+    }
+
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.state.inventory();
         let value = match path {
@@ -685,6 +689,10 @@ impl Lookup for RenderContext<'_> {
 struct OrUnknown<'a>(RenderContext<'a>);
 
 impl Lookup for OrUnknown<'_> {
+    fn is_data_directory(&self, var: &str) -> bool {
+        self.0.is_data_directory(var)
+    }
+
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         match (self.0.get(path), path) {
             (Err(_), ["outputs", register, ..]) if self.0.is_register_final(register) => {

@@ -181,6 +181,10 @@ fn answered<'a>(state: &'a State, host: &'a HostName) -> KnownSoFar<AnsweredLook
 struct AnsweredLookup<'a>(&'a State, &'a HostName);
 
 impl Lookup for AnsweredLookup<'_> {
+    fn is_data_directory(&self, var: &str) -> bool {
+        self.0.runbook().is_data_directory(var)
+    }
+
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let Self(state, host) = self;
         if let ["inputs", id, ..] = path {

@@ -21,7 +21,7 @@ use crate::{
     prelude::*,
 };
 use hosts::{
-    AsidePlan, Host, PathKind, RenameSurvey, Stat, TreeEntry, parent_dir, total_file_size,
+    AsidePlan, Host, HostDir, PathKind, RenameSurvey, Stat, TreeEntry, parent_dir, total_file_size,
 };
 use runbook::kind::file_name;
 use serde_json::json;
@@ -36,6 +36,23 @@ const ABSENT: &str = "absent";
 
 pub(super) fn manifest_path(to: &str) -> String {
     format!("{to}.manifest")
+}
+
+/// Refuses a link to a file, which would lead nowhere after the move.
+async fn find_movable(context: &Context<'_>, path: &str) -> Result<HostDir, ActionError> {
+    check_path(path, None)?;
+    let dir = context.directory(path).await?;
+    if dir.is_linked()
+        && dir
+            .stat()
+            .is_some_and(|stat| stat.kind != PathKind::Directory)
+    {
+        return refused(format!(
+            "refused to change {path:?}: it is a symbolic link; give the path of its target, {}",
+            dir.real()
+        ));
+    }
+    Ok(dir)
 }
 
 /// Reads the source and the destination of a move, and refuses dangerous paths. Also returns the destination: for a
@@ -71,7 +88,7 @@ async fn survey(
 
 /// Returns the parent directory of a path that does not exist.
 async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
-    let parent = context.stat(parent_dir(path)).await?;
+    let parent = context.stat_target(parent_dir(path)).await?;
     parent.ok_or_else(|| {
         ActionError::Refused(format!("neither {path} nor its parent directory exists"))
     })
@@ -79,13 +96,16 @@ async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionEr
 
 pub async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let host = &*context.host;
-    let (site, to) = survey(context, path, to, DIGEST_BYTES_MAX).await?;
+    let dir = find_movable(context, path).await?;
+    let path = dir.real();
+    let real = dir.is_linked().then(|| path.to_owned());
+    let (site, to) = survey(context, path, &dir.real_aside(to), DIGEST_BYTES_MAX).await?;
     let entries = site.entries;
     if site.target.is_some() {
         return refused(format!("{to} already exists; nothing was renamed"));
     }
     let Some(stat) = site.stat else {
-        return record_absence(context, path, &to).await;
+        return record_absence(context, path, &to, real).await;
     };
     context.cancel_if_stopped("stopped before anything was renamed")?;
     let (manifest, text) = (
@@ -117,6 +137,7 @@ pub async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionRe
     foreign_data::start_tracking(context, &to, path).await;
     let outputs = MovedAside {
         left: left_inode,
+        real,
         ..MovedAside::to(&to)
     }
     .into();
@@ -127,7 +148,12 @@ pub async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionRe
 
 /// Records that the path did not exist. It is not created, because it may later become a file or a
 /// directory. An empty directory is created at the destination, so that later steps find what they expect.
-async fn record_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
+async fn record_absence(
+    context: &Context<'_>,
+    path: &str,
+    to: &str,
+    real: Option<String>,
+) -> ActionResult {
     let host = &*context.host;
     let parent = stat_parent(context, path).await?.attributes;
     let attributes = with_mode(parent, parent.mode);
@@ -152,23 +178,30 @@ async fn record_absence(context: &Context<'_>, path: &str, to: &str) -> ActionRe
     Ok(Report::passes(summary).with_outputs(
         MovedAside {
             absent: Some(true),
+            real,
             ..MovedAside::to(to)
         }
         .into(),
     ))
 }
 
-/// Finds what was moved from `path` to `to`; `None` if it is in neither place. With `include_partial`, an interrupted
+/// Finds what was moved from `dir` to `to`; `None` if it is in neither place. With `include_partial`, an interrupted
 /// move also counts.
 async fn find_moved(
     context: &Context<'_>,
-    path: &str,
+    dir: &HostDir,
     to: &str,
     include_partial: bool,
 ) -> Result<Option<String>, ActionError> {
-    let within = path_inside_mount_point(path, to);
+    let beside = dir.real_aside(to);
+    let within = path_inside_mount_point(dir.real(), &beside);
     let partial = format!("{}/.{}.part", parent_dir(&within), file_name(&within));
-    for (candidate, place) in [(to, to), (&within, &within), (&partial, &within)] {
+    for (candidate, place) in [
+        (to, to),
+        (&beside, &beside),
+        (&within, &within),
+        (&partial, &within),
+    ] {
         if (include_partial || candidate != partial) && context.stat(candidate).await?.is_some() {
             return Ok(Some(place.to_owned()));
         }
@@ -176,8 +209,19 @@ async fn find_moved(
     Ok(None)
 }
 
+/// A link counts only if the move has followed it. Otherwise someone has made it since.
+fn original_place<'a>(dir: &'a HostDir, named: &'a str, moved: &str) -> &'a str {
+    let is_beside = dir.aside_places().contains(&parent_dir(moved));
+    if is_beside && file_name(moved).starts_with(&dir.aside_name("")) {
+        dir.real()
+    } else {
+        named
+    }
+}
+
 pub async fn check_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
-    Ok(match find_moved(context, path, to, false).await? {
+    let dir = context.directory(path).await?;
+    Ok(match find_moved(context, &dir, to, false).await? {
         Some(place) => Report::passes(format!("the renamed original is at {place}"))
             .with_outputs(MovedAside::to(&place).into()),
         None => Report::fails(format!("{to} does not exist")),
@@ -185,7 +229,8 @@ pub async fn check_moved_aside(context: &Context<'_>, path: &str, to: &str) -> C
 }
 
 pub async fn check_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
-    Ok(match find_moved(context, to, from, true).await? {
+    let dir = context.directory(to).await?;
+    Ok(match find_moved(context, &dir, from, true).await? {
         Some(place) => Report::fails(format!("{place} still exists")),
         None => Report::passes(format!("{from} no longer exists")),
     })
@@ -199,7 +244,8 @@ pub async fn move_back(
 ) -> ActionResult {
     let host = &*context.host;
     check_path(from, None)?;
-    let Some(place) = find_moved(context, to, from, true).await? else {
+    let dir = context.directory(to).await?;
+    let Some(place) = find_moved(context, &dir, from, true).await? else {
         return Ok(
             if foreign_data::is_unchanged(context, from, to, left_inode).await? {
                 Report::fails(format!(
@@ -210,6 +256,7 @@ pub async fn move_back(
             },
         );
     };
+    let to = original_place(&dir, to, &place);
     let (from, manifest) = (place.as_str(), manifest_path(&place));
     let (site, text) = tokio::join!(
         host.survey(from, to, ENTRIES_MAX, 0),
@@ -431,7 +478,9 @@ fn build_manifest(path: &str, to: &str, stat: &Stat, entries: &[TreeEntry]) -> S
 
 /// Predicts `move_aside`. The replacement of a directory is expected to need as much space.
 pub async fn predict_move_aside(context: &Context<'_>, path: &str, to: &str) -> PredictResult {
-    let (site, to) = survey(context, path, to, 0).await?;
+    let dir = find_movable(context, path).await?;
+    let path = dir.real();
+    let (site, to) = survey(context, path, &dir.real_aside(to), 0).await?;
     let (entries, is_emptied) = (site.entries, site.is_mount_point);
     let Some(stat) = site.stat else {
         stat_parent(context, path).await?;
@@ -448,10 +497,9 @@ pub async fn predict_move_aside(context: &Context<'_>, path: &str, to: &str) -> 
             "{path} is a mount point, but not a directory that could be emptied"
         ));
     }
-    if !is_emptied {
-        let parent_stat = context
-            .stat(&format!("{}/", parent_dir(path).trim_end_matches('/')))
-            .await?;
+    // On overlayfs, a file can have another device than its directory.
+    if !is_emptied && stat.kind == PathKind::Directory {
+        let parent_stat = context.stat_target(parent_dir(path)).await?;
         if parent_stat.is_some_and(|above| above.device != stat.device) {
             return failed(format!(
                 "{path} is on another file system than its parent directory"
@@ -496,11 +544,13 @@ pub async fn predict_move_back(
     left_inode: Option<u64>,
 ) -> PredictResult {
     let host = &*context.host;
-    let Some(place) = find_moved(context, to, from, true).await? else {
+    let dir = context.directory(to).await?;
+    let Some(place) = find_moved(context, &dir, from, true).await? else {
         return Ok(feasible(format!(
             "{from} does not exist: nothing to restore"
         )));
     };
+    let to = original_place(&dir, to, &place);
     let (original, target) = (context.stat(&place).await?, context.stat(to).await?);
     check_path(&place, original.as_ref())?;
     let manifest = host

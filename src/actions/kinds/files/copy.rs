@@ -18,7 +18,7 @@ use crate::{
     prelude::*,
     program::sh,
 };
-use hosts::{Attributes, DiscardOutput, PathKind, Run, Stat, StopSignal, parent_dir};
+use hosts::{Attributes, DiscardOutput, HostDir, PathKind, Run, Stat, StopSignal, parent_dir};
 
 /// A copy from a host to the host of the context.
 pub struct Transfer<'a> {
@@ -42,6 +42,19 @@ impl<'a> Transfer<'a> {
             from_host,
             to,
         }
+    }
+
+    /// The source and the target.
+    pub async fn directories(&self) -> Result<[HostDir; 2], ActionError> {
+        let source = self
+            .context
+            .host_named(&self.from_host)
+            .map_err(ActionError::Refused)?;
+        let both = tokio::try_join!(
+            HostDir::find(&*source, self.from),
+            HostDir::find(&*self.context.host, self.to)
+        );
+        Ok(both.map_err(nothing_changed)?.into())
     }
 
     pub async fn copy_file(

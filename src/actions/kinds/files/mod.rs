@@ -18,8 +18,8 @@ fields! {
     /// Files and directories on the host.
     pub enum Files {
         /// Rename a file or directory and keep it, with a list of its contents. A directory is replaced by an empty one
-        /// with the same owner and mode. The contents of a mount point move into a new directory inside it. Outputs `to`
-        /// (the new path) and `manifest`.
+        /// with the same owner and mode. The contents of a mount point move into a new directory inside it. A link to a
+        /// directory stays, and its target is renamed. Outputs `to` (the new path) and `manifest`.
         MoveAside {
             /// The path.
             path: Text,
@@ -37,6 +37,8 @@ fields! {
             left: Option<u64> = default,
             /// True if there was nothing to rename; set by `move_aside`.
             absent: bool = default,
+            /// The target of `to`, if that is a link; set by `move_aside`.
+            real: Option<Text> = default,
         },
         /// Delete a file or directory.
         Remove {
@@ -126,6 +128,7 @@ outputs! {
         /// The inode of the directory that was left in its place.
         left: Option<u64>,
         absent: Option<bool> as Flag,
+        real: Option<String>,
     }
 
     struct Copied {
@@ -173,6 +176,7 @@ impl Spec for Files {
                     to: path.clone(),
                     left: None,
                     absent: false,
+                    real: None,
                 });
                 (back, to.map(|to| Self::MovedAside { path, to }))
             }
@@ -344,13 +348,21 @@ impl Spec for Files {
         let word = |path| quoted(trim_slashes(path));
         Some(match self {
             Self::MoveBack {
-                to, absent: true, ..
-            } => format!("sudo mv -T {0} {0}.replaced", word(to)),
-            // The contents of a mount point were moved into a directory inside it.
-            Self::MoveBack { from, to, .. }
-                if !std::path::Path::new(from.as_str()).starts_with(to.as_str()) =>
-            {
-                format!("sudo mv -T --backup=numbered {} {}", word(from), word(to))
+                from,
+                to,
+                absent,
+                real,
+                ..
+            } => {
+                let to = real.as_ref().unwrap_or(to);
+                if *absent {
+                    format!("sudo mv -T {0} {0}.replaced", word(to))
+                } else if std::path::Path::new(from.as_str()).starts_with(to.as_str()) {
+                    // The contents of a mount point were moved into a directory inside it.
+                    return None;
+                } else {
+                    format!("sudo mv -T --backup=numbered {} {}", word(from), word(to))
+                }
             }
             Self::Remove { path, .. } => format!("sudo rm -r {}", word(path)),
             _ => return None,
@@ -366,6 +378,7 @@ impl Spec for Files {
                     to: path.clone(),
                     left: moved.left,
                     absent: moved.absent == Some(true),
+                    real: moved.real.map(Text),
                 }
             }
             // The undo deletes the copy only if it still has the digest, because someone may have put another file
@@ -443,7 +456,14 @@ impl ActionImpl for Files {
                 aside::move_aside(context, trim_slashes(path), trim_slashes(to)).await
             }
             Self::MoveAside { to: None, .. } => failed("it is not defined where to move it"),
-            Self::MoveBack { from, to, left, .. } => {
+            Self::MoveBack {
+                from,
+                to,
+                left,
+                real,
+                ..
+            } => {
+                let to = real.as_ref().unwrap_or(to);
                 aside::move_back(context, trim_slashes(from), trim_slashes(to), *left).await
             }
             Self::Remove {
@@ -469,12 +489,10 @@ impl ActionImpl for Files {
                 keep_owners,
             } => {
                 let time_limit = context.time_left();
-                let transfer = Transfer::new(
-                    context,
-                    trim_slashes(from),
-                    from_host.as_ref(),
-                    trim_slashes(to),
-                );
+                let [from, to] = Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
+                    .directories()
+                    .await?;
+                let transfer = Transfer::new(context, from.real(), from_host.as_ref(), to.real());
                 DirectoryCopy::survey(transfer, *keep_owners)
                     .await?
                     .run(time_limit)
@@ -500,7 +518,14 @@ impl ActionImpl for Files {
                     .map_or_else(|| format!("{path}.aside-\u{2026}"), |to| to.0.clone());
                 aside::predict_move_aside(context, path, &to).await
             }
-            Self::MoveBack { from, to, left, .. } => {
+            Self::MoveBack {
+                from,
+                to,
+                left,
+                real,
+                ..
+            } => {
+                let to = real.as_ref().unwrap_or(to);
                 aside::predict_move_back(context, trim_slashes(from), trim_slashes(to), *left).await
             }
             Self::Remove {
@@ -525,12 +550,10 @@ impl ActionImpl for Files {
                 to,
                 keep_owners,
             } => {
-                let transfer = Transfer::new(
-                    context,
-                    trim_slashes(from),
-                    from_host.as_ref(),
-                    trim_slashes(to),
-                );
+                let [from, to] = Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
+                    .directories()
+                    .await?;
+                let transfer = Transfer::new(context, from.real(), from_host.as_ref(), to.real());
                 DirectoryCopy::survey(transfer, *keep_owners)
                     .await?
                     .predict()
@@ -556,10 +579,8 @@ impl ActionImpl for Files {
     }
 }
 
-/// Removes the slashes at the end of a path, except for the root directory.
 fn trim_slashes(path: &Text) -> &str {
-    let trimmed = path.0.trim_end_matches('/');
-    if trimmed.is_empty() { &path.0 } else { trimmed }
+    hosts::without_final_slash(path.as_str())
 }
 
 /// Returns the owner of `like` with the permission bits of `mode`.

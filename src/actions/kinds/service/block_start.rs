@@ -121,7 +121,7 @@ async fn edit_file(
     let paths = [path];
     let (content, above) = tokio::try_join!(
         host.read_files(&paths, FILE_BYTES_MAX),
-        host.stat(directory)
+        hosts::stat_target(host, directory)
     )?;
     let above = above.ok_or_else(|| HostError::NotFound(directory.to_owned()))?;
     let content = content.into_iter().next().flatten();

@@ -6,7 +6,6 @@ use crate::log::{
     rebuilt_log::recovered_log,
 };
 use actions::{
-    EvidenceStore,
     kinds::{
         Files,
         files::{check_path, with_mode},
@@ -14,32 +13,19 @@ use actions::{
     prelude::*,
 };
 use hosts::Attributes;
-use runbook::kind::file_name;
 use session::shared_outputs::Undone;
 
 /// Each host looks at all others first, which must not be halfway then.
 static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
-/// A name with `.aside-` stays where it is if the contents of a mount point are moved.
+/// Only this session uses such a name.
 async fn beside(context: &Context<'_>, path: &str, suffix: &str) -> Result<String, ActionError> {
-    let stat = context.stat(path).await?;
-    check_path(path, stat.as_ref())?;
-    let session = context
-        .env
-        .evidence
-        .as_ref()
-        .and_then(EvidenceStore::session_name)
-        .unwrap_or_default();
-    let is_inside = stat.is_some()
-        && context
-            .host
-            .is_mount_point(path)
-            .await
-            .map_err(nothing_changed)?;
-    Ok(format!(
-        "{path}{}.aside-{session}-{suffix}",
-        text_if(is_inside, format!("/{}", file_name(path)))
-    ))
+    let dir = context.directory(path).await?;
+    check_path(dir.real(), dir.stat())?;
+    let tag = format!("{}-{suffix}", context.session_name());
+    dir.aside(&*context.host, &tag)
+        .await
+        .map_err(nothing_changed)
 }
 
 pub(super) async fn copy_path(context: &Context<'_>, path: &str) -> Result<String, ActionError> {
@@ -52,7 +38,9 @@ pub(super) async fn attributes(
     path: &str,
     user: &Text,
 ) -> Result<Attributes, ActionError> {
-    let (like, stat) = match context.stat(path).await? {
+    let dir = context.directory(path).await?;
+    let path = dir.real();
+    let (like, stat) = match dir.stat().cloned() {
         Some(stat) => (path, stat),
         None => (hosts::parent_dir(path), stat_parent(context, path).await?),
     };
@@ -100,7 +88,9 @@ pub(super) async fn stage(
 
 pub(super) async fn install(context: &Context<'_>, site: &Site<'_>) -> ActionResult {
     let _turn = ONE_AT_A_TIME.lock().await;
-    let (host, path) = (&context.host, site.path);
+    let host = &context.host;
+    let dir = context.directory(site.path).await?;
+    let path = dir.real();
     let mut found = InPlace::Stateless;
     for (name, there) in site.everywhere(context).await? {
         if let InPlace::Other(what) = there {

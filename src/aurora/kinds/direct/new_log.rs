@@ -162,8 +162,7 @@ impl ActionImpl for NewLog {
             Self::Install(_) => install::install(context, &site()?).await,
             Self::Remove(_) => install::remove(context, &site()?).await,
             Self::Discard(place) => {
-                let copy =
-                    install::copy_path(context, place.path.as_str().trim_end_matches('/')).await?;
+                let copy = install::copy_path(context, place.path.as_str()).await?;
                 context.host.remove(&copy).await?;
                 Ok(Report::passes(format!("{copy} is gone")))
             }
@@ -176,12 +175,7 @@ impl ActionImpl for NewLog {
         context: &Context<'_>,
     ) -> Result<Option<ActionPrediction>, ActionError> {
         if let Self::Stage(place) = self {
-            install::attributes(
-                context,
-                place.path.as_str().trim_end_matches('/'),
-                &place.user,
-            )
-            .await?;
+            install::attributes(context, place.path.as_str(), &place.user).await?;
         }
         Ok(self
             .change()

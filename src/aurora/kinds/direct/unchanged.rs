@@ -4,7 +4,7 @@ use crate::{
     log::{initialize_log::list_entries, replica::files_fingerprint},
     outputs::ReplicaOutputs,
 };
-use actions::{EvidenceStore, kinds::files::ENTRIES_MAX, prelude::*};
+use actions::{kinds::files::ENTRIES_MAX, prelude::*};
 
 fields! {
     /// Compares the names, sizes and times of a log's files with an earlier `replica`. It reads no file, so a watch can
@@ -50,7 +50,7 @@ impl Probe for LogsUnchanged {
             };
             let there = context.for_host(name, context.host_named(name)?);
             if files_fingerprint(&*there.host, &path).await? != state
-                && !is_renamed(&there, path.trim_end_matches('/')).await?
+                && !is_renamed(&there, &path).await?
             {
                 return Ok(Report::fails(format!(
                     "the log on {name} has changed since it was checked: someone may have started its scheduler"
@@ -66,14 +66,9 @@ async fn is_renamed(context: &Context<'_>, path: &str) -> Result<bool, String> {
     if list_entries(context, path).await?.is_empty() {
         return Ok(true);
     }
-    let session = context
-        .env
-        .evidence
-        .as_ref()
-        .and_then(EvidenceStore::session_name)
-        .unwrap_or_default();
-    let prefix = format!("{}.aside-{session}-a", runbook::kind::file_name(path));
-    for dir in [hosts::parent_dir(path), path] {
+    let log = context.directory(path).await?;
+    let prefix = log.aside_name(&format!("{}-a", context.session_name()));
+    for dir in log.aside_places() {
         if context
             .host
             .list(dir, ENTRIES_MAX)

@@ -119,7 +119,7 @@ pub(crate) async fn fetch_readable_entries(
         .as_ref()
         .and_then(EvidenceStore::session_name);
     let renamed = match session.filter(|_| which == WhichLog::Original) {
-        Some(session) => renamed_path(&*host, path.trim_end_matches('/'), &session).await?,
+        Some(session) => renamed_path(&*host, path, &session).await?,
         None => None,
     };
     let path = renamed.as_deref().unwrap_or(path);

@@ -22,7 +22,7 @@ use actions::{
 };
 use hosts::{
     Attributes, HostError, PathKind, ProgramEnd, Run, Stat, TreeEntry, is_aside_or_lost_found,
-    parent_dir,
+    parent_dir, without_final_slash,
 };
 use logs::replog::{
     FindingSeverity, FirstPosition, VotingStatus, files_beginning_at, files_with_wal,
@@ -137,10 +137,13 @@ const DIR_MODE: u32 = 0o755;
 
 impl ActionImpl for InitializeLog {
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let path = self.path.as_str().trim_end_matches('/');
+        let dir = context.directory(self.path.as_str()).await?;
+        let path = dir.real();
         let begin = requested_begin(self).map_err(ActionError::Refused)?;
         if let Some(log) = &self.log {
-            let files = files_with_wal(recovered_log(context, log, path).await?);
+            let files = files_with_wal(
+                recovered_log(context, log, without_final_slash(self.path.as_str())).await?,
+            );
             remove_blank_log(context, self, path).await?;
             return write_files(context, self, path, &files).await;
         }
@@ -189,21 +192,28 @@ impl ActionImpl for InitializeLog {
         from: &str,
         to: &str,
     ) -> Result<DataOwner, ActionError> {
-        restored_log::inspect_destination(context, from, to).await
+        restored_log::inspect_destination(
+            context,
+            from,
+            to,
+            without_final_slash(self.path.as_str()),
+        )
+        .await
     }
 }
 
 fn moves_aside(kind: &Kind, path: &str) -> bool {
-    matches!(kind.get(), Some(Files::MoveAside { path: moved, .. }) if moved.0.trim_end_matches('/') == path)
+    matches!(kind.get(), Some(Files::MoveAside { path: moved, .. }) if without_final_slash(moved.as_str()) == path)
 }
 
 /// Refuses the request if it cannot succeed after the earlier actions.
 async fn check_feasible(context: &Context<'_>, action: &InitializeLog) -> Result<(), ActionError> {
-    let path = action.path.as_str().trim_end_matches('/');
+    let dir = context.directory(action.path.as_str()).await?;
+    let path = dir.real();
     if !context.earlier_actions.is_some_and(|before| {
         before
             .on_host(context.host_name)
-            .any(|kind| moves_aside(kind, path))
+            .any(|kind| moves_aside(kind, without_final_slash(action.path.as_str())))
     }) {
         require_empty(context, path).await?;
     }
@@ -230,7 +240,7 @@ async fn check_feasible(context: &Context<'_>, action: &InitializeLog) -> Result
 
 pub(crate) async fn stat_parent(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
     let parent = parent_dir(path);
-    let stat = context.stat(parent).await?;
+    let stat = context.stat_target(parent).await?;
     stat.ok_or_else(|| HostError::NotFound(parent.to_owned()).into())
 }
 
@@ -341,7 +351,8 @@ pub(crate) async fn remove_unused_log(
         begin: None,
         log: None,
     };
-    let path = path.as_str().trim_end_matches('/');
+    let dir = context.directory(path.as_str()).await?;
+    let path = dir.real();
     if list_entries(context, path).await?.is_empty() {
         return Ok(());
     }
@@ -441,7 +452,7 @@ pub(crate) async fn list_entries(
     context: &Context<'_>,
     path: &str,
 ) -> Result<Vec<TreeEntry>, ActionError> {
-    if context.stat(path).await?.is_none() {
+    if context.stat_target(path).await?.is_none() {
         return Ok(Vec::new());
     }
     let mut names = context

@@ -102,6 +102,10 @@ impl Spec for Replica {
         OutputType::lenient::<ReplicaOutputs>()
     }
 
+    fn data_directory_var(&self) -> Option<&'static str> {
+        Some("log_dir")
+    }
+
     fn role(&self) -> Option<Role<'_>> {
         self.unlocked.then_some(Role::ExpectsUnlocked(&self.path))
     }
@@ -407,7 +411,7 @@ pub(crate) async fn files_fingerprint(host: &dyn Host, path: &str) -> Result<Str
 
 async fn summarize_directory(host: &dyn Host, path: &str) -> Result<DirectorySummary, String> {
     let (mut owners, mut digest) = (Vec::new(), Sha256::new());
-    if let Some(directory) = host.stat(path).await? {
+    if let Some(directory) = hosts::stat_target(host, path).await? {
         owners.push(directory.owner);
         // A log has no subdirectories, and files that were renamed within the directory do not belong to it.
         for entry in host

@@ -15,15 +15,16 @@ use crate::{
 };
 
 use actions::{foreign_data::DataOwner, kinds::files::ENTRIES_MAX, prelude::*};
-use hosts::{Host, HostError, PathKind, parent_dir};
+use hosts::{Host, HostDir, HostError, PathKind};
 use logs::replog::{NOT_A_LOG, ReplicaSummary, content::ReplayOutcome};
 use runbook::kind::file_name;
 
-/// Checks what is at `to` before the old log at `from` is moved back there.
+/// Checks what is at `to` before the old log at `from` is moved back there. `named` is the inventory's path for it.
 pub(crate) async fn inspect_destination(
     context: &Context<'_>,
     from: &str,
     to: &str,
+    named: &str,
 ) -> Result<DataOwner, ActionError> {
     let stat = context.stat(to).await?;
     let mut status = DataOwner::ThisSession;
@@ -41,13 +42,15 @@ pub(crate) async fn inspect_destination(
             return Ok(DataOwner::SomeoneElse(state));
         }
     }
-    Ok(match restored_on_another_host(context, from, to).await? {
-        Some(others) => DataOwner::RestoredElsewhere(format!(
-            "someone has restored a log, and an old log next to it could undo that: {others}. Without its old log, \
+    Ok(
+        match restored_on_another_host(context, from, named).await? {
+            Some(others) => DataOwner::RestoredElsewhere(format!(
+                "someone has restored a log, and an old log next to it could undo that: {others}. Without its old log, \
              this replica copies the restored one from a quorum"
-        )),
-        None => status,
-    })
+            )),
+            None => status,
+        },
+    )
 }
 
 /// True if a scheduler has registered with the empty log. A restore would have a snapshot, and a copy the old id.
@@ -148,8 +151,9 @@ pub(crate) async fn renamed_path(
     path: &str,
     session: &str,
 ) -> Result<Option<String>, HostError> {
-    let prefix = format!("{}.aside-{session}-a", file_name(path));
-    for directory in [parent_dir(path), path] {
+    let dir = HostDir::find(host, path).await?;
+    let prefix = dir.aside_name(&format!("{session}-a"));
+    for directory in dir.aside_places() {
         if host.stat(directory).await?.is_none() {
             continue;
         }
