@@ -18,7 +18,10 @@ use crate::{
     prelude::*,
     program::sh,
 };
-use hosts::{Attributes, DiscardOutput, HostDir, PathKind, Run, Stat, StopSignal, parent_dir};
+use hosts::{
+    Attributes, DiscardOutput, Host, HostDir, PathKind, Run, Stat, StopSignal, parent_dir,
+    stat_target,
+};
 
 /// A copy from a host to the host of the context.
 pub struct Transfer<'a> {
@@ -80,7 +83,8 @@ impl<'a> Transfer<'a> {
         );
         let source_site = source_site.map_err(nothing_changed)?;
         let target_site = target_site.map_err(nothing_changed)?;
-        let Some(original) = source_site.stat else {
+        let directory_stat = followed(&*context.host, directory, target_site.target).await?;
+        let Some(original) = followed(&*source, from, source_site.stat).await? else {
             return refused(format!("{from} does not exist on {from_host}"));
         };
         let digest = match file_digest(&original, &source_site.entries) {
@@ -124,12 +128,11 @@ impl<'a> Transfer<'a> {
             }
         };
         let other_owner = owner.filter(|owner| {
-            target_site
-                .target
+            directory_stat
                 .as_ref()
                 .is_some_and(|stat| stat.owner != owner.0)
         });
-        let mut attributes = new_file_attributes(directory, target_site.target, &original)?;
+        let mut attributes = new_file_attributes(directory, directory_stat, &original)?;
         if let Some(owner) = other_owner {
             let run = Run::new(
                 sh(r#"[ "$(id -u)" = 0 ] && id -u -- "$0""#, &[&owner.0]),
@@ -183,12 +186,13 @@ impl<'a> Transfer<'a> {
         let source = context.host_named(from_host).map_err(ActionError::Failed)?;
         let directory = parent_dir(to);
         let (original, target_site, free) = tokio::join!(
-            source.stat(from),
+            stat_target(&*source, from),
             context.host.survey(to, directory, ENTRIES_MAX, 0),
             context.host.free_bytes(directory)
         );
         let original = original.map_err(nothing_changed)?;
         let target_site = target_site.map_err(nothing_changed)?;
+        let directory_stat = followed(&*context.host, directory, target_site.target).await?;
         let Some(original) = original else {
             return failed(format!("{from} does not exist on {from_host}"));
         };
@@ -208,7 +212,7 @@ impl<'a> Transfer<'a> {
                 return failed(format!("{to} already exists with other content"));
             }
         }
-        new_file_attributes(directory, target_site.target, &original)?;
+        new_file_attributes(directory, directory_stat, &original)?;
         needs::require(context, &[Need::Write(directory)]).await?;
         let (free, size) = (free.map_err(nothing_changed)?, original.len);
         self.check_space(size, free, directory)?;
@@ -228,6 +232,20 @@ impl<'a> Transfer<'a> {
     }
 }
 
+/// Asks the host again only if the path is a link.
+pub async fn followed(
+    host: &dyn Host,
+    path: &str,
+    stat: Option<Stat>,
+) -> Result<Option<Stat>, ActionError> {
+    match stat {
+        Some(stat) if stat.kind == PathKind::Link => {
+            stat_target(host, path).await.map_err(nothing_changed)
+        }
+        stat => Ok(stat),
+    }
+}
+
 /// Returns the attributes of a new file. It gets the owner of its directory, so that the service can read it, as
 /// far as the account may give it away.
 fn new_file_attributes(
@@ -236,7 +254,7 @@ fn new_file_attributes(
     original: &Stat,
 ) -> Result<Attributes, ActionError> {
     match directory_stat {
-        Some(stat) if matches!(stat.kind, PathKind::Directory | PathKind::Link) => {
+        Some(stat) if stat.kind == PathKind::Directory => {
             Ok(with_mode(stat.attributes, original.attributes.mode))
         }
         Some(_) => refused(format!("{directory} is not a directory")),

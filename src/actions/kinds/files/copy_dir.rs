@@ -16,7 +16,7 @@ use tokio::time::{sleep, sleep_until};
 
 use super::{
     ENTRIES_MAX, check_path,
-    copy::{StoppableReader, Transfer},
+    copy::{StoppableReader, Transfer, followed},
     describe_size, file_lines, regular_files, with_mode,
 };
 use crate::{
@@ -48,6 +48,7 @@ pub struct DirectoryCopy<'a> {
     target_exists: bool,
     /// The target, or else its parent. New files get its owner.
     directory: Stat,
+    source_mode: u32,
     /// `None` if the files are copied one by one.
     tar: Option<Tar>,
     bytes_sent: AtomicU64,
@@ -88,16 +89,14 @@ impl<'a> DirectoryCopy<'a> {
             needs::find_missing(context, &[Need::Program("tar"), Need::GnuTar]),
         );
         let found = found.map_err(nothing_changed)?;
-        if found
-            .stat
-            .is_none_or(|stat| stat.kind != PathKind::Directory)
-        {
+        let Some(original) = found.stat.filter(|stat| stat.kind == PathKind::Directory) else {
             return not_copied(format!("{from} is not a directory on {from_host}"));
-        }
+        };
+        let parent = followed(&*context.host, parent_dir(to), target.target).await?;
         let target_exists = target.stat.is_some();
         let Some(directory) = target
             .stat
-            .or(target.target)
+            .or(parent)
             .filter(|stat| stat.kind == PathKind::Directory)
         else {
             return not_copied(format!("{to} is not a directory"));
@@ -121,6 +120,7 @@ impl<'a> DirectoryCopy<'a> {
             existing,
             target_exists,
             directory,
+            source_mode: original.attributes.mode,
             bytes_sent: AtomicU64::new(0),
         };
         copy.check().await?;
@@ -222,10 +222,9 @@ impl<'a> DirectoryCopy<'a> {
         context.sink.note(&format!("copying {description}"));
         if !self.target_exists {
             let like = self.directory.attributes;
-            context
-                .host
-                .make_dir(to, &with_mode(like, like.mode))
-                .await?;
+            // The directory may be all that keeps others from its files.
+            let mode = like.mode & (self.source_mode | 0o700);
+            context.host.make_dir(to, &with_mode(like, mode)).await?;
         }
         // Only `publish` compares the targets of links.
         let is_complete = !self.keep_owners
