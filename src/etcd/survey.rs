@@ -59,10 +59,11 @@ const CERTIFICATES: [(&str, &str); 3] = [
 /// The flags that contain a member's client URL.
 const CLIENT_URL_FLAGS: [&str; 2] = ["advertise-client-urls", "listen-client-urls"];
 
-/// The commands for a static pod, in the order of [`VERBS`].
+/// The commands for a static pod, in the order of [`VERBS`]. Neither overwrites a manifest. kubelet would run a
+/// backup, so those stay behind.
 const POD_COMMANDS: [&str; 3] = [
-    "cd /etc/kubernetes && mkdir -p manifests.firstlight && find manifests.firstlight -maxdepth 1 ! -type d -exec mv -t manifests {} +",
-    "cd /etc/kubernetes && mkdir -p manifests.firstlight && find manifests -maxdepth 1 ! -type d -exec mv -t manifests.firstlight {} +",
+    "cd /etc/kubernetes && mkdir -p manifests.firstlight && find manifests.firstlight -maxdepth 1 ! -type d ! -name '*.~*~' -exec mv -n -t manifests {} +",
+    "cd /etc/kubernetes && mkdir -p manifests.firstlight && find manifests -maxdepth 1 ! -type d -exec mv --backup=numbered -t manifests.firstlight {} +",
     "pgrep -x etcd >/dev/null || exit 3",
 ];
 

@@ -83,6 +83,7 @@ async fn survey(
         site.target = context.stat(&to).await?;
     }
     check_path(path, site.stat.as_ref())?;
+    refuse_foreign_manifest(context, &to).await?;
     Ok((site, to))
 }
 
@@ -357,6 +358,16 @@ async fn restore_absence(
     stat: Option<&Stat>,
     replaced_path: &str,
 ) -> ActionResult {
+    if !host
+        .list(from, ENTRIES_MAX)
+        .await
+        .map_err(nothing_changed)?
+        .is_empty()
+    {
+        return refused(format!(
+            "{from} was empty, and someone has put files there: move them away, and try again"
+        ));
+    }
     let mut is_replaced = false;
     let mut summary = format!("{to} did not exist before, and does not exist now");
     if let Some(stat) = stat {
@@ -391,11 +402,15 @@ async fn restore_absence(
 
 /// Returns whether a manifest says that the path did not exist.
 fn records_absence(manifest: &[u8]) -> bool {
+    manifest_head(manifest).get(ABSENT) == Some(&json!(true))
+}
+
+fn manifest_head(manifest: &[u8]) -> Value {
     let first = manifest
         .split(|byte| *byte == b'\n')
         .next()
         .unwrap_or_default();
-    serde_json::from_slice(first).is_ok_and(|first: Value| first.get(ABSENT) == Some(&json!(true)))
+    serde_json::from_slice(first).unwrap_or_default()
 }
 
 /// Removes the misleading manifests of this session's moves that were interrupted before anything was moved. If
@@ -404,7 +419,7 @@ async fn remove_stale_manifests(host: &dyn Host, to: &str, siblings: &[TreeEntry
     let Some((dir, name)) = to.rsplit_once('/') else {
         return;
     };
-    let Some((session, _)) = name.rsplit_once("-a") else {
+    let Some(session) = without_attempt(name) else {
         return;
     };
     for entry in siblings {
@@ -413,10 +428,35 @@ async fn remove_stale_manifests(host: &dyn Host, to: &str, siblings: &[TreeEntry
             continue;
         };
         let is_moved = siblings.iter().any(|entry| entry.name == aside);
-        if aside.starts_with(session) && aside != name && !is_moved {
+        if without_attempt(aside) == Some(session) && aside != name && !is_moved {
             let _ = host.remove(&manifest_path(&format!("{dir}/{aside}"))).await;
         }
     }
+}
+
+/// Returns `NAME.aside-SESSION` for a name that a session has chosen, and `None` for one from a runbook.
+fn without_attempt(name: &str) -> Option<&str> {
+    let (session, attempt) = name.rsplit_once("-a")?;
+    (session.contains(".aside-") && attempt.parse::<u64>().is_ok()).then_some(session)
+}
+
+/// A runbook that names the destination has not named the manifest's file.
+async fn refuse_foreign_manifest(context: &Context<'_>, to: &str) -> Result<(), ActionError> {
+    let path = manifest_path(to);
+    if without_attempt(file_name(to)).is_some() || context.stat(&path).await?.is_none() {
+        return Ok(());
+    }
+    let text = context
+        .host
+        .read_file(&path, MANIFEST_BYTES_MAX)
+        .await
+        .map_err(nothing_changed)?;
+    if manifest_head(&text).get("to") == Some(&json!(to)) {
+        return Ok(());
+    }
+    refused(format!(
+        "{path} exists, and Firstlight did not write it: rename it, and try again"
+    ))
 }
 
 /// Compares the entries with the manifest by name and size.

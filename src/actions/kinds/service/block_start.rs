@@ -401,7 +401,7 @@ async fn block_in_manager(
         ServiceManager::Upstart => edit_file(host, &file, with_manual).await?,
         ServiceManager::Runit => {
             // The file is written first, so that it counts if the supervisor starts at the same time.
-            edit_file(host, &file, |_| String::new()).await?;
+            edit_file(host, &file, |before| before.unwrap_or_default().to_owned()).await?;
             run_checked(context, "hold", &templates.hold).await?;
         }
         ServiceManager::Systemd => {

@@ -377,8 +377,13 @@ async fn remove_blank_log(
     remove_entries(context, path).await
 }
 
+/// Only the database's own files were proved blank, so anything else stays.
 async fn remove_entries(context: &Context<'_>, path: &str) -> Result<(), ActionError> {
-    for entry in list_entries(context, path).await? {
+    let mut entries = list_entries(context, path).await?;
+    entries.retain(|entry| {
+        entry.stat.kind == PathKind::File && logs::replog::is_database_file(&entry.name)
+    });
+    for entry in entries {
         context
             .host
             .remove(&format!("{path}/{}", entry.name))

@@ -23,7 +23,7 @@ const FLAG: &str = "native_log_file_path";
 /// Longest wait for a scheduler that hangs.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 /// Prints the logs in and next to a directory, without the copies that Firstlight makes.
-const NEARBY: &str = r#"find -H "$(dirname "$1")" -maxdepth 3 \( -name '*.aside-*' -o -name '*.copy-*' \) -prune -o -name CURRENT -printf '%h\n'"#;
+const NEARBY: &str = r#"[ ! -e "$(dirname "$1")" ] || find -H "$(dirname "$1")" -maxdepth 3 \( -name '*.aside-20??????-??????-*' -o -name '*.copy-20??????-??????-*' \) -prune -o -name CURRENT -exec dirname {} \;"#;
 
 fields! {
     /// Checks that the scheduler has its replicated log in this directory. It fails if the running scheduler uses another
@@ -254,7 +254,15 @@ impl LogPath {
                     sh(NEARBY, &["sh", path.as_str()]),
                     context.time_left_capped(ANSWER_MAX),
                 );
-                let found = clean::lines(&context.exec(&run, &DiscardOutput).await?.stdout, 1);
+                let ran = context.exec(&run, &DiscardOutput).await?;
+                let found = clean::lines(&ran.stdout, 1);
+                if found.is_empty() && ran.end != hosts::ProgramEnd::Exited(0) {
+                    let seen = format!(
+                        "{path} has no log. It is unknown whether one is near it{}",
+                        last_line_suffix(&ran)
+                    );
+                    return Ok(Report::passes(seen).with_outputs(LogPathOutputs::default().into()));
+                }
                 found
                     .first()
                     .map(|other| format!("log_dir has no log, but {other} may be one"))

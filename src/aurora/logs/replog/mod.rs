@@ -35,7 +35,7 @@ pub use first_position::{FirstPosition, FirstPositionError, OldEnds};
 pub use inspect::{
     LOST_AND_FOUND, MesosView, NOT_A_LOG, ReplicaInspection, ReplicaSummary, inspect, inspect_as,
 };
-pub use leveldb::{LevelDbVersion, crc_masked};
+pub use leveldb::{LevelDbVersion, crc_masked, is_database_file};
 pub use positions::{
     PositionSpan, count_positions, describe_spans, describe_with_count, spans_of, subtract,
 };

@@ -202,6 +202,11 @@ pub(crate) fn parse_file_name(name: &str) -> Option<(u64, DbFileKind)> {
     Some((record::parse_digits(stem.as_bytes())?, kind))
 }
 
+/// True if LevelDB gives this name to one of its files.
+pub fn is_database_file(name: &str) -> bool {
+    parse_file_name(name).is_some()
+}
+
 pub(crate) fn is_kind(name: &str, kind: DbFileKind) -> bool {
     parse_file_name(name).is_some_and(|(_, parsed)| parsed == kind)
 }

@@ -16,8 +16,8 @@ mod wal;
 mod window;
 
 pub(crate) use bytes::ByteCursor;
-pub use db::LevelDbVersion;
 pub(crate) use db::{DbEntry, DbFileKind, OpenedDb, ValuePlace, is_kind, open, parse_file_name};
+pub use db::{LevelDbVersion, is_database_file};
 pub(crate) use encode::{Memtable, encode_batch, encode_log_record, encode_manifest, encode_table};
 pub(crate) use manifest::TableMeta;
 
