@@ -235,6 +235,7 @@ phases:
         why: If there is nothing to restore, stopping the members only makes it worse.
         expect: A member that has its data, or a snapshot that can be read.
         by_hand: check the results of the two steps before
+        warning: "{{ outputs.early.unsearched }}"
         danger: reads
         may_skip: true
         do:
@@ -392,7 +393,9 @@ phases:
         decision:
           headline: What do you want to restore to {{ cluster.name }}?
           means: The numbers are objects or keys that differ from the newest data. Nothing is changed yet.
-          costs: "{{ outputs.early.without_logs }}"
+          costs: |-
+            {{ outputs.early.without_logs }}
+            {{ outputs.early.unsearched }}
         danger: reads
         confirm: key
         inputs:
@@ -553,9 +556,10 @@ phases:
           - process: { absent: etcd }
             say: etcd does not run
         undo:
-          - files: { remove: { path: "{{ host.data_dir }}.survived.db" } }
+          - files: { remove: { path: "{{ host.data_dir }}.survived-{{ session.id }}.db" } }
         do:
-          - etcd_restore: { save_data: { had: "{{ outputs.member.data }}", logs: log } }
+          - etcd_restore:
+              save_data: { had: "{{ outputs.member.data }}", logs: log, to: "{{ host.data_dir }}.survived-{{ session.id }}.db" }
             register: survivor
         gates:
           - process: { absent: etcd }
@@ -580,27 +584,27 @@ phases:
           - process: { absent: etcd }
             say: etcd does not run
         undo:
-          - files: { remove: { path: "{{ host.data_dir }}.base.db" } }
-          - files: { remove: { path: "{{ host.data_dir }}.replayed.db" } }
+          - files: { remove: { path: "{{ host.data_dir }}.base-{{ session.id }}.db" } }
+          - files: { remove: { path: "{{ host.data_dir }}.replayed-{{ session.id }}.db" } }
         do:
           - files:
               copy:
                 from: "{{ outputs.early.replay.path }}"
                 from_host: "{{ outputs.early.replay.from_host }}"
-                to: "{{ host.data_dir }}.base.db"
+                to: "{{ host.data_dir }}.base-{{ session.id }}.db"
                 sha256: "{{ outputs.early.replay.sha256 }}"
             when: { all: [has-the-log, base-is-a-snapshot] }
           - files:
               copy:
                 from: "{{ outputs.early.replay.path }}"
                 from_host: "{{ outputs.early.replay.from_host }}"
-                to: "{{ host.data_dir }}.base.db"
+                to: "{{ host.data_dir }}.base-{{ session.id }}.db"
             when: { all: [has-the-log, base-is-a-database] }
           - etcd_restore:
               replay:
-                file: "{{ outputs.early.replay.copy }}"
+                file: "{{ outputs.early.replay.own_copy }}"
                 name: "{{ outputs.early.replay.name }}"
-                to: "{{ outputs.early.replay.to }}"
+                to: "{{ outputs.early.replay.own_to }}"
                 logs: log
             when: has-the-log
             register: replayed
@@ -612,7 +616,7 @@ phases:
         title: List the data and snapshots that can be restored
         why: Nobody writes any more, so this comparison is final.
         expect: At least one entry.
-        by_hand: firstlight backup diff SNAPSHOT DATA_DIR.survived.db, for each
+        by_hand: firstlight backup diff SNAPSHOT DATA_DIR.survived-{{ session.id }}.db, for each
         danger: reads
         timeout: 20min
         do:
@@ -633,6 +637,7 @@ phases:
           costs: |-
             {{ outputs.found.differs }}
             {{ outputs.found.without_logs }}
+            {{ outputs.found.unsearched }}
         danger: reads
         confirm: key
         with: stop
@@ -666,7 +671,7 @@ phases:
         title: Copy the file to every member
         why: All members must start with identical data.
         expect: The same checksum on every host.
-        by_hand: scp {{ inputs.source.host }}:{{ inputs.source.path }} {{ host.name }}:{{ host.data_dir }}.restore.db
+        by_hand: scp {{ inputs.source.host }}:{{ inputs.source.path }} {{ host.name }}:{{ host.data_dir }}.restore-{{ session.id }}.db
         on: members
         danger: changes
         confirm: key
@@ -679,10 +684,10 @@ phases:
               copy:
                 from: "{{ inputs.source.path }}"
                 from_host: "{{ inputs.source.host }}"
-                to: "{{ host.data_dir }}.restore.db"
+                to: "{{ host.data_dir }}.restore-{{ session.id }}.db"
                 sha256: "{{ inputs.source.sha256 }}"
         gates:
-          - files: { same: { path: "{{ host.data_dir }}.restore.db", sha256: "{{ inputs.source.sha256 }}" } }
+          - files: { same: { path: "{{ host.data_dir }}.restore-{{ session.id }}.db", sha256: "{{ inputs.source.sha256 }}" } }
             say: the copy is identical
             may_override: false
             within: 5min
@@ -726,7 +731,7 @@ phases:
           old ones. Clients that watch for changes, such as Kubernetes, then read everything again instead of missing changes.
         expect: A database and a write-ahead log in the directory of the member.
         by_hand: >-
-          etcdutl snapshot restore {{ host.data_dir }}.restore.db --initial-cluster {{ outputs.founders.cluster }}
+          etcdutl snapshot restore {{ host.data_dir }}.restore-{{ session.id }}.db --initial-cluster {{ outputs.founders.cluster }}
           --bump-revision {{ inputs.source.restore.bump }} --mark-compacted
           --initial-cluster-token {{ cluster.name }}-{{ session.id }} --data-dir {{ host.data_dir }}.new --name and
           --initial-advertise-peer-urls by {{ host.member }}, and --wal-dir as etcd has it; with etcd 3.4 it is etcdctl snapshot
@@ -746,7 +751,7 @@ phases:
         do:
           - etcd_restore:
               load:
-                file: "{{ host.data_dir }}.restore.db"
+                file: "{{ host.data_dir }}.restore-{{ session.id }}.db"
                 cluster: "{{ outputs.founders.cluster }}"
                 token: "{{ cluster.name }}-{{ session.id }}"
                 bump: "{{ inputs.source.restore.bump }}"

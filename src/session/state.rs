@@ -77,6 +77,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// Where actions have saved data that would have been lost.
+    pub saved_paths: Vec<(HostName, String)>,
     /// The hosts whose service was stopped before leaving, until the session starts it again.
     pub(crate) stopped_at_leave: BTreeSet<HostName>,
     /// The step that starts what was stopped before leaving, from its confirmation to the next question.

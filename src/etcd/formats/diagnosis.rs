@@ -357,7 +357,7 @@ impl<'a> ComparedMembers<'a> {
     fn data_nearby(&self) -> Option<String> {
         self.members.iter().find_map(|member| {
             Some(format!(
-                " Check the path first: on {}, data_dir has no data, but {} has some.",
+                " Check the path first: on {}, data_dir has no data, but there is some in {}.",
                 member.host,
                 member.data_nearby.as_ref()?
             ))

@@ -30,13 +30,14 @@ const OUTPUT_BYTES_MAX: usize = 64 << 20;
 pub const FIND_SETTINGS: &str = include_str!("scripts/find-settings.sh");
 
 /// The hosts have no files of ours, so the text of each replaces the line that includes it.
-const INCLUDED: [(&str, &str); 8] = [
+const INCLUDED: [(&str, &str); 9] = [
     (". ./causes.sh\n", include_str!("scripts/causes.sh")),
     (". ./user.sh\n", include_str!("scripts/user.sh")),
     (". ./limits.sh\n", include_str!("scripts/limits.sh")),
     (". ./old-data.sh\n", include_str!("scripts/old-data.sh")),
     (". ./settings.sh\n", include_str!("scripts/settings.sh")),
     (". ./find-settings.sh\n", FIND_SETTINGS),
+    (". ./places.sh\n", include_str!("scripts/places.sh")),
     (". ./programs.sh\n", include_str!("scripts/programs.sh")),
     (". ./api-server.sh\n", include_str!("scripts/api-server.sh")),
 ];
@@ -117,11 +118,14 @@ impl<'a> MemberHost<'a> {
     }
 
     pub fn var(&self, name: &str) -> String {
-        self.context
-            .env
-            .inventory
+        let inventory = &self.context.env.inventory;
+        let value = inventory
             .host_text(self.context.host_name, name)
-            .unwrap_or_default()
+            .unwrap_or_default();
+        match name {
+            "data_dir" | "wal_dir" => hosts::without_final_slash(&value).to_owned(),
+            _ => value,
+        }
     }
 
     /// Its name and peer address in the inventory.
@@ -133,7 +137,16 @@ impl<'a> MemberHost<'a> {
         self.var("data_dir") + "/member/snap/db"
     }
 
-    /// The file that `save-data.sh` writes.
+    /// A database next to the data, with a name that only this session uses.
+    pub fn scratch_file(&self, purpose: &str) -> String {
+        format!(
+            "{}.{purpose}-{}.db",
+            self.var("data_dir"),
+            self.context.session_name()
+        )
+    }
+
+    /// The file that `save-data.sh` writes if the runbook names none.
     pub fn saved_path(&self) -> String {
         self.var("data_dir") + ".survived.db"
     }
@@ -163,13 +176,11 @@ impl<'a> MemberHost<'a> {
             sh(&script, &[&["sh"], args].concat()),
             self.context.time_left(),
         );
-        let evidence = self.context.env.evidence.as_ref();
-        let session = evidence.and_then(actions::EvidenceStore::session_name);
         run.env = VARS
             .iter()
             .map(|name| (name.to_uppercase(), self.var(name)))
             .chain([
-                ("SESSION".to_owned(), session.unwrap_or_default()),
+                ("SESSION".to_owned(), self.context.session_name()),
                 ("UNIT".to_owned(), self.unit().unwrap_or_default()),
             ])
             .collect();

@@ -89,7 +89,10 @@ pub async fn observe(
         return Err(mistake);
     }
     let mut member = EtcdMemberFacts {
-        data_nearby: facts.get("nearby").map(clean::line),
+        data_nearby: facts.has("nearby").then(|| {
+            let places: std::collections::BTreeSet<_> = facts.all("nearby").collect();
+            clean::line(places.iter().joined(" and "))
+        }),
         obstacles: obstacles(host, facts),
         limits: limits::from_facts(facts),
         kept_owner: facts

@@ -7,7 +7,7 @@ use crate::{
     member_host::{MemberHost, VARS},
     observe::inventory_members,
     ranking::{JudgedSource, SourceRanking},
-    sources::{SourcesOutputs, entry_id},
+    sources::{SourcesOutputs, source_id},
 };
 use actions::prelude::*;
 use etcd_formats::{
@@ -283,7 +283,7 @@ impl Choice {
                 .iter()
                 .filter(|other| snapshot.is_some() && digest(other) == snapshot);
             Self {
-                id: entry_id(&source.host, &source.path),
+                id: source_id(source, ranking),
                 is_best: rank == 0 && one.may_be_default,
                 is_replay: source.is_replay(),
                 file_on: copies

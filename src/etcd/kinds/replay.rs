@@ -38,7 +38,7 @@ impl SourceSurvey {
             if context.is_excluded(host) {
                 continue;
             }
-            planned = None;
+            let plan = planned.take();
             if let Some(why) = replayed.problem {
                 self.unused_logs.push(UnusedLog {
                     host: host.0.clone(),
@@ -47,12 +47,18 @@ impl SourceSurvey {
             }
             let Some(name) = replayed.name else { continue };
             let host = MemberHost::named(context, host)?;
+            if let Some(plan) =
+                plan.filter(|plan| replayed.path != plan.own_to || plan.own_to.is_none())
+            {
+                self.forget_snapshot(&host, &plan.copy);
+            }
             self.replayed_from = replayed.made_from;
             let path = replayed.path.unwrap_or_else(|| host.saved_path());
             let read = host
                 .read_database(&path)
                 .await
                 .map_err(|error| format!("{path} {error}. Go back, and replay the log again"))?;
+            self.forget_snapshot(&host, &path);
             self.sources.push(RestoreSource {
                 name,
                 ..source(&host, path, SourceKind::Replay, read)

@@ -34,6 +34,9 @@ outputs! {
         /// The place for the copy of the base; empty if the log needs none.
         copy: String,
         to: String,
+        /// The same two places, with names of this session.
+        own_copy: Option<String>,
+        own_to: Option<String>,
     }
 
     pub struct UnusedLog {
@@ -191,15 +194,18 @@ fn prove_log(
             .map(|(base, _)| *base)
     };
     let data_dir = host.var("data_dir");
+    // The member's database alone stays in the list, if it has keys.
+    let purpose = if member.revision > Some(1) {
+        "replayed"
+    } else {
+        "survived"
+    };
     let mut plan = ReplayPlan {
         host: member.host.clone(),
         name: format!("log of {}", member.host),
-        // The member's database alone stays in the list, if it has keys.
-        to: if member.revision > Some(1) {
-            format!("{data_dir}.replayed.db")
-        } else {
-            host.saved_path()
-        },
+        to: format!("{data_dir}.{purpose}.db"),
+        own_to: Some(host.scratch_file(purpose)),
+        own_copy: Some(String::new()),
         ..ReplayPlan::default()
     };
     match (continued().next(), first) {
@@ -209,6 +215,7 @@ fn prove_log(
             plan.path.clone_from(&base.path);
             plan.sha256 = text_if(base.is_snapshot(), &base.database.sha256);
             plan.copy = format!("{data_dir}.base.db");
+            plan.own_copy = Some(host.scratch_file("base"));
         }
         (None, Some((base, Err(why)))) => {
             return Err(format!("compared with {}, {why}", base.name));

@@ -6,7 +6,7 @@ use crate::{
     diagnosis::shrink_warning,
     etcdctl::Refusal,
     kubernetes_ready, limits, log_end,
-    member_host::{MemberHost, VARS, visit_vars},
+    member_host::{MemberHost, Printed, VARS, visit_vars},
     observe,
     observe::MemberFacts,
 };
@@ -56,12 +56,14 @@ fields! {
         },
         /// Copy etcd's programs out of its container.
         KeepPrograms {
-            /// The data directory. The programs go to `DATA_DIR.tools`.
+            /// The data directory. The programs go to `DATA_DIR.tools-SESSION`.
             beside: Text,
+            /// That directory; set automatically before the action runs.
+            to: Option<Text> = default,
         },
         /// Read the term and the index of the last entry in the stopped member's log. Output: `end`.
         LogEnd {},
-        /// Write the data of the stopped member to `DATA_DIR.survived.db`, with the last writes from its log. Outputs:
+        /// Write the data of the stopped member to a file, with the last writes from its log. Outputs: `path`,
         /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory. `old` is
         /// the directory to rename: only `member`, if other files are next to it. `old_log` is `yes` if the log is outside that.
         /// `found` is as `revision`, but `unknown` if the data cannot be read.
@@ -69,6 +71,8 @@ fields! {
             /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data. If it is `damaged`, only the
             /// database is used.
             had: Text,
+            /// The file, which is replaced. Without it, `DATA_DIR.survived.db`; an existing one is moved away and kept.
+            to: Option<Text> = default,
             /// The register of `log_end`. The log is then replayed past its commit mark, unless another one has a later term.
             logs: Option<String> = default,
         },
@@ -96,7 +100,8 @@ fields! {
             /// The group of the members.
             among: String,
         },
-        /// Replace the member's data with that of a file. Output: `marked`, which is `yes` if the revision was raised.
+        /// Replace the member's data with that of a file. Outputs: `marked`, which is `yes` if the revision was raised, and
+        /// `kept`, the new places of files that were in its way.
         Load {
             /// The snapshot or database.
             file: Text,
@@ -131,6 +136,8 @@ outputs! {
     pub(crate) struct SavedData {
         revision: Option<Digits> as OrNone,
         found: String,
+        path: Option<String>,
+        kept: Option<Vec<String>>,
         replayed: bool,
         without_log: Option<String>,
         apart: bool,
@@ -151,6 +158,7 @@ outputs! {
 outputs! {
     struct Loaded {
         marked: bool,
+        kept: Option<Vec<String>>,
     }
 
     struct Founded {
@@ -185,10 +193,12 @@ impl Spec for EtcdRestore {
             | Self::WaitForKubernetes { .. }
             | Self::Members { .. }
             | Self::Lost { .. } => None,
-            Self::KeepPrograms { beside } => Some(ChangeSpec {
+            Self::KeepPrograms { beside, to } => Some(ChangeSpec {
                 inverse: Some(
                     Files::Remove {
-                        path: Text(format!("{beside}.tools")),
+                        path: to
+                            .clone()
+                            .unwrap_or_else(|| Text(format!("{beside}.tools"))),
                         only_if_sha256: None,
                     }
                     .into(),
@@ -232,7 +242,7 @@ impl Spec for EtcdRestore {
             Self::Fits { among, .. } => format!(
                 "compare the snapshot with the free space, quota, release and encryption keys of all {among}"
             ),
-            Self::KeepPrograms { beside } => format!("copy etcd's programs to {beside}.tools"),
+            Self::KeepPrograms { beside, .. } => format!("copy etcd's programs next to {beside}"),
             Self::SaveData { .. } => {
                 "replay the write-ahead log on a copy of the data, with etcd --force-new-cluster"
                     .to_owned()
@@ -267,6 +277,23 @@ impl Spec for EtcdRestore {
         KindFacts {
             can_interrupt: matches!(self, Self::WaitForKubernetes { .. }),
             ..KindFacts::default()
+        }
+    }
+
+    fn assign_attempt_names(&mut self, tag: &str) {
+        if let Self::KeepPrograms { beside, to } = self
+            && let Some((session, _)) = tag.rsplit_once('-')
+        {
+            let data_dir = hosts::without_final_slash(beside.as_str());
+            *to = Some(Text(format!("{data_dir}.tools-{session}")));
+        }
+    }
+
+    fn saved_paths(&self, outputs: &Value) -> Vec<String> {
+        match self {
+            Self::SaveData { .. } => SavedData::read(outputs).kept.unwrap_or_default(),
+            Self::Load { .. } => Loaded::read(outputs).kept.unwrap_or_default(),
+            _ => Vec::new(),
         }
     }
 
@@ -378,21 +405,24 @@ impl ActionImpl for EtcdRestore {
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let host = MemberHost::own(context).map_err(ActionError::Refused)?;
         match self {
-            Self::KeepPrograms { beside } if beside.0 != host.var("data_dir") => {
+            Self::KeepPrograms { beside, .. }
+                if hosts::without_final_slash(beside.as_str()) != host.var("data_dir") =>
+            {
                 refused(format!("{beside} is not the member's data_dir"))
             }
-            Self::KeepPrograms { beside } => {
+            Self::KeepPrograms { to, .. } => {
                 let printed = host
                     .change(context, include_str!("scripts/keep-programs.sh"), &[])
                     .await?;
                 Ok(Report::passes(clean::line(format!(
-                    "copied to {beside}.tools: {}",
+                    "copied{}: {}",
+                    phrase(" to ", to, ""),
                     printed.all("copied").joined_or(", ", "nothing")
                 ))))
             }
-            Self::SaveData { had, logs } => {
+            Self::SaveData { had, to, logs } => {
                 let commit = log_end::commit_argument(context, &host, logs.as_ref()).await?;
-                save_data(context, &host, had.as_str(), &commit).await
+                save_data(context, &host, had.as_str(), to.as_ref(), &commit).await
             }
             Self::Load {
                 file,
@@ -418,8 +448,13 @@ impl ActionImpl for EtcdRestore {
                     text_if(!is_raised, ", which cannot raise the revision"),
                     phrase(": ", printed.get("ran"), "")
                 );
-                Ok(Report::passes(clean::line(seen))
-                    .with_outputs(Loaded { marked: is_raised }.into()))
+                Ok(Report::passes(clean::line(seen)).with_outputs(
+                    Loaded {
+                        marked: is_raised,
+                        kept: kept_paths(&printed),
+                    }
+                    .into(),
+                ))
             }
             Self::Replay {
                 file,
@@ -452,6 +487,13 @@ impl ActionImpl for EtcdRestore {
             .change()
             .map(|_| feasible(format!("would do this: {}", self.describe()))))
     }
+}
+
+/// Where a script has moved the files that were in its way.
+fn kept_paths(printed: &Printed) -> Option<Vec<String>> {
+    printed
+        .has("kept")
+        .then(|| printed.all("kept").map(clean::line).collect())
 }
 
 async fn room(context: &Context<'_>, size: u64) -> CheckResult {
@@ -499,14 +541,16 @@ async fn save_data(
     context: &Context<'_>,
     host: &MemberHost<'_>,
     had: &str,
+    to: Option<&Text>,
     commit: &str,
 ) -> ActionResult {
+    let path = to.map_or_else(|| host.saved_path(), |to| to.0.clone());
     let had_data = had == "yes";
     let printed = host
         .change(
             context,
             include_str!("scripts/save-data.sh"),
-            &[&host.saved_path(), commit, had],
+            &[to.map_or("", Text::as_str), commit, had],
         )
         .await;
     // Files vanish during the copy if somebody starts the member.
@@ -524,7 +568,7 @@ async fn save_data(
     }
     let printed = printed?;
     let read = if printed.has("saved") {
-        Some(host.read_database(&host.saved_path()).await)
+        Some(host.read_database(&path).await)
     } else {
         None
     };
@@ -551,7 +595,7 @@ async fn save_data(
         }
         Some(Ok(_)) => (None, "no keys that can be restored".to_owned()),
         Some(Err(error @ ReadError::Access(_))) => {
-            return failed(format!("{} {error}", host.saved_path()));
+            return failed(format!("{path} {error}"));
         }
         Some(Err(error)) if had_data => {
             return failed(format!(
@@ -570,6 +614,8 @@ async fn save_data(
     Ok(Report::passes(clean::line(seen)).with_outputs(
         SavedData {
             revision: revision.map(Digits),
+            path: Some(path),
+            kept: kept_paths(&printed),
             found: revision.iter().joined_or("", without_revision),
             replayed: revision.is_some() && !printed.has("without-log"),
             without_log: printed.get("without-log").map(clean::line),

@@ -1,5 +1,6 @@
 //! `etcd_sources`: lists what can be restored, and what each restore loses.
 
+use crate::ranking::{RestoreSource, SourceRanking};
 use crate::{
     SourceSurvey, limits,
     member_host::{MemberHost, VARS, visit_vars},
@@ -38,6 +39,7 @@ fields! {
     ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title`, `restore.result` and `restore.note`. For
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
+    /// - `unsearched`: a warning, only if a search for snapshots has failed. With nothing else to restore, the result is unknown
     /// - `without_logs`: a warning, only if a log that may have later writes is not used. `unused_logs` lists them
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
     /// - `some`: `yes` if there is a snapshot
@@ -62,7 +64,8 @@ fields! {
         /// `replay` then has that `host`, the entry's `name`, and the snapshot's `from_host`, `path` and `sha256`.
         pub plans_replay: bool = default,
         /// With `plans_replay`: true if the log may also continue the database of a member, or begin with nothing. `replay` then
-        /// has an empty `sha256`. Its `copy` and `to` are for `file` and `to` of `etcd_restore: replay`.
+        /// has an empty `sha256`. Its `own_copy` and `own_to` are for `file` and `to` of `etcd_restore: replay`. `copy` and
+        /// `to` are the same without the session's id.
         pub any_base: bool = default,
         /// With `saved`: the register of this check before the stop, which knows the logs that are not used.
         pub earlier: Option<String> = default,
@@ -151,6 +154,7 @@ outputs! {
         replay: Option<ReplayPlan>,
         unused_logs: Vec<UnusedLog>,
         without_logs: Option<String>,
+unsearched: Option<String>,
         from_elsewhere: Option<String>,
     }
 }
@@ -228,7 +232,7 @@ impl Probe for EtcdSources {
                         .add_replayed(context, register, earlier.replay)
                         .await?;
                 }
-                if survey.sources.is_empty() {
+                if survey.sources.is_empty() && survey.unsearched.is_none() {
                     let problems = phrase(
                         " (",
                         survey
@@ -259,6 +263,14 @@ impl Probe for EtcdSources {
                 later_entries(context, &survey)?
             }
         };
+        if survey.sources.is_empty()
+            && later.is_empty()
+            && let Some(why) = &survey.unsearched
+        {
+            return Err(format!(
+                "{why}. Correct that, and try again. Or start with --backup FILE"
+            ));
+        }
         let chosen = self
             .chosen
             .as_ref()
@@ -285,6 +297,21 @@ fn later_entries(context: &Context<'_>, survey: &SourceSurvey) -> Result<Vec<Lat
 
 pub fn entry_id(host: &str, path: &str) -> String {
     format!("{host}:{path}")
+}
+
+/// Answers files name an entry by its id, so the id of a member's data leaves out the session's part of its path.
+pub(crate) fn source_id(source: &RestoreSource, ranking: &SourceRanking<'_>) -> String {
+    let id = entry_id(&source.host, &source.path);
+    if source.is_snapshot() {
+        let mut others = ranking.sources.iter().map(|other| other.source);
+        let is_taken = others.any(|other| !other.is_snapshot() && source_id(other, ranking) == id);
+        return id + &text_if(is_taken, " (snapshot)");
+    }
+    let short = ["survived", "replayed"].iter().find_map(|purpose| {
+        let (data_dir, rest) = id.rsplit_once(&format!(".{purpose}-"))?;
+        (!rest.contains('/')).then(|| format!("{data_dir}.{purpose}.db"))
+    });
+    short.unwrap_or(id)
 }
 
 pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Choice>) -> Report {
@@ -377,6 +404,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         highest: ranking.highest,
         replay: survey.replay.clone(),
         unused_logs: survey.unused_logs.clone(),
+        unsearched: survey.unsearched.clone(),
         without_logs: survey.describe_unused_logs(),
         from_elsewhere: snapshots()
             .next()

@@ -1,13 +1,13 @@
 //! Finds and reads everything on the hosts that can be restored.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use crate::{
     files::ReadDatabase,
-    member_host::MemberHost,
+    member_host::{MemberHost, Printed},
     observe,
     ranking::{RestoreSource, SourceKind, SourceRanking, rank},
     replay_plan::{ReplayPlan, UnusedLog},
@@ -30,6 +30,8 @@ pub struct SourceSurvey {
     pub sources: Vec<RestoreSource>,
     /// Files that cannot be restored, and places that were not read.
     pub problems: Vec<String>,
+    /// Why there may be more snapshots.
+    pub unsearched: Option<String>,
     /// The newest file that is compressed in a way that Firstlight cannot read: its time, and its problem.
     pub packed: Option<(i64, String)>,
     pub members: Vec<EtcdMemberFacts>,
@@ -66,6 +68,12 @@ impl SourceSurvey {
         (!self.unused_logs.is_empty()).then(|| clean::line(sentences.joined(" ")))
     }
 
+    /// The search cannot tell a working copy with a fixed name from a snapshot.
+    pub(crate) fn forget_snapshot(&mut self, host: &MemberHost<'_>, path: &str) {
+        self.sources
+            .retain(|one| !(one.is_snapshot() && one.host == host.name() && one.path == path));
+    }
+
     /// The hosts whose data may be read after the stop.
     pub(crate) fn hosts_with_data(&self) -> impl Iterator<Item = &str> {
         let members = self.members.iter();
@@ -91,9 +99,15 @@ impl SourceSurvey {
             .zip(join_all(names.iter().map(|name| Self::of_host(context, name))).await)
         {
             let found = found.unwrap_or_else(|why| Self {
-                problems: vec![why],
+                problems: vec![why.clone()],
+                unsearched: Some(why),
                 ..Self::default()
             });
+            if let Some(why) = found.unsearched {
+                all.unsearched.get_or_insert(clean::line(format!(
+                    "{name} may have more snapshots, because the search failed: {why}"
+                )));
+            }
             all.sources.extend(found.sources);
             all.packed = all.packed.max(found.packed);
             all.problems.extend(
@@ -127,12 +141,16 @@ impl SourceSurvey {
                 .get("problem")
                 .map(|problem| format!("{directory} {problem}")),
         );
-        let files: Vec<_> = printed
-            .all("file")
-            .filter_map(|line| line.split_once(' '))
-            .collect();
+        found.unsearched = printed.get("unsearched").map(str::to_owned);
+        found.problems.extend(
+            found
+                .unsearched
+                .iter()
+                .map(|why| format!("the search is incomplete: {why}")),
+        );
+        let files = newest_first(&printed);
         let (mut keys, mut others) = (0, Vec::new());
-        for (index, (seconds, path)) in files.iter().enumerate() {
+        for (index, (written_ms, path)) in files.iter().copied().enumerate() {
             if began.elapsed() > READING_MAX
                 || keys > KEYS_MAX
                 || found.sources.len() >= SNAPSHOTS_MAX
@@ -144,10 +162,6 @@ impl SourceSurvey {
                 break;
             }
             let short = clean::line(short_name(path, &directory));
-            let written_ms = seconds
-                .parse::<f64>()
-                .ok()
-                .map(|seconds| (seconds * 1e3) as i64);
             match host.read_database(path).await {
                 Ok(read) if read.database.revision <= 1 => {
                     found.problems.push(format!("{short} is EMPTY"));
@@ -157,7 +171,7 @@ impl SourceSurvey {
                     found.sources.push(RestoreSource {
                         name: short,
                         written_ms,
-                        ..source(&host, (*path).to_owned(), SourceKind::Snapshot, read)
+                        ..source(&host, path.to_owned(), SourceKind::Snapshot, read)
                     });
                 }
                 Err(ReadError::NoDatabase) => others.push(short),
@@ -246,7 +260,8 @@ impl SourceSurvey {
                 continue;
             }
             let host = MemberHost::named(context, name)?;
-            let path = host.saved_path();
+            let path = outputs.path.unwrap_or_else(|| host.saved_path());
+            self.forget_snapshot(&host, &path);
             let read = host.read_database(&path).await.map_err(|error| {
                 format!("{name}:{path} {error}. Go back, and read the data of the members again")
             })?;
@@ -270,6 +285,16 @@ impl SourceSurvey {
         }
         Ok(())
     }
+}
+
+/// The files that `snapshots.sh` has found, each with its time.
+fn newest_first(printed: &Printed) -> Vec<(Option<i64>, &str)> {
+    let lines = printed.all("file").filter_map(|line| line.split_once(' '));
+    let millis = |seconds: &str| Some((seconds.parse::<f64>().ok()? * 1e3) as i64);
+    let files: BTreeSet<_> = lines
+        .map(|(seconds, path)| (millis(seconds), path))
+        .collect();
+    files.into_iter().rev().collect()
 }
 
 fn short_name<'a>(path: &'a str, directory: &str) -> &'a str {

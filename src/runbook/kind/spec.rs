@@ -180,6 +180,11 @@ pub trait Spec: Fields + ErasedSpec {
         Value::Null
     }
 
+    /// Returns where it has saved data that would have been lost. The last page names these places.
+    fn saved_paths(&self, _outputs: &Value) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns a more exact inverse, if the outputs of the action allow one.
     fn inverse_after(&self, _outputs: &Value) -> Option<Kind> {
         None

@@ -190,6 +190,9 @@ impl State {
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
         }
+        for path in attempt.kind.saved_paths(&report.outputs) {
+            self.saved_paths.push((attempt.host.clone(), path));
+        }
         self.blocked_hosts
             .extend(attempt.kind.blocks_start().then(|| attempt.host.clone()));
         // A later block does not clear this, because its result may be lost.

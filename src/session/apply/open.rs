@@ -82,6 +82,7 @@ impl State {
             lessons: None,
             repassed_at: Arc::default(),
             side_actions: Vec::new(),
+            saved_paths: Vec::new(),
             stopped_at_leave: BTreeSet::new(),
             restart_after_leave: None,
             was_seen_serving: None,

@@ -458,6 +458,7 @@ fn directory_lines(remains: &Leftovers) -> Vec<ReportLine> {
     for (what, paths) in [
         ("Renamed and kept: ", &kept),
         ("Copied before the start: ", &remains.copied),
+        ("Saved from deletion: ", &remains.saved),
     ] {
         for (host, path) in paths {
             lines.push(plain(what).code(path).plain(format!(" on {host}")));

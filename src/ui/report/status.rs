@@ -393,6 +393,9 @@ pub struct Leftovers {
     /// Copies of directories that this session made and that stay, with their paths.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub copied: Vec<(HostName, String)>,
+    /// Data that would have been lost: host and path.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub saved: Vec<(HostName, String)>,
     /// When the first implicit reconciliation came, if it did.
     pub swept: Option<Moment>,
     /// Renamed files and directories that are gone: their paths, and who removed them.
@@ -435,6 +438,7 @@ impl Leftovers {
                 .map(ToString::to_string)
                 .collect(),
             kept_aside: session::remaining_aside_paths(state),
+            saved: state.saved_paths.clone(),
             copied: session::backup_copies(state),
             swept: impact::sweep_time(state).map(Moment::from_ms),
             gone_aside: aside

@@ -308,6 +308,9 @@ fn write_directories(remains: &Leftovers, doc: &mut Doc) {
             );
         }
     }
+    for (host, path) in &remains.saved {
+        doc.fact("saved    ", &format!("{path} on {host}"));
+    }
     // The copies that were made before a start could damage the originals.
     for (path, hosts) in grouped(remains.copied.iter().map(|(host, path)| (path, host))) {
         doc.fact(

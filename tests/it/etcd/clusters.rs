@@ -432,10 +432,13 @@ fn programs_are_copied_only_from_a_container_and_removed_at_the_end() {
     let copied = said.lines().filter(|line| line.contains("copied to"));
     let copied: Vec<_> = copied.filter(|line| line.contains(".tools")).collect();
     assert!(
-        matches!(copied[..], [line] if line.ends_with("m1/data.tools: etcd, etcdctl")),
+        matches!(copied[..], [line] if line.contains("m1/data.tools-") && line.ends_with(": etcd, etcdctl")),
         "{said}"
     );
     assert!(!said.contains("LAST WRITES"), "{said}");
+    let foreign = drill.cluster().join("m1/data.tools");
+    assert!(foreign.join("etcd").is_symlink());
+    std::fs::remove_dir_all(foreign).unwrap();
     drill.assert_keys(KEYS);
 }
 

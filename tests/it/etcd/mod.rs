@@ -530,7 +530,7 @@ fn a_member_that_starts_during_the_copy_is_named_as_the_cause() {
         drill.cluster().display().to_string(),
         drill.0.path().join("cp"),
     );
-    std::fs::write(&cp, format!("#!/bin/sh\ncase $PWD in *.replay) cd /; {dir}/member start \"${{MEMBER%%=*}}\"; sleep 1; exit 1 ;; esac\nexec /bin/cp \"$@\"\n")).unwrap();
+    std::fs::write(&cp, format!("#!/bin/sh\ncase $PWD in *.replay-*) cd /; {dir}/member start \"${{MEMBER%%=*}}\"; sleep 1; exit 1 ;; esac\nexec /bin/cp \"$@\"\n")).unwrap();
     std::fs::set_permissions(&cp, std::fs::Permissions::from_mode(0o755)).unwrap();
     let out = Command::new(crate::binary())
         .args(drill.args(&dir, &["--headless"]))

@@ -8,9 +8,10 @@ echo "user $user"
 echo "owner $(stat -Lc %U "$DATA_DIR" 2>/dev/null)"
 case $user in '' | 0:*) ;; *)
   echo "user-name $(id -nu "${user%:*}" 2>/dev/null)"
-  closed() { find -H "$@" ! -uid "${user%:*}" ! -perm /go+w ! -name lost+found -printf 'wrong-owner %u\n' -quit 2>/dev/null; }
-  closed "$DATA_DIR" -maxdepth 0
-  closed "$DATA_DIR/member" "${WAL_DIR:-$DATA_DIR/member}"
+  closed() { find -H "$@" -name '*.aside-*' -prune -o ! -user "${user%:*}" ! -perm /go+w ! -name lost+found -exec stat -c '%U %u' {} \; -quit 2>/dev/null |
+    awk '{ print "wrong-owner", ($1 == "UNKNOWN" ? $2 : $1) }'; }
+  closed "$DATA_DIR/" -maxdepth 0
+  closed "$DATA_DIR/member/" "${WAL_DIR:-$DATA_DIR/member}/"
 esac
 
 echo "listens $(setting listen-peer-urls)"

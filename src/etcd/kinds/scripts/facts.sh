@@ -62,15 +62,19 @@ case $CLIENT$MEMBER in *https:*)
 esac
 
 logs_below() {
+  # Busybox cannot tell file systems apart.
+  remote='-o -fstype nfs -o -fstype nfs4'
+  find / -maxdepth 0 -fstype nfs >/dev/null 2>&1 || remote=''
+  # shellcheck disable=SC2086 # These are several arguments.
   timeout 4 find "$1" -maxdepth "$2" \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /usr -o -path '/var/lib/docker' \
-    -o -path /var/lib/kubelet -o -path '/var/lib/contain*' -o -fstype nfs -o -fstype nfs4 \) -prune \
+    -o -path /var/lib/kubelet -o -path '/var/lib/contain*' $remote \) -prune \
     -o -name '????????????????-????????????????.wal' -print 2>/dev/null | grep -v -e '/member/wal/' -e '\.aside-'
 }
 if [ "${1:-}" = search ]; then
   [ -z "$(api_server)" ] || echo "api-server yes"
   # Data that the settings name, or that is near an empty directory. Firstlight's own copies do not count.
-  [ -d "$DATA_DIR/member" ] || for dir in "${data:-$DATA_DIR}" "${DATA_DIR%/*}" "${DATA_DIR%/*}"/* "$DATA_DIR"/*; do
-    case $dir in *.aside-* | "$DATA_DIR".new | "$DATA_DIR".replay*) ;; *) [ ! -s "$dir/member/snap/db" ] || echo "nearby $dir" ;; esac
+  [ -d "$DATA_DIR/member" ] || for dir in "${data:-$DATA_DIR}" "${DATA_DIR%/*}" "${DATA_DIR%/*}"/* "$DATA_DIR"/* "$(real_place "$DATA_DIR")"?*; do
+    is_ours "$dir" || [ ! -s "$dir/member/snap/db" ] || echo "nearby $dir"
   done
   # Keys of the v2 API are only in these files. With -a, grep would read the 64 MB of zeros in a log as one line.
   if LC_ALL=C grep -qsE '(PUT|POST).{2,3}/1/' "${WAL_DIR:-$DATA_DIR/member/wal}"/*.wal || grep -qsa '"Path":"/1/' "$DATA_DIR"/member/snap/*.snap; then

@@ -1,4 +1,18 @@
 #!/bin/sh
+# find_dated modified|moved ARGUMENTS…: as find, but prints "SECONDS PATH". Busybox has no -printf, and only whole seconds.
+find_dated() {
+  case $1 in
+    modified) exact=%T@ whole=%Y ;;
+    *) exact=%C@ whole=%Z ;;
+  esac
+  shift
+  if find / -maxdepth 0 -printf '' 2>/dev/null; then
+    find "$@" -printf "$exact %p\n"
+  else
+    find "$@" -exec stat -Lc "$whole %n" {} +
+  fi
+}
+
 # Prints the path of a settings file. While a static pod is stopped, its manifest is in another directory.
 find_settings() {
   for file in "$1" "${1%/*}.firstlight/${1##*/}" "${1%/*}.stopped/${1##*/}" "${1%/*}"*/"${1##*/}"; do
@@ -6,6 +20,6 @@ find_settings() {
   done
   case $1 in */manifests/*) [ -d "${1%/*/*}" ] || return 0 ;; *) return 0 ;; esac
   # The one that was moved last. Anyone can write to /tmp, so it must have the owner of the directory that it came from.
-  find "${1%/*/*}" /root /home /tmp -maxdepth 2 -type f -name "${1##*/}*" -uid "$(stat -Lc %u "${1%/*/*}")" ! -perm -o+w -printf '%C@ %p\n' 2>/dev/null |
+  find_dated moved "${1%/*/*}" /root /home /tmp -maxdepth 2 -type f -name "${1##*/}*" -user "$(stat -Lc %u "${1%/*/*}")" ! -perm -o+w 2>/dev/null |
     sort -rn | sed -n '1s/^[^ ]* //p'
 }

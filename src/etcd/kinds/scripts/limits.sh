@@ -7,7 +7,7 @@ above=$(dirname "$DATA_DIR")
 free above "$above"
 [ "$(device "$DATA_DIR")" = "$(device "$above")" ] || free data "$DATA_DIR"
 case $(device "$WAL_DIR") in '' | "$(device "$above")" | "$(device "$DATA_DIR")") ;; *) free log "$WAL_DIR" ;; esac
-[ -e "$DATA_DIR.survived.db" ] || echo "uncopied $(du -m "$DATA_DIR/member/snap/db" 2>/dev/null | cut -f1)"
+[ -e "$DATA_DIR.survived-$SESSION.db" ] || [ -e "$DATA_DIR.survived.db" ] || echo "uncopied $(du -m "$DATA_DIR/member/snap/db" 2>/dev/null | cut -f1)"
 
 echo "quota $(setting quota-backend-bytes)"
 etcd --version 2>/dev/null | sed -n 's/^etcd Version: /release /p'

@@ -5,7 +5,7 @@
 
 file=${LOG_FILE:-$(echo "${1:-$(in_text "$(named_file; usual_files)" log-outputs)}" | tr , '\n' | grep -m 1 ^/)}
 [ -n "$file" ] || [ -n "$UNIT" ] || case ${SETTINGS_FILE:-/manifests/} in */manifests/*)
-  file=$(find /var/log/pods/kube-system_etcd-* -name '*.log' -size +0 -printf '%T@ %p\n' 2>/dev/null | sort -rn | sed -n '1s/^[^ ]* //p')
+  file=$(find_dated modified /var/log/pods/kube-system_etcd-* -name '*.log' -size +0 2>/dev/null | sort -rn | sed -n '1s/^[^ ]* //p')
 esac
 last_lines() {
   if [ -n "$file" ]; then

@@ -39,14 +39,16 @@ has_programs() { command -v etcdctl >/dev/null && command -v etcd >/dev/null; }
 
 # The member's own programs have the right version, and so have the copies that this session made of them. Those of another
 # etcd on this host, and the copies of an earlier session, may be too old.
-installed=$PATH:/usr/local/bin copies=$DATA_DIR.tools
+# A session of release 0.7.0 or earlier has its copies in DATA_DIR.tools.
+installed=$PATH:/usr/local/bin copies=$DATA_DIR.tools-$SESSION
+! grep -qsxF -e "${SESSION:-none}" "$DATA_DIR.tools/session" || copies=$DATA_DIR.tools
 PATH=$installed
-for dir in "$(beside "${own:-0}")" "$(grep -qsxF -e "${SESSION:-none}" "$copies/session" && echo "$copies")"; do
+for dir in "$(beside "${own:-0}")" "$([ ! -d "$copies" ] || echo "$copies")"; do
   PATH=${dir:+$dir:}$PATH
 done
 # shellcheck disable=SC2046 # One argument for each process.
 has_programs || { dir=$(beside $(pids_of etcd)); PATH=$PATH${dir:+:$dir}; }
-has_programs || PATH=$PATH$(in_images):$copies
+has_programs || PATH=$PATH$(in_images)$(printf ':%s' "$DATA_DIR".tools "$DATA_DIR".tools-20*)
 command -v etcdctl >/dev/null || fail "there is no etcdctl on this host, neither installed nor in an image of etcd"
 
 # etcdutl exists from 3.5 on. From 3.6 on, only etcdutl can read and restore snapshots.

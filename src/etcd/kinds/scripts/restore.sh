@@ -4,21 +4,27 @@
 . ./programs.sh
 . ./user.sh
 
-file=$1 cluster=$2 token=$3 bump=$4 new=$DATA_DIR.new
-# If only `member` was renamed, the undo recognises the empty directory that was left.
-rm -rf "$new" "${DATA_DIR:?}/member"/*
-if [ ! -d "$DATA_DIR" ]; then
-  mkdir -m 700 "$DATA_DIR" && chown --reference="$(dirname "$DATA_DIR")" "$DATA_DIR" || exit 1
-fi
-give_directories "$5" || exit 1
+file=$1 cluster=$2 token=$3 bump=$4
+umask 077
+new=$(scratch new) || exit 1
+rm -rf "$new" || exit 1
+trap 'rm -rf "$new" "$new.db"' EXIT
+
 if [ "$(od -An -N2 -tx1 "$file" | tr -d ' ')" = 1f8b ]; then
-  trap 'rm -f "$new.db"' EXIT
-  (umask 077 && gzip -dc <"$file" >"$new.db") || exit 1
+  gzip -dc <"$file" >"$new.db" || exit 1
   file=$new.db
 fi
+if [ ! -d "$DATA_DIR" ]; then
+  place=$(real_place "$DATA_DIR")
+  mkdir "$place" || exit 1
+  chown "$(stat -Lc %u:%g "$(dirname "$place")")" "$place" || exit 1
+fi
+give_directories "$5" || exit 1
+owner=$(stat -Lc %u:%g "$DATA_DIR") || exit 1
+
 # Only a snapshot ends with a checksum. Firstlight has compared the digest of the file.
 set -- --skip-hash-check=true
-[ $(($(stat -c %s "$file") % 512)) != 32 ] || set --
+[ $(($(stat -Lc %s "$file") % 512)) != 32 ] || set --
 if "$tool" snapshot restore --help 2>&1 | grep -q -e --mark-compacted; then
   set -- "$@" --bump-revision "$bump" --mark-compacted
   echo "raised yes"
@@ -27,14 +33,27 @@ set -- "$tool" snapshot restore "$file" "$@" --name "${MEMBER%%=*}" --initial-ad
   --initial-cluster "$cluster" --initial-cluster-token "$token" --data-dir "$new"
 "$@" >&2 || exit 1
 echo "ran $*"
-chown -R --reference="$DATA_DIR" "$new" && chmod 700 "$DATA_DIR" || exit 1
+chown -R "$owner" "$new" || exit 1
+chmod 700 "$DATA_DIR" || exit 1
+
+# An existing directory stays, because the undo recognises the empty one that the rename has left.
+own_directory() {
+  (umask 022 && mkdir -p "$(real_place "$1")") && chown "$owner" "$1" && chmod 700 "$1"
+}
+# The old data was renamed. What is here now can be from an earlier attempt, but also from a person.
+member=$DATA_DIR/member
+own_directory "$member" || exit 1
+keep_found "$member" "$member"/* || exit 1
 if [ -n "$WAL_DIR" ]; then
-  # The old log was renamed. Files that are here now are from an earlier attempt.
-  mkdir -p "$WAL_DIR" && rm -f "$WAL_DIR"/*.wal "$WAL_DIR"/*.tmp && cp -a "$new/member/wal/." "$WAL_DIR/" || exit 1
-  rm -rf "$new/member/wal" && chown --reference="$DATA_DIR" "$WAL_DIR" || exit 1
+  own_directory "$WAL_DIR" || exit 1
+  keep_found "$WAL_DIR" "$WAL_DIR"/*.wal "$WAL_DIR"/*.tmp || exit 1
+  mv "$new/member/wal"/* "$WAL_DIR/" || exit 1
+else
+  mv "$new/member/wal" "$member/" || exit 1
 fi
-mkdir -p "$DATA_DIR/member" && chown --reference="$DATA_DIR" "$DATA_DIR/member" && chmod 700 "$DATA_DIR/member" || exit 1
-# The database comes last, because it shows that the data is complete.
-[ ! -d "$new/member/wal" ] || mv "$new/member/wal" "$DATA_DIR/member/" || exit 1
-mv "$new/member"/* "$DATA_DIR/member/" && rmdir "$new/member" "$new" || exit 1
+# The database shows that the data is complete. It may come from another disk, so it gets its name last.
+arriving=$member/snap-$SESSION
+trap 'rm -rf "$new" "$new.db" "$arriving"' EXIT
+mv "$new/member/snap" "$arriving" || exit 1
+mv "$arriving" "$member/snap" || exit 1
 echo "tool $tool"

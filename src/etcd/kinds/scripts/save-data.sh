@@ -2,6 +2,7 @@
 # save-data.sh TO COMMIT DATA [BASE INDEX]: writes the data of a stopped member to the file TO.
 # The last writes are only in the write-ahead log, so etcd starts on a copy, isolated from the other members, and replays that log.
 # If it cannot, the database is used alone.
+#   TO      is replaced. If it is empty, the runbook uses fixed names, and files that have them already are kept
 #   COMMIT  empty, or an offset in the last file of the log and the escaped bytes of a record for that place
 #   DATA    what the diagnosis said about the data
 #   BASE    takes the place of the database, and may be empty. etcd then starts from the file .snap with this INDEX
@@ -10,9 +11,16 @@ to=$1 commit=$2 had=$3 base=${4:-} index=${5:-}
 . ./programs.sh
 . ./old-data.sh
 
-logs=${WAL_DIR:-$DATA_DIR/member/wal} copy=$DATA_DIR.replay pid=''
+logs=${WAL_DIR:-$DATA_DIR/member/wal} pid=''
+copy=$(scratch replay) || exit 1
+umask 077
 case $logs in "$DATA_DIR"/*) ;; *) [ ! -d "$logs" ] || echo "apart yes" ;; esac
-rm -rf "$to" "$copy"
+if [ -z "$to" ]; then
+  to=$DATA_DIR.survived.db
+  keep_found "$(dirname "$DATA_DIR")" "$to" "$DATA_DIR.base.db" "$DATA_DIR.replayed.db" || exit 1
+fi
+rm -f "$to" || exit 1
+rm -rf "$copy" || exit 1
 [ -n "$index" ] || [ -s "$DATA_DIR/member/snap/db" ] || exit 0
 mkdir -m 700 "$copy" && cd "$copy" || exit 1
 # Only the etcd that starts here is stopped. Other members can run on this host.
@@ -43,13 +51,21 @@ replay() {
 
 echo "copying the data …" >&2
 # Through a link, etcd would change the original.
-[ ! -e "$DATA_DIR/member" ] || cp -aL "$DATA_DIR/member" . || exit 1
+mkdir member || exit 1
+for part in snap wal; do
+  [ ! -e "$DATA_DIR/member/$part" ] || cp -aL "$DATA_DIR/member/$part" member/ || exit 1
+done
 if [ -n "$index" ]; then
-  mkdir -p member/snap && find member/snap -mindepth 1 ! -name "*-$index.snap" -delete || exit 1
+  mkdir -p member/snap && find member/snap -mindepth 1 -maxdepth 1 ! -name "*-$index.snap" -exec rm -rf {} + || exit 1
 fi
 if [ -n "$base" ]; then
-  # The second command removes the checksum.
-  gzip -dcf <"$base" >member/snap/db && truncate -s /512 member/snap/db || exit 1
+  case $(od -An -N2 -tx1 "$base" | tr -d ' ') in
+    1f8b) gzip -dc ;;
+    *) cat ;;
+  esac <"$base" >member/snap/db || exit 1
+  # This removes the checksum.
+  size=$(stat -c %s member/snap/db) || exit 1
+  truncate -s $((size - size % 512)) member/snap/db || exit 1
 fi
 if ! ls "$logs"/*.wal >/dev/null 2>&1; then problem="it is gone"
 elif [ "$had" = damaged ]; then problem="etcd cannot use it"
@@ -64,5 +80,7 @@ if [ -n "$problem" ]; then
   # A start that failed may have changed the copy.
   [ -z "$started" ] || cp "$DATA_DIR/member/snap/db" member/snap/db || exit 1
 fi
+# The file leaves the directory that has kept others from it.
+chmod go= member/snap/db || exit 1
 mv member/snap/db "$to" || exit 1
 echo "saved yes"

@@ -50,6 +50,7 @@ process() {
 }
 
 . ./find-settings.sh
+. ./places.sh
 
 # Prints the settings in the usual files, unless they are about another member.
 usual_files() {
