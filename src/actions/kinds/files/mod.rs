@@ -6,6 +6,8 @@ mod copy;
 mod copy_dir;
 mod save_deleted;
 
+pub use save_deleted::held_files;
+
 use self::{copy::Transfer, copy_dir::DirectoryCopy};
 use crate::prelude::*;
 use hosts::{
@@ -79,7 +81,7 @@ fields! {
             /// needs. Otherwise the files get the owner of the target directory, and the result says if that is a change.
             keep_owners: bool = default,
         },
-        /// Save files that were deleted, but that a running process still has open. They are lost when it ends. Output
+        /// Save files that were deleted, but that a running process still has open or mapped. They are lost when it ends. Output
         /// `to`: their new place, or `none`.
         SaveDeleted {
             /// The directory.
@@ -335,6 +337,15 @@ impl Spec for Files {
 
     fn changed_nothing(&self, outputs: &Value) -> bool {
         matches!(self, Self::Copy { .. }) && Copied::read(outputs).copied == Some(false)
+    }
+
+    fn saved_paths(&self, outputs: &Value) -> Vec<String> {
+        match self {
+            Self::SaveDeleted { to: Some(to), .. } if Saved::read(outputs).to == to.0 => {
+                vec![to.0.clone()]
+            }
+            _ => Vec::new(),
+        }
     }
 
     fn predicted_outputs(&self) -> Value {

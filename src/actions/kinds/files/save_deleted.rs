@@ -1,4 +1,4 @@
-//! `files: save_deleted`: saves files that were deleted while a process still has them open.
+//! `files: save_deleted`: saves files that were deleted while a process still has them open or mapped.
 //!
 //! They are lost when that process ends. The whole directory is saved as the process sees it, with existing and
 //! deleted files. Nothing is written to the directory itself.
@@ -9,6 +9,8 @@ use crate::{prelude::*, program::sh};
 use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 
 const FUNCTIONS: &str = include_str!("save_deleted.sh");
+/// The id and the state of a file that cannot be read.
+const DENIED: &str = "denied";
 
 /// A deleted file. Several processes can hold it, and another file can have had the same name.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -27,11 +29,17 @@ pub async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let copies = Copies::read(&ran.stdout);
     let saved = if copies.names.is_empty() { "none" } else { to };
     let mut summary = match copies.names.len() {
-        0 => nothing_to_save(path),
+        0 if copies.denied.is_empty() => nothing_to_save(path),
         count => format!("saved {count} deleted files that a running process had open to {to}"),
     };
     if copies.names.is_empty() && !is_root(context).await {
         summary += " (without root, processes of other users cannot be checked)";
+    }
+    if !copies.denied.is_empty() {
+        summary = format!(
+            "the copy is INCOMPLETE, because {}; {summary}",
+            describe_denied(copies.denied.len())
+        );
     }
     if !copies.renamed.is_empty() {
         let names = copies.renamed.join(", ");
@@ -58,6 +66,8 @@ struct Copies {
     renamed: Vec<String>,
     /// The files that every holder closed before they were read.
     lost: Vec<String>,
+    /// The files that this user cannot read.
+    denied: Vec<String>,
 }
 
 impl Copies {
@@ -69,9 +79,12 @@ impl Copies {
             match state.as_str() {
                 "saved" => copies.names.push(name),
                 "renamed" => copies.renamed.push(format!("other-{id}-{name}")),
+                DENIED => copies.denied.push(name),
                 _ => copies.lost.push(name),
             }
         }
+        // A mapped file can also have a descriptor.
+        copies.denied.retain(|name| !copies.names.contains(name));
         copies.names.extend(copies.renamed.clone());
         copies
     }
@@ -82,20 +95,42 @@ async fn is_root(context: &Context<'_>) -> bool {
     identity.is_ok_and(|identity| identity.user == "root")
 }
 
-pub async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
+/// The deleted files of a directory that processes still have.
+pub struct HeldFiles {
+    pub readable: usize,
+    /// Says how many others cannot be saved.
+    pub warning: Option<String>,
+}
+
+fn describe_denied(count: usize) -> String {
+    format!("only root, outside a container, can read {count} of the deleted files")
+}
+
+pub async fn held_files(context: &Context<'_>, path: &str) -> Result<HeldFiles, ActionError> {
     let ran = run_script(context, r#"list "$1""#, &[path], &DiscardOutput).await?;
     if let Some(why) = failure(&ran) {
         return failed(format!(
             "deleted files of {path} could not be listed: {why}"
         ));
     }
-    let files: BTreeSet<DeletedFile> = files_in(&ran.stdout).map(|(file, _)| file).collect();
-    Ok(feasible(match files.len() {
-        0 => nothing_to_save(path),
-        count => {
-            format!("would save {count} deleted files of {path} that a running process has open")
-        }
-    }))
+    let files = files_in(&ran.stdout).map(|(file, _)| file);
+    let (mut denied, readable): (BTreeSet<_>, _) = files.partition(|file| file.id == DENIED);
+    denied.retain(|file| readable.iter().all(|other| other.name != file.name));
+    Ok(HeldFiles {
+        readable: readable.len(),
+        warning: (!denied.is_empty()).then(|| describe_denied(denied.len())),
+    })
+}
+
+pub async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
+    let HeldFiles { readable, warning } = held_files(context, path).await?;
+    if readable == 0 && warning.is_none() {
+        return Ok(feasible(nothing_to_save(path)));
+    }
+    Ok(feasible(format!(
+        "would save {readable} deleted files of {path} that a running process has open{}",
+        phrase("; but ", warning, "")
+    )))
 }
 
 fn nothing_to_save(path: &str) -> String {

@@ -25,13 +25,29 @@ descriptors() {
   done
 }
 
-# The same lines. The process with the most files comes first: it is more likely the database than a reader of one file.
+# The same lines for files that are mapped into memory. LevelDB closes the descriptor of a table once it has mapped it.
+# Only root can open a mapping, and not in every container. The ID is then `denied`.
+mappings() {
+  grep -sHF -e " $1/" /proc/[0-9]*/maps | while read -r place _ _ _ _ path; do
+    case $path in
+    "$1"/*/*) ;;
+    "$1"/*' (deleted)')
+      range=${place#*:} file=${path#"$1"/}
+      link=${place%/maps:*}/map_files/$(printf %x-%x "0x${range%-*}" "0x${range#*-}")
+      inode=$(stat -L -c %d-%i "$link" 2>/dev/null) || inode=denied
+      printf '%s %s %s\n' "$link" "$inode" "${file% (deleted)}"
+      ;;
+    esac
+  done
+}
+
+# Both kinds of lines. The process with the most files comes first: it is more likely the database than a reader of one file.
 list() {
   # The kernel shows paths without symbolic links. Busybox has no -m, and its -f needs the parent to exist.
   real=$(readlink -m -- "$1" 2>/dev/null || readlink -f -- "$1") || real=$1
-  all=$(descriptors "$real")
+  all=$(descriptors "$real"; mappings "$real")
   [ -n "$all" ] || return 0
-  printf '%s\n' "$all" | cut -d / -f 3 | uniq -c | sort -rn | while read -r _ pid; do
+  printf '%s\n' "$all" | cut -d / -f 3 | sort | uniq -c | sort -rn | while read -r _ pid; do
     printf '%s\n' "$all" | grep "^/proc/$pid/"
   done
 }
@@ -58,7 +74,7 @@ copy_held_file() {
 }
 
 # Copies the existing files of $1, and the deleted ones of the list $3, to $2. Prints "STATE ID NAME" for those:
-# `saved`, `renamed` if an earlier file has taken the name, or `closed` if that descriptor no longer has the file.
+# `saved`, `renamed` if an earlier file has taken the name, `closed` if that descriptor no longer has the file, or `denied`.
 save() {
   [ -n "$3" ] || return 0
   umask 077
@@ -67,7 +83,9 @@ save() {
   saved_names=/ saved_files=/
   printf '%s\n' "$3" | while read -r from id name; do
     case $saved_files in *"/$id $name/"*) continue ;; esac
-    if ! { is_listed_file "$from" && copy_held_file "$2" 3<"$from"; }; then
+    if [ "$id" = denied ]; then
+      state=denied
+    elif ! { is_listed_file "$from" && copy_held_file "$2" 3<"$from"; }; then
       if is_listed_file "$from"; then exit 1; fi
       state=closed
     fi
