@@ -308,7 +308,8 @@ defaults:
   outcome: { frameworks: frameworks, schedulers: "{{ hosts.schedulers.api_url }}" }
   port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
   rebuilt_log: { frameworks: frameworks }
-  recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks }
+  recovery_plans:
+    { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks, deleted: true, unattended: "{{ session.unattended }}" }
   replica: { path: "{{ host.log_dir }}" }
   scheduler_dirs: { log: "{{ host.log_dir }}", backups: "{{ host.backup_dir }}", user: "{{ cluster.scheduler_user }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }

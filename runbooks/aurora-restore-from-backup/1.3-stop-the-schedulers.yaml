@@ -29,7 +29,7 @@ steps:
     first.
   by_hand: |-
     # If this lists files, copy them first. They are lost when the process ends.
-    sudo ls -l /proc/*/fd 2>/dev/null | grep '{{ host.log_dir }}.*(deleted)'
+    sudo ls -l /proc/*/fd /proc/*/map_files 2>/dev/null | grep '{{ host.log_dir }}.*(deleted)'
     {{ service.scheduler.stop }}
   on: schedulers
   decision:

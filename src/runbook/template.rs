@@ -41,9 +41,10 @@ pub(crate) const ROOTS: [&str; 9] = [
     "session",
 ];
 /// The names below `session`.
-pub(crate) const SESSION_NAMES: [&str; 16] = [
+pub(crate) const SESSION_NAMES: [&str; 17] = [
     "status",
     "restarted",
+    "unattended",
     "practice",
     "local_backups",
     "id",

@@ -652,6 +652,7 @@ impl<'a> RenderContext<'a> {
             "changed" => yes_or_no(self.state.has_changed_anything()),
             "stopped" => yes_or_no(self.state.has_run_a_stop()),
             "status" => self.state.short_status(),
+            "unattended" => yes_or_no(self.state.steps.iter().any(|step| step.is_unattended)),
             "restarted" => yes_or_no(self.state.has_restarted()),
             "no_way_back" => yes_or_no(self.state.passed_point_of_no_return().is_some()),
             _ => return Err(LookupError::Undefined),

@@ -99,6 +99,11 @@ impl FetchedLog {
         }
     }
 
+    /// The size of its intact entries, in bytes.
+    pub fn size(&self) -> usize {
+        self.files.files().values().map(Vec::len).sum()
+    }
+
     /// Equal for equal contents.
     pub fn identity(&self) -> (String, String, Losses) {
         (self.host.clone(), self.sha256.clone(), self.losses.clone())

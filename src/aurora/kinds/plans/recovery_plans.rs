@@ -3,6 +3,7 @@
 use super::{
     Chosen, Comparison, LogPlace, Way,
     costs::{self, Costs},
+    deleted_logs,
     file::PlanFile,
     lists_every_task, moments,
     new_facts::returned_hosts,
@@ -81,6 +82,10 @@ fields! {
         pub path_var: Option<String> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
+        /// True if it also reads what `save_deleted` of `files` has saved of each log. Without `chosen`, it warns of such files.
+        pub deleted: bool = default,
+        /// `{{ session.unattended }}`. With `yes`, those files only add changes to a backup that was the recommended plan.
+        pub unattended: Option<Text> = default,
     }
 }
 
@@ -173,6 +178,11 @@ impl Probe for RecoveryPlans {
                 .collect(),
             ..Built::default()
         };
+        if self.deleted && self.chosen.is_none() {
+            built
+                .warnings
+                .extend(deleted_logs::warning(context, &self.replicas).await);
+        }
         if let Some(base) = best_of(&self.bases(context, chosen.as_ref()), &sources.live) {
             built
                 .warnings
@@ -277,6 +287,22 @@ impl RecoveryPlans {
             .collect()
     }
 
+    /// A person can choose again. An answers file cannot, and a plan that it names would end the run after the stop.
+    fn reads_deleted(&self, chosen: Option<&Chosen>) -> bool {
+        let is_yes = |text: &Option<Text>| text.as_ref().is_some_and(|text| text.as_str() == "yes");
+        let is_open = chosen.is_some_and(|chosen| {
+            chosen.was_best
+                && chosen
+                    .plan
+                    .facts
+                    .as_ref()
+                    .is_some_and(|plan| plan.way == Way::Backup)
+        });
+        self.deleted
+            && self.chosen.is_some()
+            && (!is_yes(&self.unattended) || is_open && !is_yes(&self.pause))
+    }
+
     /// Returns the logs, and a line for each one that cannot be read.
     async fn read_logs(
         &self,
@@ -311,6 +337,9 @@ impl RecoveryPlans {
         })
         .await;
         logs.extend(saved);
+        if self.reads_deleted(chosen) {
+            unread.extend(deleted_logs::add_saved(context, &self.replicas, &mut logs).await);
+        }
         (logs, unread)
     }
 
