@@ -294,7 +294,7 @@ pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderErr
         if result.is_ok() {
             result = slot_values::render(&slot, lookup).map(|rendered| match slot {
                 TextSlot::Plain(text) | TextSlot::Private(text) | TextSlot::Url(text) => {
-                    text.0 = rendered
+                    text.0 = rendered;
                 }
                 TextSlot::Shell(text) => text.0 = rendered,
             });
@@ -412,7 +412,7 @@ fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
 pub fn render_known_kind(kind: &mut Kind, lookup: &dyn Lookup) {
     kind.visit_texts(&mut |slot| match slot {
         TextSlot::Plain(text) | TextSlot::Private(text) | TextSlot::Url(text) => {
-            *text = Text(render_known(text, lookup))
+            *text = Text(render_known(text, lookup));
         }
         TextSlot::Shell(text) => *text = ShellText(render_known_shell(text, lookup)),
     });

@@ -154,7 +154,7 @@ outputs! {
         replay: Option<ReplayPlan>,
         unused_logs: Vec<UnusedLog>,
         without_logs: Option<String>,
-unsearched: Option<String>,
+        unsearched: Option<String>,
         from_elsewhere: Option<String>,
     }
 }

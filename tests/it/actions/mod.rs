@@ -800,6 +800,7 @@ async fn a_directory_moves_aside_and_back() {
     // The path has new content, which is itself moved aside.
     fs::write(log.join("NEW"), "new").unwrap();
     let back = Kind::from(Files::MoveBack {
+        real: None,
         from: bench.text("db.aside"),
         to: bench.text("db"),
         left: None,

@@ -81,7 +81,9 @@ fn the_last_start_of_a_stopped_member_is_evidence_and_data_nearby_is_a_hint() {
     );
     let journal = drill.firstlight(&["journal", "show", "last", "--json"]);
     assert!(
-        said.contains("stopped by you") && journal.contains("m1/data has some"),
+        said.contains("stopped by you")
+            && journal.contains("there is some in")
+            && journal.contains("m1/data."),
         "{said}"
     );
     drill.shell("mv m1/aside m1/log");
