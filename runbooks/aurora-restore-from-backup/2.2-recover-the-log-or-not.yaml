@@ -51,7 +51,8 @@ steps:
   may_skip: true
   timeout: 300s
   do:
-    - recovery_plans: { backups: early, replicas: stopped, rebuilt: rebuilt, chosen: plan, back: "{{ session.back }}" }
+    - recovery_plans:
+        { backups: early, replicas: stopped, rebuilt: rebuilt, chosen: plan, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}" }
       register: repaired
   watch:
     no_new_facts: { since: repaired, back: "{{ session.back }}" }

@@ -14,6 +14,7 @@ mod inventory;
 mod kills;
 mod large_sites;
 mod layouts;
+mod log_places;
 mod on_paper;
 mod one_session;
 mod plain;

@@ -242,7 +242,7 @@ impl Rig {
         Self::create(scenario, schedulers, needs::zookeeper()).started()
     }
 
-    fn started(self) -> Self {
+    pub fn started(self) -> Self {
         self.cluster().start().unwrap();
         self
     }

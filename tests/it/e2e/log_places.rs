@@ -1,0 +1,84 @@
+//! Whole recoveries of logs that are behind a link, or that only a process still has.
+
+use std::{fs, os::unix::fs::symlink};
+
+use super::{
+    rig::{RECOVERY_TIMEOUT, Rig, answers_text},
+    scenarios::outputs,
+};
+use practice::Scenario;
+
+const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
+
+fn recover(rig: &Rig, answers: &str, code: i32) {
+    let answers = rig.file("answers.yaml", answers);
+    rig.start_recovery(&answers)
+        .wait(RECOVERY_TIMEOUT)
+        .expect(code);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_linked_log_with_a_final_slash_is_replaced_on_every_route() {
+    for (scenario, from, to, code) in [
+        (Scenario::CorruptLog, "", "", 0),
+        (
+            Scenario::CorruptLog,
+            "inputs:\n",
+            "inputs:\n  route: direct\n",
+            0,
+        ),
+        (
+            Scenario::LostQuorum,
+            "  survivor: restore",
+            "  survivor: copy",
+            9,
+        ),
+    ] {
+        let rig = Rig::created(scenario, 3);
+        let logs = HOSTS.map(|host| rig.cluster().layout().home(host).log_dir());
+        let mut inventory = fs::read_to_string(rig.inventory()).unwrap();
+        for (host, log) in HOSTS.iter().zip(&logs) {
+            fs::create_dir_all(log).unwrap();
+            fs::rename(log, rig.path(host)).unwrap();
+            symlink(rig.path(host), log).unwrap();
+            let named = log.to_str().unwrap();
+            assert!(inventory.contains(named));
+            inventory = inventory.replace(named, &format!("{named}/"));
+        }
+        fs::write(rig.inventory(), inventory).unwrap();
+        let rig = rig.started();
+        recover(&rig, &answers_text(scenario).replacen(from, to, 1), code);
+        for log in logs {
+            assert!(log.is_symlink() && log.join("CURRENT").exists());
+        }
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_deleted_log_adds_its_changes_unless_the_answers_name_a_plan() {
+    for (answer, best) in [
+        ("course: restore\n  backup: recommended", "replay"),
+        ("course: backup", "backup"),
+    ] {
+        let rig = Rig::created(Scenario::CorruptLog, 3);
+        let mut held = Vec::new();
+        for host in HOSTS {
+            let log = rig.cluster().layout().home(host).log_dir();
+            for file in fs::read_dir(log).into_iter().flatten() {
+                let path = file.unwrap().path();
+                held.push(fs::File::open(&path).unwrap());
+                fs::remove_file(path).unwrap();
+            }
+        }
+        let rig = rig.started();
+        let answers = answers_text(Scenario::WipedLog).replace("course: restore", answer);
+        recover(&rig, &answers, 0);
+        let before = outputs(&rig, "plans");
+        assert_eq!(before["best"], "backup");
+        assert!(before["warning"].to_string().contains("Deleted log files"));
+        assert_eq!(outputs(&rig, "replayed")["best"], best);
+        assert!(rig.report().contains("Saved from deletion"));
+    }
+}
