@@ -149,7 +149,7 @@ impl DetachedScripts<'_> {
             .replace("LONGEST", &exec::host_timeout_seconds(run).to_string())
             .replace("WORDS", &exec::quoted_command(run)?);
         Ok(format!(
-            "tool setsid\n{before}{input}{place}\
+            "tool setsid; tool mkdir\n{before}{input}{place}\
              set --; for b in $l; do if [ -e \"$b/$s/$i\" ]; then exit {ALREADY_STARTED}; fi\n\
              for x in \"$b/$s\"/*; do case ${{x##*/}} in {attempt}-* | *.* | '*') continue;; esac\n\
              if runs \"$x\"; then echo \"${{x##*/}} still runs there, as process $p: wait for it, or end it with kill -- -$p\" >&2; exit {EARLIER_ATTEMPT_RUNNING}; fi\n\

@@ -89,6 +89,11 @@ pub(super) fn set_attributes_script([uid, gid, mode]: [&str; 3], owner: OwnerRul
     )
 }
 
+/// On overlayfs, what comes from a lower layer is copied. So it needs space, and gets another inode.
+const OVERLAY: &str = r#"layered=; if [ "$(stat -f -c %t -- "${f%/*}/")" = 794c7630 ]; then layered=yes
+[ "$(du -sk -- "$f" | cut -f 1)" -lt $(($(stat -f -c '%a * %S / 1024' -- "${f%/*}/"))) ] || { echo 'No space left on device for the copy that overlayfs may need' >&2; exit 1; }; fi
+"#;
+
 /// Returns a script that only renames: mv would copy to another file system and move into an existing
 /// directory.
 ///
@@ -98,11 +103,11 @@ pub(super) fn rename_script(from: &str, to: &str, [before, after]: [&str; 2]) ->
         "f={from}; t={to}\ntool stat\n[ -e \"$f\" ] || [ -L \"$f\" ] || {{ ls -d -- \"$f\" > /dev/null; exit 1; }}\n\
          if [ -e \"$t\" ] || [ -L \"$t\" ]; then exit 94; fi\n\
          i=$(stat -c '%d %i' -- \"$f\") && a=$(stat -c '%d %m' -- \"${{f%/*}}/\") && b=$(stat -c '%d %m' -- \"${{t%/*}}/\") || exit 1\n\
-         if [ \"$a\" != \"$b\" ] || [ \"${{i% *}}\" != \"${{a%% *}}\" ]; then exit 93; fi\n{before}\
+         if [ \"$a\" != \"$b\" ] || {{ [ -d \"$f\" ] && [ ! -L \"$f\" ] && [ \"${{i% *}}\" != \"${{a%% *}}\" ]; }}; then exit 93; fi\n{OVERLAY}{before}\
          if ! o=$(mv -n -T -- \"$f\" \"$t\" 2>&1); then case $o in *option*|*sage:*) mv -n -- \"$f\" \"$t\" || exit 1;; \
          *) printf '%s\\n' \"$o\" >&2; exit 1;; esac; fi\n\
          if [ -e \"$f\" ] || [ -L \"$f\" ]; then exit 94; fi\n\
-         [ \"$(stat -c '%d %i' -- \"$t\")\" = \"$i\" ] || {{ echo 'it did not arrive as it was' >&2; exit 1; }}\n{after}\
+         [ -n \"$layered\" ] || [ \"$(stat -c '%d %i' -- \"$t\")\" = \"$i\" ] || {{ echo 'it did not arrive as it was' >&2; exit 1; }}\n{after}\
          {SYNC}sync_dir_of \"$t\" && sync_dir_of \"$f\""
     )
 }

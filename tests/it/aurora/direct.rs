@@ -29,7 +29,7 @@ use hosts::{
 use logs::replog::{files_with_wal, initialized_files};
 use session::{ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome};
 
-fn data(name: &str) -> Vec<u8> {
+pub fn data(name: &str) -> Vec<u8> {
     let packed = fs::File::open(format!(
         "{}/tests/data/direct/{name}.gz",
         env!("CARGO_MANIFEST_DIR")

@@ -1,6 +1,7 @@
 //! Tests of all implementations of a host.
 
 pub mod attributes;
+mod awkward;
 mod claims;
 pub mod contract;
 mod guarded;

@@ -60,9 +60,9 @@ if [ -n "$index" ]; then
 fi
 if [ -n "$base" ]; then
   case $(od -An -N2 -tx1 "$base" | tr -d ' ') in
-    1f8b) gzip -dc ;;
-    *) cat ;;
-  esac <"$base" >member/snap/db || exit 1
+    1f8b) gzip -dc <"$base" ;;
+    *) cat <"$base" ;;
+  esac >member/snap/db || exit 1
   # This removes the checksum.
   size=$(stat -c %s member/snap/db) || exit 1
   truncate -s $((size - size % 512)) member/snap/db || exit 1
