@@ -19,10 +19,10 @@ use tokio::{
 use super::{
     ShellHost,
     detached_output::{ChunkParser, OutputChunk},
-    detached_scripts::{ALREADY_STARTED, DetachedScripts, EARLIER_ATTEMPT_RUNNING},
+    detached_scripts::DetachedScripts,
     exec::{self, EXIT_REPORT_TIMEOUT, TERMINATE_TIMEOUT},
     runner::{Operation, ScriptInput, last_line, run_script},
-    syntax::encode_for_printf,
+    syntax::{ALREADY_STARTED, EARLIER_ATTEMPT_RUNNING, encode_for_printf},
 };
 use crate::{
     DetachedId, HostError, OutputSink, ProgramEnd, Result, Run, RunResult, StopSignal,

@@ -5,7 +5,7 @@
 //! contain secrets, so it is sent as input, never as arguments. A program with an id for later is kept by the
 //! host instead, see `detached`.
 
-use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
+use std::time::Duration;
 
 use tokio::{
     io::AsyncWriteExt as _,
@@ -14,14 +14,14 @@ use tokio::{
 
 use super::{
     ShellHost, detached,
-    detached_scripts::{PROCESS_FUNCTIONS, TERMINATE_GROUP},
     runner::Operation,
-    syntax::{NO_CWD, encode_for_printf, quote_argument, quote_path},
+    scripts::{EMPTY_WORD, call},
+    syntax::{encode_for_printf, quote_argument, quote_path},
 };
 use crate::{
     HostError, OutputSink, ProgramEnd, Result, Run, RunResult, StopSignal,
     bytes::{parse_number, split_once},
-    capture::{OutputCapture, PIPE_CLOSE_TIMEOUT, Pipe, TIMED_OUT_OFFSET, decode_exit_code},
+    capture::{OutputCapture, PIPE_CLOSE_TIMEOUT, Pipe, decode_exit_code},
     frame::{FrameParser, Markers},
     transport::{ScriptEnd, ScriptEndFuture, ScriptReader},
 };
@@ -32,9 +32,6 @@ const HOST_TIMEOUT_MARGIN: Duration = Duration::from_mins(1);
 pub(super) const TERMINATE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time after that for the host to report the end.
 pub(super) const EXIT_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Environment for every program: English messages and no questions.
-const ENVIRONMENT: &str = "LC_ALL=C TERM=dumb PAGER=cat SYSTEMD_PAGER=cat SYSTEMD_COLORS=0 DEBIAN_FRONTEND=noninteractive\n\
-                           export LC_ALL TERM PAGER SYSTEMD_PAGER SYSTEMD_COLORS DEBIAN_FRONTEND\n";
 
 pub(super) async fn run(
     host: &ShellHost,
@@ -85,75 +82,49 @@ pub(super) fn environment_input(run: &Run) -> String {
         .collect()
 }
 
-/// Returns the program and its arguments as words of a script.
-pub(super) fn quoted_command(run: &Run) -> Result<String> {
-    run.check_program()?;
-    let words: Result<Vec<_>, _> = run.argv.iter().map(|text| quote_argument(text)).collect();
-    Ok(words?.join(" "))
-}
-
 /// Returns the operation that ends a program.
 pub(super) fn terminate_operation() -> Operation<'static> {
     Operation::short("end", "a program").with_timeout(TERMINATE_TIMEOUT)
 }
 
-/// Returns the script that sets variables and directory. The values are read from the input.
-pub(super) fn setup_script(run: &Run) -> Result<String> {
-    let cwd = match &run.cwd {
-        Some(cwd) => format!("cd -- {} || exit {NO_CWD}\n", quote_path(cwd)?),
-        None => String::new(),
-    };
-    Ok(format!(
-        "{ENVIRONMENT}{}{cwd}",
-        environment_script(&run.env)?
-    ))
+/// Returns the arguments `SECONDS DIRECTORY NAMES PROGRAM…` of the scripts that start a program.
+pub(super) fn program_words(run: &Run) -> Result<String> {
+    run.check_program()?;
+    if let Some(name) = run.env.keys().find(|name| !is_variable_name(name)) {
+        return Err(HostError::refused(name, "it is not a valid variable name"));
+    }
+    let names: Vec<&str> = run.env.keys().map(String::as_str).collect();
+    let host_limit = run.timeout.saturating_add(HOST_TIMEOUT_MARGIN);
+    let mut words = vec![
+        host_limit.as_secs().min(u64::from(u32::MAX)).to_string(),
+        match &run.cwd {
+            Some(cwd) => quote_path(cwd)?,
+            None => EMPTY_WORD.to_owned(),
+        },
+        quote_argument(&names.join(" "))?,
+    ];
+    for argument in &run.argv {
+        words.push(quote_argument(argument)?);
+    }
+    Ok(words.join(" "))
 }
 
-/// Returns the number of seconds after which the host ends the program itself.
-pub(super) fn host_timeout_seconds(run: &Run) -> u64 {
-    run.timeout
-        .saturating_add(HOST_TIMEOUT_MARGIN)
-        .as_secs()
-        .min(u64::from(u32::MAX))
+fn is_variable_name(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || char == '_')
 }
 
 fn program_script(run: &Run, markers: &Markers) -> Result<String> {
-    let (program, seconds) = (quoted_command(run)?, host_timeout_seconds(run));
-    let (begin, end) = (markers.begin_for_printf(), markers.end_for_printf());
-    Ok(format!(
-        "tool setsid\n{around}{PROCESS_FUNCTIONS}exec 3<&0; now; m=$a\n\
-         ( who; printf '{begin}%s %s\\n' \"$p\" \"$g\"; alone {program} <&3 3<&- ) & p=$!\n\
-         exec 3<&- 2> /dev/null; started $p; t=$g; mine() {{ started $p && [ \"$g\" = \"$t\" ]; }}; bound {seconds} 4>&- & w=$!\nwait $p; r=$?; kill $w\n\
-         now; [ $((a - m)) -lt {seconds}00 ] || r=$((r + {TIMED_OUT_OFFSET}))\nprintf '{end}%s\\n' $r",
-        around = setup_script(run)?,
+    Ok(call(
+        include_str!("scripts/run.sh"),
+        &[
+            &quote_argument(&markers.begin_for_printf())?,
+            &quote_argument(&markers.end_for_printf())?,
+            &program_words(run)?,
+        ],
     ))
-}
-
-/// Returns the script that reads the variables from the input, so that their values are not visible in the
-/// process list.
-fn environment_script(env: &BTreeMap<String, String>) -> Result<String> {
-    let mut script = String::new();
-    for name in env.keys() {
-        let first = name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_');
-        if name.len() == 1 && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
-            return Err(HostError::refused(
-                name,
-                "over ssh, the name of a variable needs more than one letter",
-            ));
-        }
-        if !first
-            || !name
-                .chars()
-                .all(|char| char.is_ascii_alphanumeric() || char == '_')
-        {
-            return Err(HostError::refused(name, "it is not a valid variable name"));
-        }
-        let _ = writeln!(
-            script,
-            "IFS= read -r v || exit 1; {name}=$(printf '%b_' \"$v\") && {name}=${{{name}%_}} && export {name}"
-        );
-    }
-    Ok(script)
 }
 
 /// The process on the host.
@@ -277,7 +248,10 @@ impl RemoteMonitor<'_> {
                 .run
                 .lost_error("it was stopped before it reported that it runs"));
         };
-        let script = format!("p={pid}; t={at}\n{TERMINATE_GROUP}");
+        let script = call(
+            include_str!("scripts/end-group.sh"),
+            &[&pid.to_string(), &at.to_string()],
+        );
         match timeout(
             TERMINATE_TIMEOUT,
             self.host.inspect(&script, terminate_operation()),

@@ -11,6 +11,7 @@ use tokio::{sync::watch, time::timeout};
 use super::{
     ShellHost,
     runner::{Operation, ScriptInput, ScriptOutput, run_read_only, run_script},
+    scripts::{EMPTY_WORD, call},
     syntax::quote_path,
 };
 use crate::{
@@ -266,28 +267,15 @@ impl Drop for HelperUpload {
     }
 }
 
-/// Returns a script that creates a private directory on a disk with enough space where files can be executed,
-/// and writes its input there atomically.
 fn install_script(packed: &CompressedBinary, key: &str) -> String {
-    format!(
-        "tool gzip; tool sha256sum\nm=$(uname -m)\n\
-         case '{machine}' in ''|\"$m\") ;; *) echo \"the host is $m, the binary is for {machine}\" >&2; exit 1;; esac\n\
-         d=; w=; u=$(id -u)\nfor b in /var/tmp /tmp \"$HOME\"; do\n\
-         [ -n \"$b\" ] && [ -d \"$b\" ] && [ -w \"$b\" ] || continue\n\
-         find \"$b/\" -maxdepth 1 -type d -user \"$u\" -name 'firstlight-helper-*' -mmin +{STALE_MINUTES} -exec rm -rf -- {{}} + 2> /dev/null\n\
-         d=$b/firstlight-helper-{key}\n( umask 077; mkdir -- \"$d\" ) 2> /dev/null || {{ d=; continue; }}\n\
-         printf '#!/bin/sh\\nexit 0\\n' > \"$d/try\" && chmod 0700 \"$d/try\" && \"$d/try\" 2> /dev/null &&\n\
-         head -c {len} /dev/zero 2> /dev/null > \"$d/draft\" && break\n\
-         rm -rf -- \"$d\"; w=\"$w $b\"; d=\ndone\n\
-         [ -n \"$d\" ] || {{ echo \"it cannot be kept and run in${{w:- any directory of this user}}\" >&2; exit 1; }}\n\
-         trap 'rm -rf -- \"$d\"' EXIT; trap 'exit 1' HUP INT TERM PIPE\n\
-         ( umask 077; gzip -dc > \"$d/draft\" ) || exit 1\n\
-         h=$(sha256sum < \"$d/draft\") || exit 1\n\
-         [ \"${{h%% *}}\" = {sha256} ] || {{ echo 'it did not arrive as it was sent' >&2; exit 1; }}\n\
-         rm -f -- \"$d/try\" && chmod 0500 \"$d/draft\" && mv -f -- \"$d/draft\" \"$d/{sha256}\" || exit 1\n\
-         trap - EXIT\nprintf '%s\\n' \"$d\"",
-        machine = packed.machine.unwrap_or_default(),
-        sha256 = packed.sha256,
-        len = packed.len,
+    call(
+        include_str!("scripts/install-helper.sh"),
+        &[
+            packed.machine.unwrap_or(EMPTY_WORD),
+            &packed.sha256,
+            &packed.len.to_string(),
+            key,
+            &STALE_MINUTES.to_string(),
+        ],
     )
 }

@@ -15,14 +15,14 @@ use tokio::{io::AsyncRead, sync::OnceCell, time::timeout};
 
 use super::{
     copied_dir::CopiedDirectory,
-    detached_scripts, exec,
-    files::{self, OwnerRule, SYNC},
+    detached_scripts, exec, files,
     helper::RemoteHelper,
     lock_dir, metadata, preconditions, process_table,
     runner::{
         Operation, ScriptInput, ScriptOutput, last_line, run_read_only, run_read_only_batch,
         run_script,
     },
+    scripts::call,
     syntax::{NO_TOOL, quote_path, script_for_machine},
 };
 use crate::{
@@ -455,7 +455,10 @@ impl Host for ShellHost {
 
     async fn rename(&self, from: &str, to: &str) -> Result<()> {
         let (from, to) = (disk::check_movable(from)?, disk::check_movable(to)?);
-        let script = files::rename_script(&quote_path(from)?, &quote_path(to)?, [""; 2]);
+        let script = call(
+            include_str!("scripts/rename.sh"),
+            &[&quote_path(from)?, &quote_path(to)?],
+        );
         let operation = Operation::short("rename", from);
         files::run_rename(self, &script, operation, ScriptInput::Empty, to)
             .await
@@ -479,18 +482,19 @@ impl Host for ShellHost {
     async fn remove(&self, path: &str) -> Result<bool> {
         let path = disk::check_movable(path)?;
         let operation = Operation::short("remove", path).with_long_timeout();
-        let stdout = self
-            .change(&files::remove_script(&quote_path(path)?), operation)
-            .await?;
+        let script = call(include_str!("scripts/remove.sh"), &[&quote_path(path)?]);
+        let stdout = self.change(&script, operation).await?;
         Ok(stdout.starts_with(b"removed"))
     }
 
     async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()> {
         let operation = Operation::short("make directory", path);
-        let p = quote_path(path.trim_end_matches('/'))?;
-        let script = format!(
-            "{SYNC}p={p}\n( umask 077; mkdir -- \"$p\" ) || exit 1\n{}\nsync_dir_of \"$p\"",
-            files::attributes_script(attributes, OwnerRule::RequiredUnlessRoot)
+        let script = call(
+            include_str!("scripts/make-directory.sh"),
+            &[
+                &quote_path(path.trim_end_matches('/'))?,
+                &files::attribute_words(attributes),
+            ],
         );
         self.change(&script, operation).await.map(drop)
     }

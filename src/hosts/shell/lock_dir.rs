@@ -5,13 +5,11 @@
 //! of clocks, processes and reboots. A takeover renames the owner's subdirectory. That also succeeds only once,
 //! and the previous owner can no longer write there. Other code decides who may take it over.
 
-use std::fmt::Write as _;
-
 use super::{
     ShellHost,
-    files::SYNC,
     runner::{Operation, ScriptInput},
-    syntax::{ALREADY_EXISTS, CHANGED, encode_for_printf, quote_path},
+    scripts::call,
+    syntax::{encode_for_printf, quote_path},
 };
 use crate::{HostError, Result, parent_dir};
 
@@ -52,26 +50,10 @@ impl LockDir {
     }
 }
 
-/// Creates the lock directory at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
-/// renames within one directory. If mv does not support it, the lock is not acquired. In a directory such as `/var/tmp`,
-/// where only its owner can replace an entry, the lock belongs to this user alone.
-const ACQUIRE: &str = r#"tool stat; u=${t%/*}; u=${u:-/}
-held() { rm -rf -- "$w"; if [ -e "$t" ] || [ -L "$t" ]; then exit ALREADY_THERE; fi; [ -z "$1" ] || printf '%s\n' "$1" >&2; exit 1; }
-o=$(stat -L -c '%u %g %a' -- "$u" 2>&1) || held "$o"
-set -- $o; m=0700; f=0600
-case $3 in [1357]??[2367]) set -- "$(id -u)" "$(id -g)";; *[2367]) held 'OPEN_TO_ALL';; *[2367]?) m=2770; f=0660;; esac
-rm -rf -- "$w"; o=$(umask 077; { mkdir -- "$w" && mkdir -- "$w/$c" && fill; } 2>&1) || held "$o"
-if [ "$(stat -c %u:%g -- "$w")" != "$1:$2" ]; then chown -R -- "$1:$2" "$w" 2> /dev/null || chgrp -R -- "$2" "$w" 2> /dev/null; fi
-o=$( { chmod -- "$f" "$w/$c"/* && chmod -- "$m" "$w/$c" "$w"; } 2>&1) || held "$o"
-for x in "$w/$c"/* "$w/$c"; do sync_file "$x" || held; done
-o=$(mv -f -T -- "$w" "$t" 2>&1); [ ! -d "$w" ] || held "$o"
-sync_dir_of "$t"
-"#;
-
-/// Sets the paths of a lock directory: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
-fn path_variables(lock_dir: &LockDir) -> Result<String> {
+/// The first three arguments of the lock's scripts.
+fn lock_words(lock_dir: &LockDir) -> Result<String> {
     Ok(format!(
-        "t={}; c={}; w={}\n{SYNC}",
+        "{} {} {}",
         quote_path(&lock_dir.path)?,
         quote_path(&lock_dir.owner)?,
         quote_path(&lock_dir.temp_path()?)?
@@ -83,30 +65,21 @@ pub(super) async fn acquire(
     lock_dir: &LockDir,
     files: &[(String, String)],
 ) -> Result<()> {
-    let mut fill = ":".to_owned();
+    let mut words = vec![lock_words(lock_dir)?];
     for (name, text) in files {
-        let _ = write!(
-            fill,
-            " && printf %b '{}' > \"$w/$c/\"{}",
-            encode_for_printf(text.as_bytes()),
-            quote_path(name)?
-        );
+        words.push(quote_path(name)?);
+        words.push(format!("'{}'", encode_for_printf(text.as_bytes())));
     }
-    let take = ACQUIRE
-        .replace("ALREADY_THERE", &ALREADY_EXISTS.to_string())
-        .replace("OPEN_TO_ALL", PARENT_WORLD_WRITABLE);
-    let script = format!("{}fill() {{ {fill}; }}\n{take}", path_variables(lock_dir)?);
+    let script = call(include_str!("scripts/acquire-lock.sh"), &[&words.join(" ")]);
     host.change(&script, Operation::short("take", &lock_dir.path))
         .await
         .map(drop)
 }
 
 pub(super) async fn release(host: &ShellHost, lock_dir: &LockDir) -> Result<bool> {
-    let script = format!(
-        "{}rm -rf -- \"$w\"; [ -d \"$t/$c\" ] || {{ echo absent; exit 0; }}\n\
-         mv -f -T -- \"$t/$c\" \"$w\" || exit 1\n\
-         rmdir -- \"$t\" 2> /dev/null; rm -rf -- \"$w\" || exit 1\nsync_dir_of \"$t\" && echo removed",
-        path_variables(lock_dir)?
+    let script = call(
+        include_str!("scripts/release-lock.sh"),
+        &[&lock_words(lock_dir)?],
     );
     let operation = Operation::short("release", &lock_dir.path);
     let stdout = host.change(&script, operation).await?;
@@ -114,14 +87,9 @@ pub(super) async fn release(host: &ShellHost, lock_dir: &LockDir) -> Result<bool
 }
 
 pub(super) async fn append(host: &ShellHost, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
-    // If the directory was renamed in the meantime, the file counts as missing. The shell's message does not matter.
-    let script = format!(
-        "{SYNC}p={}\ntool stat; regular \"$p\"; i=$(stat -c '%d %i' -- \"$p\") || exit 1\n\
-         [ \"$(size \"$p\")\" = {at} ] || exit {CHANGED}\n\
-         o=$( (cat >> \"$p\") 2>&1) || {{ regular \"$p\"; printf '%s\\n' \"$o\" >&2; exit 1; }}\n\
-         touch -c -- \"$p\" && sync_file \"$p\" || exit 1\n\
-         [ \"$(stat -c '%d %i' -- \"$p\" 2> /dev/null)\" = \"$i\" ] || {{ echo 'No such file' >&2; exit 1; }}",
-        quote_path(path)?
+    let script = call(
+        include_str!("scripts/append.sh"),
+        &[&quote_path(path)?, &at.to_string()],
     );
     let operation = Operation::short("write", path);
     host.change_with_input(&script, operation, ScriptInput::Bytes(bytes))

@@ -1,5 +1,5 @@
 //! Implements [`super::Host`] for machines without any installed software of ours, with one POSIX script per
-//! operation.
+//! operation. Those that change the host are the files in `scripts`.
 //!
 //! If a copy of Firstlight is allowed there, it reads large files on the host, so that they need not be
 //! transferred.
@@ -24,6 +24,7 @@ mod mount_point;
 mod preconditions;
 mod process_table;
 mod runner;
+mod scripts;
 mod syntax;
 
 pub use archive::{STAGING_DIR, Tar, staged_path};

@@ -1,5 +1,8 @@
-//! Text of scripts: quoting, exit codes and shared functions.
+//! Text of scripts: quoting, exit codes and their common beginning.
 
+use std::sync::LazyLock;
+
+use super::scripts;
 use crate::{HostError, HostIdentity, Result};
 
 /// A condition of the change is no longer met. This and the next constants are the scripts' own exit codes.
@@ -12,8 +15,6 @@ pub(super) const CHANGED: i32 = 88;
 pub(super) const IN_USE: i32 = 89;
 /// A program is missing.
 pub(super) const NO_TOOL: i32 = 90;
-/// The working directory cannot be entered.
-pub(super) const NO_CWD: i32 = 91;
 /// Processes of other users are hidden.
 pub(super) const PROCESSES_HIDDEN: i32 = 92;
 /// The paths are on different file systems.
@@ -26,6 +27,10 @@ pub(super) const DIGEST_MISMATCH: i32 = 95;
 pub(super) const NOT_A_FILE: i32 = 96;
 /// It is another machine.
 pub(super) const OTHER_MACHINE: i32 = 97;
+/// The attempt was already started on this host.
+pub(super) const ALREADY_STARTED: i32 = 98;
+/// A program of an earlier attempt still runs there.
+pub(super) const EARLIER_ATTEMPT_RUNNING: i32 = 99;
 
 /// Text in every script, so that searches for processes can exclude them.
 pub(super) const SCRIPT_MARKER: &str = "firstlight-script";
@@ -34,17 +39,8 @@ pub(super) const SCRIPT_MARKER: &str = "firstlight-script";
 const PRELUDE: &str = ": firstlight-script; PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin; export PATH\n\
                        [ -x . ] && { [ -r . ] || [ -x \"$PWD\" ]; } || cd /\n";
 
-/// Functions for scripts: `regular PATH` exits unless it is a regular file, after following links; `size PATH`
-/// prints its size; `tool NAME` exits unless the program exists.
-const COMMON_FUNCTIONS: &str = "\
-regular() { [ -f \"$1\" ] && return; if [ -e \"$1\" ]; then exit 96; fi; cat -- \"$1\" > /dev/null; exit 1; }
-size() { stat -L -c %s -- \"$1\" 2> /dev/null || wc -c < \"$1\"; }
-tool() { command -v \"$1\" > /dev/null 2>&1 || { echo \"there is no program $1\" >&2; exit 90; }; }
-";
-
-/// `group SIGNAL PID` signals a process group. busybox and other shells need different syntax.
-pub(super) const SIGNAL_GROUP_FUNCTION: &str =
-    "group() { kill -s \"$1\" -- \"-$2\" 2> /dev/null || kill -s \"$1\" \"-$2\" 2> /dev/null; }\n";
+static COMMON_FUNCTIONS: LazyLock<String> =
+    LazyLock::new(|| scripts::for_host(include_str!("scripts/common.sh")));
 
 /// Quotes a path for a script. If it begins with a dash, it must not look like an option.
 pub(super) fn quote_path(text: &str) -> Result<String> {
@@ -66,7 +62,7 @@ pub(super) fn quote_argument(text: &str) -> Result<String> {
 
 /// Returns a script that only reads.
 pub(super) fn read_only_script(body: &str) -> String {
-    format!("{PRELUDE}{COMMON_FUNCTIONS}{SIGNAL_GROUP_FUNCTION}{body}")
+    format!("{PRELUDE}{}{body}", *COMMON_FUNCTIONS)
 }
 
 /// Returns a script that first checks that it runs on this machine, if one is given.
@@ -78,7 +74,8 @@ pub(super) fn script_for_machine(machine: Option<&HostIdentity>, body: &str) -> 
         .map(|text| quote_argument(text).unwrap_or_else(|_| "''".to_owned()));
     format!(
         "{PRELUDE}m=; n=; [ -r /etc/machine-id ] && IFS= read -r m < /etc/machine-id; IFS= read -r n < /proc/sys/kernel/hostname\n\
-         [ \"$m\" = {id} ] && [ \"$n\" = {name} ] || exit 97\n{COMMON_FUNCTIONS}{SIGNAL_GROUP_FUNCTION}{body}"
+         [ \"$m\" = {id} ] && [ \"$n\" = {name} ] || exit 97\n{}{body}",
+        *COMMON_FUNCTIONS
     )
 }
 
