@@ -17,13 +17,7 @@ const NOT_STARTED_CODES: [i32; 2] = [126, 127];
 const STRICT_SHELL: &str = r#"if (set -o pipefail) 2> /dev/null; then exec /bin/sh -e -o pipefail -c "$1"; fi
 command -v bash > /dev/null 2>&1 && exec bash --posix -e -o pipefail -c "$1"
 echo 'a strict command needs bash, or a /bin/sh with pipefail: install bash' >&2; exit 127"#;
-/// Runs a program as the user `$0`. Variables stay in the environment, because sudo logs those that it gets by name. A
-/// refused change of user, or a missing program, gets the exit code of a program that did not start.
-const AS_USER: &str = r#"[ "$(id -un)" != "$0" ] || exec "$@"
-set -- /bin/sh -c 'exec "$@"' sh "$@"; PATH=$PATH:/usr/sbin:/sbin
-if [ "$(id -u)" = 0 ] && runuser -u "$0" -- true 2> /dev/null; then exec runuser -u "$0" -- "$@"; fi
-why=$(sudo -n -H -E -u "$0" -- true 2>&1) || { echo "$(id -un) cannot run programs as $0:" $why >&2; exit 126; }
-exec sudo -n -H -E -u "$0" -- "$@""#;
+const AS_USER: &str = include_str!("as-user.sh");
 /// The longest printed value in the result of a check, in characters.
 const VALUE_CHARS_MAX: usize = 200;
 

@@ -13,110 +13,6 @@ use super::{
 };
 use runbook::inventory::{FirewallManager, FirewallRuleName, firewall::OWN_PREFIX};
 
-/// Only the beginning of `INPUT` is read, because our jump was added as the first rule.
-const FUNCTIONS: &str = r#"
-chain=$1 port=$2 comment=$3
-families='4'
-[ ! -e /proc/net/if_inet6 ] || families='4 6'
-jumps() { printf '%s\n' "$rules" | grep -e "^-A .* -j $chain\$"; }
-there() { printf '%s\n' "$rules" | grep -q -e "^:$chain " -e "^-N $chain\$" -e " -j $chain\$"; }
-see() {
-    for family in $families; do
-        rules=$(save "$family") || return 1
-        echo "--- family $family"
-        printf '%s\n' "$rules" | grep '^-A INPUT ' | head -n 100
-        echo '--- own'
-        printf '%s\n' "$rules" | grep -e "firstlight-" | head -n 2000
-    done
-    echo '--- end'
-}
-readable() { for family in $families; do save "$family" >/dev/null || exit 65; done; }
-unblock() {
-    gone=yes
-    for family in $families; do
-        rules=$(save "$family") || return 67
-        if there; then gone=no; remove "$family" || status=67; fi
-    done
-    [ "$gone" = no ] || echo '--- was gone'
-    return "${status:-0}"
-}
-"#;
-
-/// If a table has rules that only nftables knows, `iptables-save` prints nothing and still succeeds. So output
-/// without `COMMIT` is an error.
-const IPTABLES: &str = r#"
-need iptables-save; need iptables-restore
-[ ! -e /proc/net/if_inet6 ] || { need ip6tables-save; need ip6tables-restore; }
-wait=
-if iptables-restore --help 2>&1 | grep -q -e --wait; then wait='-w 5'; fi
-save() {
-    shown=$(case $1 in 4) iptables-save -t filter ;; *) ip6tables-save -t filter ;; esac) || return 1
-    case $shown in *COMMIT*) printf '%s\n' "$shown" ;; *) printf '%s\n' "${shown:-no rules are shown}" >&2; return 1 ;; esac
-}
-restore() {
-    case $1 in 4) iptables-restore $wait --noflush ;; *) ip6tables-restore $wait --noflush ;; esac
-}
-add() {
-    rules=$(save "$1") || return 1
-    {
-        printf '*filter\n:%s - [0:0]\n%s\n' "$chain" "$2"
-        jumps | sed 's/^-A/-D/'
-        printf -- '-I INPUT 1 -p tcp -m tcp --dport %s -m comment --comment "%s" -j %s\nCOMMIT\n' "$port" "$comment" "$chain"
-    } | restore "$1"
-}
-remove() {
-    {
-        printf '*filter\n:%s - [0:0]\n' "$chain"
-        jumps | sed 's/^-A/-D/'
-        printf -- '-X %s\nCOMMIT\n' "$chain"
-    } | restore "$1"
-}
-"#;
-
-const FIREWALLD: &str = r#"
-need firewall-cmd
-save() { firewall-cmd --direct --passthrough "ipv$1" -t filter -S; }
-pass() { to=$1; shift; firewall-cmd --direct --passthrough "ipv$to" -t filter "$@" >/dev/null; }
-jump() { echo "-p tcp -m tcp --dport $port -m comment --comment"; }
-add() {
-    rules=$(save "$1") || return 1
-    if there; then remove "$1" || return 1; fi
-    pass "$1" -N "$chain" || return 1
-    printf '%s\n' "$2" | while read -r rule; do
-        [ -z "$rule" ] || pass "$1" $rule </dev/null || exit 1
-    done || return 1
-    pass "$1" -I INPUT 1 $(jump) "$comment" -j "$chain"
-}
-remove() {
-    left=$(jumps | wc -l)
-    while [ "$left" -gt 0 ]; do
-        pass "$1" -D INPUT $(jump) "$comment" -j "$chain" || return 1
-        left=$((left - 1))
-    done
-    pass "$1" -F "$chain" && pass "$1" -X "$chain"
-}
-"#;
-
-/// If IPv6 fails, the IPv4 rules are removed again: half a block would look like a complete one.
-const BLOCK: &str = r#"
-readable
-same_client "$4"
-for family in $families; do
-    body=$5; [ "$family" = 4 ] || body=$6
-    add "$family" "$body" || {
-        unblock >/dev/null 2>&1 || echo "and what was made of it could not be taken back" >&2
-        exit 67
-    }
-done
-see || exit 68
-"#;
-
-const UNBLOCK: &str = r"
-readable
-unblock || { see; exit 67; }
-see || exit 68
-";
-
 /// Creates a script with the functions for this manager. `extra_args` follow the arguments that every script has.
 fn script(
     manager: &FirewallManager,
@@ -125,12 +21,12 @@ fn script(
     extra_args: &[&str],
 ) -> FirewallScript {
     let functions = match manager {
-        FirewallManager::Firewalld => FIREWALLD,
-        _ => IPTABLES,
+        FirewallManager::Firewalld => include_str!("firewalld.sh"),
+        _ => include_str!("iptables.sh"),
     };
     let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
     FirewallScript::new(
-        &[COMMON, FUNCTIONS, functions, main],
+        &[COMMON, include_str!("chains.sh"), functions, main],
         &[&[&*chain, &port, &comment], extra_args].concat(),
     )
 }
@@ -170,7 +66,7 @@ pub fn block(
     let client = allowed.client.as_deref().unwrap_or_default();
     let bodies = [true, false].map(|four| rules(name, allowed, four));
     let [four, six] = bodies.each_ref().map(|body| body.join("\n"));
-    let mut script = script(manager, BLOCK, name, &[client, &four, &six]);
+    let mut script = script(manager, "block", name, &[client, &four, &six]);
     let chain = name.chain();
     for (mut rules, (program, ipv)) in bodies.into_iter().zip(FAMILIES) {
         rules.push(format!("-I INPUT 1 {}", jump_rule(name)));
@@ -196,7 +92,7 @@ pub fn block(
 }
 
 pub fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
-    let (mut script, chain) = (script(manager, UNBLOCK, name, &[]), name.chain());
+    let (mut script, chain) = (script(manager, "unblock", name, &[]), name.chain());
     for (program, ipv) in FAMILIES {
         let program = match manager {
             FirewallManager::Firewalld => &format!("firewall-cmd --direct --passthrough {ipv}"),
@@ -216,7 +112,7 @@ pub fn unblock(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallSc
 
 /// Reading the rules needs the same programs and the same privilege as setting them.
 pub fn rehearse_block(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {
-    script(manager, "readable\n", name, &[])
+    script(manager, "exit_unless_readable", name, &[])
 }
 
 pub fn inspect(manager: &FirewallManager, name: &FirewallRuleName) -> FirewallScript {

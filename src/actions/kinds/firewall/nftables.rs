@@ -11,39 +11,7 @@ use runbook::inventory::{FirewallRuleName, firewall::OWN_PREFIX};
 /// does not matter for filters that accept, because one rejection is enough.
 const PRIORITY: i32 = -10;
 
-const FUNCTIONS: &str = r#"
-table=$1 earlier=$2
-need nft
-there() { printf '%s\n' "$tables" | grep -qxF "table inet $1"; }
-see() {
-    tables=$(nft list tables) || return 1
-    echo '--- rules'
-    printf '%s\n' "$tables" | grep '^table inet firstlight_'
-    for one in "$table" "$earlier"; do if there "$one"; then nft -nn list table inet "$one" || return 1; fi; done
-}
-"#;
-
-const BLOCK: &str = r#"
-tables=$(nft list tables) || exit 65
-same_client "$3"
-nft -f - || exit 67
-if there "$earlier"; then nft delete table inet "$earlier"; fi
-see || exit 68
-"#;
-
-/// Lets the kernel check the rules without setting them. Old versions of `nft` cannot do that.
-const REHEARSE: &str = r"
-nft list tables >/dev/null || exit 65
-if nft --help 2>&1 | grep -q -e --check; then nft --check -f - || exit 65; fi
-";
-
-const UNBLOCK: &str = r#"
-tables=$(nft list tables) || exit 65
-gone=1
-for one in "$table" "$earlier"; do if there "$one"; then gone=; nft delete table inet "$one"; fi; done
-if [ "$gone" ]; then echo '--- was gone'; fi
-see || exit 68
-"#;
+const FUNCTIONS: &str = include_str!("nftables.sh");
 
 /// Returns the rules. The table is first created and then deleted, so that deleting never fails.
 fn rules(name: &FirewallRuleName, allowed: &AllowList) -> String {
@@ -73,7 +41,7 @@ fn script(main: &str, name: &FirewallRuleName, extra_args: &[&str]) -> FirewallS
 
 pub fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
     let client = allowed.client.as_deref().unwrap_or_default();
-    let mut script = script(BLOCK, name, &[client]);
+    let mut script = script("block", name, &[client]);
     let rules = rules(name, allowed);
     script.by_hand = std::iter::once("nft -f - <<'END'")
         .chain(rules.lines())
@@ -85,13 +53,13 @@ pub fn block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
 }
 
 pub fn rehearse_block(name: &FirewallRuleName, allowed: &AllowList) -> FirewallScript {
-    let mut script = script(REHEARSE, name, &[]);
+    let mut script = script("rehearse", name, &[]);
     script.stdin = Some(rules(name, allowed));
     script
 }
 
 pub fn unblock(name: &FirewallRuleName) -> FirewallScript {
-    let mut script = script(UNBLOCK, name, &[]);
+    let mut script = script("unblock", name, &[]);
     script.by_hand = vec![format!("nft delete table inet {}", name.table())];
     script
 }

@@ -27,29 +27,7 @@ const KEEP_BYTES: usize = 256 * 1024;
 /// Maximum number of shown lines of an error.
 const ERROR_LINES_MAX: usize = 4;
 
-/// Functions for all scripts. They add the system directories to the path, which some logins lack. `client`
-/// prints the operator's address for ssh. `sudo` removes that variable, so it is read from the environment of
-/// the parent processes. A detached script has no such parents, so `same_client` refuses only an address that it can
-/// see.
-pub const COMMON: &str = r#"
-PATH="${PATH:-/usr/bin:/bin}:/usr/local/sbin:/usr/sbin:/sbin"; LC_ALL=C; export PATH LC_ALL
-need() {
-    command -v "$1" >/dev/null 2>&1 || { echo "$1 is not installed on this host" >&2; exit 65; }
-}
-client() {
-    if [ -n "${SSH_CONNECTION:-}" ]; then echo "${SSH_CONNECTION%% *}"; return; fi
-    above=$PPID
-    while [ "${above:-0}" -gt 1 ]; do
-        from=$(tr '\0' '\n' 2>/dev/null <"/proc/$above/environ" | sed -n 's/^SSH_CONNECTION=//p')
-        if [ -n "$from" ]; then echo "${from%% *}"; return; fi
-        above=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$above/status" 2>/dev/null)
-    done
-}
-same_client() {
-    now=$(client)
-    [ -z "$1" ] || [ -z "$now" ] || [ "$now" = "$1" ] || { echo "you reach this host from another address than a moment ago, $1" >&2; exit 65; }
-}
-"#;
+pub const COMMON: &str = include_str!("common.sh");
 
 /// A script for a host, and the equivalent command for a person.
 #[derive(Default)]

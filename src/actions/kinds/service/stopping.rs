@@ -29,12 +29,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(20);
 /// Prints the start time of process $1, in ticks since boot.
 const START_TIME: &str =
     r#"read -r all < "/proc/$1/stat" || exit 3; set -- ${all##*) }; shift 19; printf %s "$1""#;
-/// Kills process $1 if it was started at $2 and its command line contains $3.
-const KILL: &str = r#"read -r all < "/proc/$1/stat" || exit 3
-started() { shift 19; printf %s "$1"; }
-[ "$(started ${all##*) })" = "$2" ] || exit 4
-case $(tr '\0' ' ' < "/proc/$1/cmdline") in *"$3"*) ;; *) exit 4 ;; esac
-kill -KILL "$1""#;
+const KILL: &str = include_str!("kill.sh");
 
 /// The processes that ran before a stop, and its start time.
 pub struct StopWatcher {
