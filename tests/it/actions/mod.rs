@@ -891,6 +891,7 @@ async fn save_deleted_recovers_files_that_a_process_has_open() {
 #[tokio::test]
 async fn move_and_remove_refuse_dangerous_paths() {
     let bench = Bench::new();
+    fs::write(bench.path("real"), "a file").unwrap();
     std::os::unix::fs::symlink(bench.path("real"), bench.path("link")).unwrap();
     let link = bench.path("link").display().to_string();
     for path in [
@@ -1410,7 +1411,8 @@ proptest::proptest! {
 async fn possible_check_reports_all_problems_of_later_steps() {
     let bench = Bench::new();
     fs::create_dir(bench.path("log")).unwrap();
-    std::os::unix::fs::symlink("log", bench.path("link")).unwrap();
+    fs::write(bench.path("file"), "").unwrap();
+    std::os::unix::fs::symlink("file", bench.path("link")).unwrap();
     let aside = |name: &str| json!({ "whole": { "files": { "move_aside": { "path": bench.text(name) } } } });
     let ahead = |actions: serde_json::Value| {
         kind(json!({ "possible": { "steps": ["a"], "actions": actions } }))
