@@ -2,7 +2,12 @@
 # Functions that only rename. mv alone would copy to another file system, or move into an existing directory.
 . ./files.sh
 
-# check_rename FROM TO: exits unless a rename is possible. It sets `identity` and `layered` for `rename_checked`.
+count_entries() {
+  find "$1" | wc -l
+}
+
+# check_rename FROM TO: exits unless a rename is possible. For `rename_checked`, it sets `identity`, and on
+# overlayfs `layered` to the number of entries.
 check_rename() {
   tool stat
   exists "$1" || exit_as_missing "$1"
@@ -15,12 +20,9 @@ check_rename() {
   if [ -d "$1" ] && [ ! -L "$1" ]; then
     [ "${identity% *}" = "${old_mount%% *}" ] || exit "$EXIT_OTHER_FILE_SYSTEM"
   fi
-  # overlayfs copies what comes from a lower layer. That needs space, and gives another inode.
+  # On overlayfs, mv copies what comes from a lower layer. That needs space, and gives another inode.
   layered=''
-  [ "$(stat -f -c %t -- "${1%/*}/")" = 794c7630 ] || return 0
-  layered=yes
-  free=$(($(stat -f -c '%a * %S / 1024' -- "${1%/*}/")))
-  [ "$(du -sk -- "$1" | cut -f 1)" -lt "$free" ] || fail 'No space left on device for the copy that overlayfs may need'
+  [ "$(stat -f -c %t -- "${1%/*}/")" != 794c7630 ] || layered=$(count_entries "$1")
 }
 
 # rename_checked FROM TO
@@ -29,6 +31,13 @@ rename_checked() {
     case $complaint in
       # This mv has no -T.
       *option* | *sage:*) mv -n -- "$1" "$2" || exit 1 ;;
+      *'No space left'*)
+        # The destination is the beginning of mv's copy, if mv has not removed a part of the original yet.
+        if [ -n "$layered" ] && [ "$layered" = "$(count_entries "$1" 2>/dev/null)" ] && exists "$1"; then
+          rm -rf -- "$2"
+        fi
+        fail "$complaint"
+        ;;
       *) fail "$complaint" ;;
     esac
   fi

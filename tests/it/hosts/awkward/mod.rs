@@ -16,11 +16,7 @@ const HOSTS: &[(&str, &str)] = &[
     ("mount-point", "own_disk data"),
     ("link to a mount point", "mv data data.real; own_disk data.real; ln -s data.real data"),
     ("inner-mount-point", "own_disk data/member; echo inside >data/notes"),
-    (
-        "overlayfs",
-        "mkdir ../top; own_disk ../top; mkdir ../top/upper ../top/work
-         mount -t overlay -o lowerdir=.,upperdir=../top/upper,workdir=../top/work overlay .",
-    ),
+    ("overlayfs", OVERLAY),
     (
         "foreign-neighbours",
         "for name in new replay tools copy; do mkdir data.$name; echo $name >data.$name/etcd; done
@@ -29,6 +25,8 @@ const HOSTS: &[(&str, &str)] = &[
     ("busybox", "mkdir ../bin; busybox --install -s ../bin"),
 ];
 
+const OVERLAY: &str = "mkdir ../top; own_disk ../top; mkdir ../top/upper ../top/work
+    mount -t overlay -o lowerdir=.,upperdir=../top/upper,workdir=../top/work overlay .";
 const FULL_DISK: &str = r#"own_disk "$PWD"; cd "$PWD"; mount -o remount,size=4m .; ! cat /dev/zero >filler 2>/dev/null"#;
 const PROGRAMS: [&str; 8] = [
     "mv",
@@ -101,6 +99,25 @@ async fn etcd_gets_new_data() {
     if needs::programs(&["etcd", "etcdctl"]) {
         on_every_host(jobs::restore_etcd).await;
     }
+}
+
+#[tokio::test]
+async fn on_a_full_overlay_a_rename_fails_only_if_it_needs_a_copy() {
+    if !is_possible() {
+        return;
+    }
+    let large = "head -c 3m /dev/zero >data/large";
+    let site = Site::new("layers", &format!("{large}\n{OVERLAY}"));
+    site.shell(
+        "mount -o remount,size=2m ../top; mkdir upper; head -c 1500k /dev/zero >upper/large",
+    );
+    let host = site.host();
+    let rename = async |from, to| host.rename(&site.path(from), &site.path(to)).await;
+    rename("upper", "renamed").await.unwrap();
+    let why = rename("data", "half").await.unwrap_err().to_string();
+    assert!(why.contains("No space left"), "{why}");
+    assert!(!site.seen("half").exists());
+    site.assert_nothing_is_lost();
 }
 
 #[tokio::test]
