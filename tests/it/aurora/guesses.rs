@@ -80,7 +80,21 @@ async fn only_a_start_with_another_directory_is_evidence() {
             Some("in-a-container"),
         ),
         (&[], &["real"], Finding::Holds, Some("real may be")),
-        (&[], &["db.aside-1", "db.copy-1"], Finding::Holds, None),
+        (
+            &[],
+            &[
+                "db.aside-20260301-040506-west-7k2m-a1",
+                "db.copy-20260301-040506-west-7k2m",
+            ],
+            Finding::Holds,
+            None,
+        ),
+        (
+            &[],
+            &["db.copy-mine"],
+            Finding::Holds,
+            Some("db.copy-mine may be"),
+        ),
     ] {
         let dir = tempfile::tempdir().unwrap();
         let path = |name: &str| dir.path().join(name);

@@ -964,6 +964,10 @@ async fn runs(case: &Case<'_>) {
     run.env
         .insert("SECRET".to_owned(), "se cret\n'\\0\u{e9}%s".to_owned());
     run.env.insert("OTHER".to_owned(), String::new());
+    // The script that starts the program has variables of these names.
+    for name in ["seconds", "value_1", "pid", "record", "x"] {
+        run.env.insert(name.to_owned(), "/its own".to_owned());
+    }
     run.cwd = Some(case.dir.display().to_string());
     run.stdin = Some(b"input\n\0more".to_vec());
     let ran = host.exec(&run, &heard, &StopSignal::never()).await.unwrap();

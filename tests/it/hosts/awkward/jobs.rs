@@ -124,7 +124,10 @@ pub async fn load(site: &Site) -> Result<Value, String> {
 }
 
 pub async fn restore_etcd(site: &Site) -> Result<(), String> {
-    assert_eq!(find_snapshots(site).await?["some"], "yes");
+    let found = find_snapshots(site).await?;
+    if found["some"] != "yes" {
+        return Err(found["unsearched"].to_string());
+    }
     let keep = json!({ "etcd_restore": { "keep_programs": { "beside": site.data } } });
     let (_, remove_programs) = site.change(keep).await?;
     let to = site.path(&format!("data.survived-{SESSION}.db"));

@@ -108,7 +108,8 @@ impl Site {
             holder,
             env,
             data,
-            attempts: Cell::default(),
+            // All sites have one session, and may find a directory for results in the shared `/tmp`.
+            attempts: Cell::new(fastrand::u32(..).into()),
             before: BTreeMap::new(),
             registers: RefCell::default(),
         };

@@ -62,14 +62,15 @@ async fn each_action_needs_the_expected_number_of_round_trips() {
         (4, json!({ "flags": { "edit": flags } })),
         // The result of both texts is already known.
         (3, json!({ "flags": { "restore": flags } })),
-        // The new directory is examined, so that the undo can recognize it.
+        // The path may be a link, and the manifest's name may be taken. The new directory is examined, so that the undo
+        // can recognize it.
         (
-            3,
+            5,
             json!({ "files": { "move_aside": { "path": at("log"), "to": at("aside") } } }),
         ),
         // The contents are compared first, because files of somebody else must not be moved.
         (
-            4,
+            5,
             json!({ "files": { "move_back": { "from": at("aside"), "to": at("log") } } }),
         ),
         (
