@@ -1,7 +1,7 @@
 #!/bin/sh
 # Prints what has to be renamed to replace the member's data. Other files in its directory, such as snapshots, stay.
 old=$DATA_DIR
-for entry in "$DATA_DIR"/*; do
+for entry in "$DATA_DIR"/* "$DATA_DIR"/.[!.]* "$DATA_DIR"/..?*; do
   [ -e "$entry" ] || [ -L "$entry" ] || continue
   case ${entry##*/} in lost+found | *.aside-*) continue ;; esac
   case $entry in

@@ -150,7 +150,7 @@ async fn a_name_alone_is_no_reason_to_delete() {
     }
     let site = Site::new(
         "names",
-        "for name in my.manifest old.manifest data.survived.db; do echo $name >$name; done; mkdir log; echo note >log/note",
+        "for name in my.manifest old.manifest data.survived.db data/.tools; do echo $name >$name; done; mkdir log; echo note >log/note",
     );
     let rename = |to| json!({ "files": { "move_aside": { "path": site.path("settings"), "to": site.path(to) } } });
     assert!(
@@ -164,7 +164,10 @@ async fn a_name_alone_is_no_reason_to_delete() {
     let saved = site
         .run(json!({ "etcd_restore": { "save_data": { "had": "yes" } } }))
         .await;
-    assert!(saved.unwrap()["kept"].is_array());
+    let saved = saved.unwrap();
+    assert!(saved["kept"].is_array());
+    // People delete the renamed data later, so a hidden file must not go with it.
+    assert_eq!(saved["old"], site.path("data/member"));
     // Nobody has renamed the old data.
     assert!(jobs::load(&site).await.unwrap()["kept"].is_array());
 
