@@ -9,7 +9,7 @@ use crate::{
     discover::DiscoverArgs,
     doctor::{
         Doctor, ReturnedHostProblems,
-        check_up::{CheckRow, CheckUp},
+        check_up::{CheckRow, CheckUp, UsableBackup},
     },
     drills::rules::DrillRules,
     practice_clusters::PracticeCluster,
@@ -87,6 +87,11 @@ pub trait System: Sync {
 
     /// Runs all checks of `doctor`, and adds them to these rows. Without this, the runbooks' own checks are run.
     fn check_up(&self, _: &Runtime, _: &Arc<Doctor>, _: &[CheckRow]) -> Option<CheckUp> {
+        None
+    }
+
+    /// For a system without `check_up`: the row of `doctor` about its backups, and the newest usable one.
+    fn check_backups(&self, _: &Runtime, _: &Doctor) -> Option<(CheckRow, Option<UsableBackup>)> {
         None
     }
 

@@ -307,6 +307,9 @@ pub struct CheckUp {
     /// The cost of losing the log now; none for other systems than Aurora.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub readiness: Option<Readiness>,
+    /// For etcd: the newest snapshot that can be restored. Aurora's is in `readiness`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<UsableBackup>,
 }
 
 impl CheckUp {
@@ -323,6 +326,7 @@ impl CheckUp {
             state,
             rows,
             readiness: None,
+            backup: None,
         }
     }
 

@@ -48,22 +48,25 @@ fn text(check_up: &CheckUp, now: i64) -> String {
         "Number of checks with this result.",
         states.map(|(state, word)| (format!(",result=\"{word}\""), check_up.count(state))),
     );
+    let of_readiness = check_up
+        .readiness
+        .as_ref()
+        .and_then(|readiness| readiness.backup.as_ref());
+    let backup = check_up.backup.as_ref().or(of_readiness);
+    metrics.number(
+        "usable_backup_timestamp_seconds",
+        "When the newest backup was made that is safe to restore.",
+        backup.and_then(|backup| Some(backup.utc_ms? / 1000)),
+    );
     let Some(Readiness {
-        backup,
         loss,
         unknown,
         restores,
+        ..
     }) = &check_up.readiness
     else {
         return metrics.text;
     };
-    metrics.number(
-        "usable_backup_timestamp_seconds",
-        "When the newest backup was made that is safe to restore.",
-        backup
-            .as_ref()
-            .and_then(|backup| Some(backup.utc_ms? / 1000)),
-    );
     // A lower limit would look like an improvement in a graph.
     if let (Some(loss), None) = (loss, unknown) {
         metrics.number(

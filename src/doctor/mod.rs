@@ -16,7 +16,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 
 use crate::system::System;
 use actions::{Environment, Secrets, check};
-use check_up::CheckState;
+use check_up::{CheckState, CheckUp};
 use driver::{
     connect,
     exit::Exit,
@@ -110,8 +110,17 @@ pub fn doctor(
     let own = systems
         .iter()
         .find_map(|system| system.check_up(&runtime, &doctor, &values));
-    let check_up =
-        own.unwrap_or_else(|| runtime.block_on(other_system::check_up(&doctor, &file, values)));
+    let check_up = own.unwrap_or_else(|| {
+        let backups = systems
+            .iter()
+            .find_map(|system| system.check_backups(&runtime, &doctor));
+        let (row, backup) = backups.unzip();
+        values.extend(row);
+        CheckUp {
+            backup: backup.flatten(),
+            ..runtime.block_on(other_system::check_up(&doctor, &file, values))
+        }
+    });
     runtime.block_on(doctor.env.hosts.close());
     if let Some(file) = metrics {
         metrics::write(file, &check_up)?;

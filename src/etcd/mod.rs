@@ -3,6 +3,7 @@
 mod add_members;
 pub mod backup;
 mod discover;
+mod doctor;
 mod membership;
 mod practice;
 pub mod survey;
@@ -13,6 +14,10 @@ use std::{fs::File, path::Path};
 use crate::{
     backup_args::BackupCommand,
     discover::DiscoverArgs,
+    doctor::{
+        Doctor,
+        check_up::{CheckRow, UsableBackup},
+    },
     drills::rules::DrillRules,
     practice_clusters::PracticeCluster,
     system::{Document, HelperAnswer, System, documents},
@@ -82,6 +87,14 @@ impl System for Etcd {
     fn side_check(&self, inventory: &runbook::inventory::Inventory) -> Option<runbook::kind::Kind> {
         inventory.services.get(NAME)?;
         Some(etcd_kinds::EtcdMember::ApiCertificates {}.into())
+    }
+
+    fn check_backups(
+        &self,
+        runtime: &tokio::runtime::Runtime,
+        doctor: &Doctor,
+    ) -> Option<(CheckRow, Option<UsableBackup>)> {
+        runtime.block_on(doctor::snapshots(doctor))
     }
 
     fn drills(&self) -> Option<&'static dyn DrillRules> {

@@ -192,7 +192,7 @@ async fn revision_on(
         read => read.map_or(0, |read| read.database.revision),
     };
     let (snapshots, members) = (
-        SourceSurvey::of_host(context, name)
+        SourceSurvey::of_host(context, name, crate::survey::SNAPSHOTS_MAX)
             .await
             .unwrap_or_default(),
         inventory_members(context),

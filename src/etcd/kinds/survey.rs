@@ -23,13 +23,17 @@ use text::words::count;
 /// After this time, or this many keys in memory, the older snapshots of a host are left out.
 const READING_MAX: Duration = Duration::from_mins(4);
 const KEYS_MAX: usize = 5_000_000;
-const SNAPSHOTS_MAX: usize = 300;
+pub(crate) const SNAPSHOTS_MAX: usize = 300;
 
 #[derive(Default)]
 pub struct SourceSurvey {
     pub sources: Vec<RestoreSource>,
     /// Files that cannot be restored, and places that were not read.
     pub problems: Vec<String>,
+    /// The problems of snapshots that are known to be of no use.
+    pub damaged: Vec<String>,
+    /// The problems of files whose contents are unknown.
+    pub unread: Vec<String>,
     /// Why there may be more snapshots.
     pub unsearched: Option<String>,
     /// The newest file that is compressed in a way that Firstlight cannot read: its time, and its problem.
@@ -88,16 +92,30 @@ impl SourceSurvey {
         group: &str,
         members: Vec<EtcdMemberFacts>,
     ) -> Self {
+        Self::of_newest(context, group, members, SNAPSHOTS_MAX).await
+    }
+
+    /// Goes back in time on each host, until it has so many snapshots that can be read.
+    pub(crate) async fn of_newest(
+        context: &Context<'_>,
+        group: &str,
+        members: Vec<EtcdMemberFacts>,
+        wanted: usize,
+    ) -> Self {
         let mut all = Self {
             members,
             inventory: observe::inventory_members(context),
             ..Self::default()
         };
         let names = context.hosts_of(group);
-        for (name, found) in names
-            .iter()
-            .zip(join_all(names.iter().map(|name| Self::of_host(context, name))).await)
-        {
+        for (name, found) in names.iter().zip(
+            join_all(
+                names
+                    .iter()
+                    .map(|name| Self::of_host(context, name, wanted)),
+            )
+            .await,
+        ) {
             let found = found.unwrap_or_else(|why| Self {
                 problems: vec![why.clone()],
                 unsearched: Some(why),
@@ -109,6 +127,8 @@ impl SourceSurvey {
                 )));
             }
             all.sources.extend(found.sources);
+            all.damaged.extend(found.damaged);
+            all.unread.extend(found.unread);
             all.packed = all.packed.max(found.packed);
             all.problems.extend(
                 found
@@ -126,7 +146,11 @@ impl SourceSurvey {
         all
     }
 
-    pub(crate) async fn of_host(context: &Context<'_>, name: &HostName) -> Result<Self, String> {
+    pub(crate) async fn of_host(
+        context: &Context<'_>,
+        name: &HostName,
+        wanted: usize,
+    ) -> Result<Self, String> {
         let (host, mut found, began) = (
             MemberHost::named(context, name)?,
             Self::default(),
@@ -151,10 +175,7 @@ impl SourceSurvey {
         let files = newest_first(&printed);
         let (mut keys, mut others) = (0, Vec::new());
         for (index, (written_ms, path)) in files.iter().copied().enumerate() {
-            if began.elapsed() > READING_MAX
-                || keys > KEYS_MAX
-                || found.sources.len() >= SNAPSHOTS_MAX
-            {
+            if began.elapsed() > READING_MAX || keys > KEYS_MAX || found.sources.len() >= wanted {
                 found.problems.push(format!(
                     "skipped {}: `touch` one to have it read",
                     count((files.len() - index) as u64, "older file")
@@ -165,6 +186,7 @@ impl SourceSurvey {
             match host.read_database(path).await {
                 Ok(read) if read.database.revision <= 1 => {
                     found.problems.push(format!("{short} is EMPTY"));
+                    found.damaged.push(format!("{name}: {short} is EMPTY"));
                 }
                 Ok(read) => {
                     keys += read.database.keys.len();
@@ -174,12 +196,23 @@ impl SourceSurvey {
                         ..source(&host, path.to_owned(), SourceKind::Snapshot, read)
                     });
                 }
-                Err(ReadError::NoDatabase) => others.push(short),
+                Err(error @ ReadError::NoDatabase) => {
+                    // Scripts and logs often share the directory.
+                    if is_named_like_a_snapshot(path) {
+                        found.damaged.push(format!("{name}: {short} {error}"));
+                    }
+                    others.push(short);
+                }
                 Err(error) => {
                     let problem = format!("{short} {error}");
                     if let ReadError::Packed(_) = error {
                         found.packed = found.packed.max(written_ms.map(|at| (at, problem.clone())));
                     }
+                    let list = match error {
+                        ReadError::Packed(_) | ReadError::Access(_) => &mut found.unread,
+                        _ => &mut found.damaged,
+                    };
+                    list.push(format!("{name}: {problem}"));
                     found.problems.push(problem);
                 }
             }
@@ -295,6 +328,11 @@ fn newest_first(printed: &Printed) -> Vec<(Option<i64>, &str)> {
         .map(|(seconds, path)| (millis(seconds), path))
         .collect();
     files.into_iter().rev().collect()
+}
+
+fn is_named_like_a_snapshot(path: &str) -> bool {
+    let unpacked = path.strip_suffix(".gz").unwrap_or(path);
+    unpacked.rsplit('.').next() == Some("db")
 }
 
 fn short_name<'a>(path: &'a str, directory: &str) -> &'a str {

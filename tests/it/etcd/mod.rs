@@ -10,6 +10,7 @@ mod identity;
 mod judgement;
 mod membership;
 mod plans;
+mod readiness;
 mod replay;
 mod snapshots;
 mod unprepared;

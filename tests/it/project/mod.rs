@@ -1,6 +1,7 @@
 //! The repository itself: its rules, its schemas and its manual.
 
-pub mod debian_package;
+pub mod alerts;
+mod debian_package;
 mod editors;
 pub mod fuzz_corpus;
 pub mod guide;

@@ -1,0 +1,56 @@
+//! The row of `doctor` about the snapshots: could the cluster be restored tonight?
+
+use std::time::Duration;
+
+use crate::doctor::{
+    Doctor,
+    check_up::{CheckKind, CheckRow, UsableBackup},
+};
+use actions::context::Context;
+use etcd_kinds::SnapshotReadiness;
+use runbook::model::{HostName, LOCAL};
+use text::{compose::phrase, words};
+
+/// The group in the shipped runbooks.
+const GROUP: &str = "members";
+const READING_MAX: Duration = Duration::from_mins(20);
+const TAKE_ONE: &str = "take one with `etcdctl snapshot save`, and repair the job that writes them";
+
+pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<UsableBackup>)> {
+    doctor.inventory().services.get(super::NAME)?;
+    doctor
+        .inventory()
+        .groups
+        .get(&runbook::model::GroupName::from(GROUP))?;
+    let (name, outputs) = (HostName::from(LOCAL), session::EarlierOutputs::default());
+    let here = doctor.env.host(&name).ok()?;
+    let context = Context::new(&doctor.env, &name, here, &outputs, READING_MAX);
+    let row = match SnapshotReadiness::of_group(&context, GROUP).await {
+        SnapshotReadiness::Usable(newest, problems) => {
+            let row = CheckKind::Backups.good(format!(
+                "{} on {} can be restored{}{}",
+                newest.name,
+                newest.host,
+                phrase("; it is from ", newest.written_ms.map(words::utc_time), ""),
+                phrase(". NOT USABLE: ", problems, "")
+            ));
+            let backup = UsableBackup {
+                host: newest.host,
+                path: newest.path,
+                utc_ms: newest.written_ms,
+            };
+            return Some((row, Some(backup)));
+        }
+        SnapshotReadiness::NoneUsable(why) => CheckKind::Backups
+            .bad(format!("no snapshot can be restored. {why}"))
+            .with_advice(TAKE_ONE),
+        SnapshotReadiness::Unknown(why) => CheckKind::Backups
+            .unknown(format!("no usable snapshot was found. {why}"))
+            .with_advice(format!("`firstlight backup list --cluster {}` shows every file", doctor.cluster_arg)),
+        SnapshotReadiness::NoSnapshots(why) => CheckKind::Backups.good(format!(
+            "note: the hosts have NO SNAPSHOT{}. Without one from elsewhere, only a member's own data can be restored",
+            phrase(" (", why, ")")
+        )),
+    };
+    Some((row, None))
+}

@@ -1,0 +1,63 @@
+//! Finds the newest snapshot that a restore could use, for `doctor`. It reads no more files than that needs.
+
+use actions::prelude::*;
+use session::plans::Soundness;
+
+use crate::{SourceSurvey, limits, observe_all, ranking::RestoreSource, survey::SNAPSHOTS_MAX};
+
+/// The snapshots of a cluster, as a restore would judge them. Each text says what is wrong.
+#[derive(Debug)]
+pub enum SnapshotReadiness {
+    /// The newest one that can be restored, and what is wrong with newer files.
+    Usable(RestoreSource, Option<String>),
+    NoneUsable(String),
+    /// A file or a place that could not be read may have a usable one.
+    Unknown(String),
+    NoSnapshots(Option<String>),
+}
+
+impl SnapshotReadiness {
+    pub async fn of_group(context: &Context<'_>, group: &str) -> Self {
+        let mut members = observe_all(context, group).await;
+        limits::refresh(context, &mut members).await;
+        let newest = SourceSurvey::of_newest(context, group, members.clone(), 1).await;
+        let readiness = Self::judge(&newest);
+        if newest.sources.is_empty() || matches!(readiness, Self::Usable(..)) {
+            return readiness;
+        }
+        let mut all = SourceSurvey::of_newest(context, group, members, SNAPSHOTS_MAX).await;
+        // Only the cluster's own keys show whether a snapshot with other members is from its former hosts.
+        all.add_current(context).await;
+        Self::judge(&all)
+    }
+
+    fn judge(survey: &SourceSurvey) -> Self {
+        let (mut usable, mut unusable) = (Vec::new(), survey.damaged.clone());
+        for judged in survey.ranking().sources {
+            let source = judged.source;
+            let foreign = match judged.soundness {
+                Soundness::Unsound => judged.origin.warning(&source.database),
+                _ => None,
+            };
+            match foreign.or(judged.obstacles.into_iter().next()) {
+                _ if !source.is_snapshot() => {}
+                Some(why) => unusable.push(format!("{}: {}: {why}", source.host, source.name)),
+                None => usable.push(source),
+            }
+        }
+        let why = (!unusable.is_empty()).then(|| clean::line(unusable.iter().first_few(SHOWN_MAX)));
+        let unread = survey.unsearched.as_ref().or(survey.unread.first());
+        match (
+            usable.into_iter().max_by_key(|source| source.written_ms),
+            unread,
+            why,
+        ) {
+            (Some(newest), _, why) => Self::Usable(newest.clone(), why),
+            (None, Some(unread), _) => Self::Unknown(clean::line(unread)),
+            (None, None, Some(why)) => Self::NoneUsable(why),
+            (None, None, None) => Self::NoSnapshots(survey.problems.first().cloned()),
+        }
+    }
+}
+
+const SHOWN_MAX: usize = 3;

@@ -1,0 +1,59 @@
+//! `doctor` says whether a snapshot could be restored.
+
+use std::fs;
+
+use super::{Drill, installed};
+
+#[test]
+#[ignore = "long"]
+fn doctor_fails_only_if_there_are_snapshots_and_none_is_usable() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let metrics = drill.cluster().join("west.prom");
+    let expect = |code, words: &str, has_metric| {
+        let args = [
+            "doctor",
+            &drill.inventory(),
+            "--metrics",
+            metrics.to_str().unwrap(),
+        ];
+        let (ended, said) = drill.run_program(&args);
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            ended == Some(code) && said.contains(words),
+            "{ended:?}: {said}"
+        );
+        let written = fs::read_to_string(&metrics).unwrap();
+        assert_eq!(
+            written.contains("usable_backup_timestamp"),
+            has_metric,
+            "{said}"
+        );
+    };
+    drill.shell("rm -f m?/snapshots/*; echo done >m1/snapshots/backup.log");
+    expect(0, "NO SNAPSHOT", false);
+
+    drill.shell(": >m1/snapshots/new.db");
+    expect(22, "new.db is no snapshot", false);
+
+    let good = drill.cluster().join("m1/snapshots/old.db");
+    drill.ctl("m1", &["snapshot", "save", good.to_str().unwrap()]);
+    drill.shell("cd m1/snapshots; touch -d '1 hour ago' old.db; head -c 9000 old.db >new.db");
+    expect(0, "old.db on m1 can be restored", true);
+    expect(0, "NOT USABLE: m1: new.db is DAMAGED", true);
+
+    let foreign = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/data/kubernetes/hourly-1.db.gz"
+    );
+    fs::copy(foreign, drill.cluster().join("m1/snapshots/other.db.gz")).unwrap();
+    expect(0, "old.db on m1 can be restored", true);
+
+    fs::remove_file(good).unwrap();
+    expect(22, "no snapshot can be restored", false);
+
+    drill.shell(r"printf '\375\067zXZ\000%9000s' '' >m2/snapshots/packed.db.xz");
+    expect(16, "packed.db.xz is compressed", false);
+}
