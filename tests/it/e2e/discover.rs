@@ -486,7 +486,7 @@ fn discover_works_over_ssh() {
     for said in [
         "on b, sudo requires a password to become nobody",
         "s ahead of this machine's",
-        "log_file: standard output of the running process is no plain text",
+        "log_file: standard error of the running process is no plain text",
     ] {
         assert!(
             ran.err.replace("\n    ", " ").contains(said),

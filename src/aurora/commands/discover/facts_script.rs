@@ -76,7 +76,7 @@ pub fn machine_facts_script(root: &str, processes: &[(i32, i32)]) -> String {
              say 'owner {pid}' \"$(stat -c %U /proc/{pid})\"\n\
              say 'ids {pid}' \"$(sed -n 's/^Uid://p' /proc/{pid}/status)\"\n\
              say 'program {pid}' \"$(stat -L -c %a /proc/{pid}/exe)\"\n\
-             say 'out {pid}' \"$(readlink /proc/{pid}/fd/1)\"\n\
+             say 'errors {pid}' \"$(readlink /proc/{pid}/fd/2)\"\n\
              say 'cgroup {pid}' \"$(cat /proc/{pid}/cgroup)\"\n\
              say 'above {pid}' \"$(readlink /proc/{parent}/cwd)\"\n\
              say 'zone {pid}' \"$(tr '\\0' '\\n' < /proc/{pid}/environ | sed -n 's/^TZ=//p')\"\n"
@@ -145,12 +145,36 @@ mod tests {
     }
 
     #[test]
+    fn the_log_of_a_process_is_its_standard_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = |name| std::fs::File::create(dir.path().join(name)).unwrap();
+        let mut process = std::process::Command::new("cat")
+            .stdin(std::process::Stdio::piped())
+            .stdout(file("out"))
+            .stderr(file("err"))
+            .spawn()
+            .unwrap();
+        let pid = process.id().try_into().unwrap();
+        let script = machine_facts_script("", &[(pid, 1)]);
+        let ran = std::process::Command::new("sh")
+            .args(["-c", &script])
+            .output()
+            .unwrap();
+        process.wait().unwrap();
+        let facts = MachineFacts::parse(&String::from_utf8_lossy(&ran.stdout));
+        assert_eq!(
+            facts.get_for_process("errors", pid),
+            dir.path().join("err").to_str()
+        );
+    }
+
+    #[test]
     fn the_script_quotes_the_root_directory() {
         let text = machine_facts_script("/a b'; reboot", &[(7, 1)]);
         assert!(
             text.contains("\"/a b'; reboot/etc/default/aurora-scheduler\""),
             "{text}"
         );
-        assert!(text.contains("/proc/7/fd/1") && text.contains("/proc/1/cwd"));
+        assert!(text.contains("/proc/7/fd/2") && text.contains("/proc/1/cwd"));
     }
 }

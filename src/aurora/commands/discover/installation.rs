@@ -19,10 +19,20 @@ pub(super) struct Installation {
     pub user: Option<String>,
     /// The file for its standard error, to which Aurora logs.
     pub log_file: Option<String>,
+    /// False if that file is known not to exist. A start script may send the output elsewhere.
+    pub has_log_file: bool,
 }
 
 impl Installation {
     pub async fn read(host: &dyn Host, service: Option<&ServiceOnHost>) -> Self {
+        let mut installation = Self::of_service(host, service).await;
+        if let Some(file) = &installation.log_file {
+            installation.has_log_file = !matches!(host.stat(file).await, Ok(None));
+        }
+        installation
+    }
+
+    async fn of_service(host: &dyn Host, service: Option<&ServiceOnHost>) -> Self {
         let Some(&ServiceOnHost {
             manager,
             ref unit,
@@ -60,6 +70,7 @@ impl Installation {
             user: setting(&own, "User").or_else(|| setting(&own, "setuid")),
             log_file: (manager == ServiceManager::Upstart)
                 .then(|| format!("/var/log/upstart/{unit}.log")),
+            ..Self::default()
         }
     }
 
@@ -75,6 +86,7 @@ impl Installation {
                 .log_file
                 .map(|path| path.replace("%(program_name)s", unit))
                 .filter(|path| path.starts_with('/') && !path.contains('%')),
+            ..Self::default()
         }
     }
 }

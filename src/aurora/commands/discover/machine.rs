@@ -22,6 +22,7 @@ use crate::{
     },
     discover::{connect::command_stdout, is_safe_host_name, machine_facts::MachineFacts},
 };
+use actions::inventory_values::NO_LOG_FILE;
 use aurora::{flags::Flags, flags_file::FlagsFile};
 use hosts::{Host, ProcessInfo};
 use runbook::inventory::{ServiceManager, UNSEEN};
@@ -442,7 +443,7 @@ fn add_machine_facts(
     let by_default = "it exists; the packages' default";
     let facts = &mut scheduler.facts;
     let [owner, output] =
-        ["owner", "out"].map(|what| machine_facts.get_for_process(what, scheduler.pid?));
+        ["owner", "errors"].map(|what| machine_facts.get_for_process(what, scheduler.pid?));
     if let Some(owner) = owner {
         facts.observe("scheduler_user", owner, "owner of the running process");
     }
@@ -456,7 +457,7 @@ fn add_machine_facts(
         && !out.starts_with("/dev/")
         && !out.ends_with(" (deleted)")
     {
-        facts.observe("log_file", out, "standard output of the running process");
+        facts.observe("log_file", out, "standard error of the running process");
     } else if let Some(dir) = machine_facts.get("svlogd") {
         facts.observe("log_file", dir, "directory of the service's svlogd");
     } else if let Some((ServiceManager::Systemd, unit)) = scheduler
@@ -472,7 +473,15 @@ fn add_machine_facts(
     } else if let Some(file) = machine_facts.existing_paths(root, &LOG_FILES).first() {
         facts.assume("log_file", file.as_str(), by_default);
     } else if let Some(file) = &installation.log_file {
-        facts.assume("log_file", file.as_str(), "the log of its service");
+        if installation.has_log_file {
+            facts.assume("log_file", file.as_str(), "the log of its service");
+        } else {
+            facts.assume(
+                "log_file",
+                NO_LOG_FILE,
+                "the log of its service does not exist",
+            );
+        }
     }
     if let Some((release, file)) = installation
         .files
