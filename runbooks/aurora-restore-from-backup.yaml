@@ -166,6 +166,20 @@ conditions:
   starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
   has_restored: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
   starts_direct_log: { say: the backup was written directly, all: [chose_direct_route, has_restored] }
+  # Only for `planned`, where `survivor` and `backup` are what the answers file says.
+  survivor_is_open: { text: "{{ inputs.survivor }}", is: [""] }
+  plans_the_log: { all: [may_keep_log, { any: [writes_recovered_log, { all: [survivor_is_open, { text: "{{ inputs.course }}", is: [log] }] }] }] }
+  plans_a_backup:
+    any:
+      - { not: seems_recoverable }
+      - { text: "{{ inputs.survivor }}", is: [restore] }
+      - { all: [survivor_is_open, { not: may_keep_log }] }
+  plans_backup_alone: { all: [{ mode: recovery }, plans_a_backup, { not: names_a_plan }, { text: "{{ inputs.backup }}", is: [""] }] }
+  plans_listed_state:
+    all:
+      - { mode: recovery }
+      - { not: may_keep_log }
+      - any: [names_a_plan, { text: "{{ inputs.backup }}", is: [recommended] }]
   # Only for `outline`.
   plans_with_log:
     say: your plan recovers the log

@@ -54,6 +54,7 @@
     evidence: [{ step: replicas-stopped, as: log }]
   danger: destroys
   confirm: { type: "copy the log of {{ outputs.final.host }}" }
+  planned: [{ when: plans_the_log }]
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
@@ -119,6 +120,10 @@
   wider_phrases:
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.total }}", when: kills_no_other_task }
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
+  planned:
+    - { when: plans_backup_alone, numbers: "{{ outputs.plan.backup_kills }}" }
+    - { when: plans_listed_state, numbers: "{{ outputs.plan.kills }} {{ outputs.plan.backup_kills }}" }
+    - { when: plans_a_backup }
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }

@@ -209,6 +209,16 @@ pub struct WiderPhrase {
     pub when: Condition,
 }
 
+/// A plan that certainly gets to a step.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PlannedPhrase {
+    /// It counts only if this is known to be true. A later question has the answer of the file here, or is empty.
+    pub when: Condition,
+    /// The numbers that the phrase will probably accept, the best one first. A file with another number gets a warning.
+    pub numbers: Option<Text>,
+}
+
 /// A step.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -280,6 +290,10 @@ pub struct Step {
     /// Phrases with which an answers file has agreed to more harm than the step does now. A person cannot use them.
     #[serde(default)]
     pub wider_phrases: Vec<WiderPhrase>,
+    /// The plans that need the phrase, although the step's condition is decided later. With one of them, an answers file
+    /// whose phrase cannot fit ends before the first change.
+    #[serde(default)]
+    pub planned: Vec<PlannedPhrase>,
     /// What a person can do while this step waits. Hidden while one of its values is unknown.
     pub meanwhile: Option<Text>,
     /// An action that a person can choose while this step waits.

@@ -29,6 +29,7 @@
     evidence: [{ step: copies, as: log }]
   danger: point_of_no_return
   confirm: { type: "start {{ cluster.name }}" }
+  planned: [{ when: plans_a_backup }]
   idempotent: true
   undo: { none: "a scheduler may have registered with the new log. To go back, restore another backup" }
   settles: [set-old-aside, copy-log]

@@ -14,7 +14,7 @@ const COMMENT_COLUMNS: usize = 101;
 
 const HEAD: &str = "\
 This file answers all questions of the session in advance. Read every line, and delete what is not true. If an answer is empty, \
-its default counts. Values in <> are known only during the session.";
+its default counts. Values in <>, and a number N, are known only during the session.";
 
 /// The answers file for a session that has not started. It is valid only for the plan with this digest.
 pub fn answers_template(state: &State, digest: &str) -> String {
@@ -38,7 +38,7 @@ pub fn answers_template(state: &State, digest: &str) -> String {
             Confirm::Phrase(_) if step.excludes.is_some() => {}
             Confirm::Key => by_key.push((title.clone(), id)),
             Confirm::Phrase(phrase) => {
-                let phrase = render_known(phrase, &known);
+                let phrase = runbook.shown_phrase(phrase, &known);
                 phrases.push((
                     format!("{title}: type \u{201c}{phrase}\u{201d}"),
                     id,

@@ -9,6 +9,7 @@ use std::{
 use super::{
     AnswersFile,
     answers::WAIT_DEFAULT,
+    phrases,
     validate::{is_different, recorded_answer},
 };
 use crate::exit::Exit;
@@ -146,7 +147,7 @@ impl<'a> AnswersDriver<'a> {
 pub async fn drive(
     mut handle: EngineHandle,
     answers: &AnswersFile,
-    on_event: impl Fn(&(u64, Stamp, Event), &State),
+    mut on_event: impl FnMut(&(u64, Stamp, Event), &State),
 ) -> (Exit, String) {
     let mut events = handle.events.subscribe();
     let initial = handle.snapshots.borrow().state.clone();
@@ -431,6 +432,10 @@ impl CurrentStep<'_> {
                 })?
             })
             .or_else(|| {
+                let is_due = phrases::is_last_chance(state, model);
+                is_due.then(|| phrases::refusal(state, answers).map(missing_answer))?
+            })
+            .or_else(|| {
                 question
                     .inputs
                     .iter()
@@ -483,7 +488,9 @@ impl CurrentStep<'_> {
             {
                 context.render_phrase(phrase).ok()
             }
-            (Confirm::Phrase(_), Some(typed)) => Some(typed.clone()),
+            (Confirm::Phrase(_), Some(written)) => {
+                Some(phrases::typed(self.state, self.model, written))
+            }
             (Confirm::Phrase(phrase), None) => {
                 let phrase = context.display(phrase);
                 return missing_answer(format!(

@@ -9,7 +9,7 @@ use crate::{
     exit::Exit,
     headless::{
         AnswerProblems, AnswersFile, EventFormat, PRACTICE_PLAN, SecretSource, drive, load_answers,
-        printer::EventPrinter, validate_answers,
+        phrases, printer::EventPrinter, validate_answers,
     },
     live_output::LiveOutput,
     output::{prefixed, print_notices},
@@ -19,8 +19,8 @@ use crate::{
 };
 use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
-use runbook::{released::Release, shipped};
-use session::State;
+use runbook::{model::Danger, released::Release, shipped};
+use session::{Event, State};
 
 /// Permissions of everybody but the file's owner.
 const GROUP_AND_OTHERS: u32 = 0o077;
@@ -66,8 +66,19 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
             print_output();
         }
     };
+    let mut has_warned = false;
     let driving = drive(running.handle.clone(), answers, |entry, state| {
         print_output();
+        if !has_warned
+            && let (.., Event::StepStarted { step, .. }) = entry
+            && state
+                .runbook_step(step)
+                .is_some_and(|model| model.danger > Danger::Reads)
+            && let Some(warning) = phrases::warning(state, &answers.for_session(state))
+        {
+            has_warned = true;
+            tell!("firstlight: warning: {warning}");
+        }
         hosts::lock(&printer).print_event(entry, state);
     });
     let ended = tokio::select! {

@@ -16,7 +16,6 @@ use session::{
     Command, RecordedAnswer, RenderContext, SessionLifecycle, State, StepStatus, decide,
     normalize_answer,
 };
-use text::phrase;
 
 /// Descriptions of missing and wrong answers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -124,6 +123,14 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
                 );
             }
             if let Some(problem) = missing_confirmation(step, answers, &known) {
+                // A phrase with open values has always been accepted here, also for a step that the plan leaves out.
+                let is_open = matches!(&step.confirm, Confirm::Phrase(phrase) if template::render(phrase, &known).is_err());
+                if is_open
+                    && answers.phrases.contains_key(&step.id)
+                    && runbook.need(step, &known) != Need::Yes
+                {
+                    is_needed = is_needed.filter(|is_needed| !is_needed);
+                }
                 gaps.add(is_needed, problem);
             }
         }
@@ -193,19 +200,12 @@ fn missing_confirmation(
             "step `{id}` is not allowed to run (`run:`): {title}"
         )),
         Confirm::Phrase(phrase) => {
-            let shown = template::render_known(phrase, known);
+            let runbook = known.state.runbook();
+            let shown = runbook.shown_phrase(phrase, known);
             let message = format!("step `{id}` asks for the phrase \u{201c}{shown}\u{201d}");
             match answers.phrases.get(id) {
                 None => Some(format!("{message}: {title}")),
-                // A phrase with unknown values is compared when its step runs.
-                Some(typed) => step
-                    .former_phrase
-                    .iter()
-                    .chain([phrase])
-                    .all(|phrase| {
-                        template::render(phrase, known)
-                            .is_ok_and(|phrase| !phrase::is_same(typed, &phrase))
-                    })
+                Some(typed) => (!runbook.phrase_may_fit(step, typed, known))
                     .then(|| format!("{message}, not \u{201c}{typed}\u{201d}")),
             }
         }

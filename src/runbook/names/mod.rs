@@ -314,6 +314,10 @@ impl<'a> NameChecker<'a, '_> {
             self.check_texts([&wider.phrase], &path.key("phrase"), &scope);
             self.check_condition([&wider.when], &path.key("when"), &scope);
         }
+        for (path, plan) in path.list("planned", &step.planned) {
+            self.check_condition([&plan.when], &path.key("when"), &scope);
+            self.check_texts(&plan.numbers, &path.key("numbers"), &scope);
+        }
         self.check_texts(&step.meanwhile, &path.key("meanwhile"), &scope);
 
         scope.row = match &step.on {

@@ -89,7 +89,7 @@ impl State {
     }
 
     /// True once a step that stops a service has begun to act.
-    pub(crate) fn has_run_a_stop(&self) -> bool {
+    pub fn has_run_a_stop(&self) -> bool {
         self.steps_with_models().any(|(step, model)| {
             step.has_acted()
                 && model

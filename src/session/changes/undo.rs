@@ -198,6 +198,7 @@ fn undo_step(id: &str) -> Step {
         on_paper: None,
         former_phrase: None,
         wider_phrases: Vec::new(),
+        planned: Vec::new(),
         meanwhile: None,
         offer: None,
         watch: None,

@@ -278,26 +278,7 @@ impl DecisionDraft<'_> {
             let phrase = RenderContext::local(&self.state)
                 .render_phrase(phrase)
                 .map_err(cannot_render("the phrase"))?;
-            let former = model
-                .former_phrase
-                .as_ref()
-                .and_then(|former| RenderContext::local(&self.state).render_phrase(former).ok());
-            let context = RenderContext::local(&self.state);
-            let wider: Vec<_> = model
-                .wider_phrases
-                .iter()
-                .filter(|wider| {
-                    unattended && context.applies_if_known(Some(&wider.when)) == Some(true)
-                })
-                .filter_map(|wider| context.render_if_known(Some(&wider.phrase)))
-                .collect();
-            if !typed.is_some_and(|typed| {
-                former
-                    .iter()
-                    .chain([&phrase])
-                    .chain(&wider)
-                    .any(|phrase| text::phrase::is_same(typed, phrase))
-            }) {
+            if !typed.is_some_and(|typed| self.state.accepts_phrase(model, typed, unattended)) {
                 return Err(Refusal::WrongPhrase { phrase });
             }
         }

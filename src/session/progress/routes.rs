@@ -25,9 +25,12 @@ impl State {
 
     /// Whether a later step is expected to run, if that is known already.
     pub fn will_run(&self, model: &Step) -> Option<bool> {
-        self.runbook()
-            .need(model, &self.known_so_far())
-            .expectation()
+        self.need_so_far(model).expectation()
+    }
+
+    /// The same, and how certain that is.
+    pub fn need_so_far(&self, model: &Step) -> Need {
+        self.runbook().need(model, &self.known_so_far())
     }
 
     /// Whether a step runs, now that its turn has come.

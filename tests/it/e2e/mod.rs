@@ -17,6 +17,7 @@ mod layouts;
 mod log_places;
 mod on_paper;
 mod one_session;
+mod phrases;
 mod plain;
 mod record;
 mod restarts;

@@ -56,7 +56,7 @@ outputs! {
 
     /// The outputs of `impact` that the commit's phrase has.
     pub struct PhraseCounts {
-        total: String,
+        total: crate::tasks::kill_count::KillTotal,
         kills: KillCount,
     }
 }

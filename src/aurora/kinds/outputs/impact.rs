@@ -70,7 +70,7 @@ outputs! {
         goes_on_if_paused: String,
         verdict: Option<ImpactVerdict> as VerdictWord,
         headline: String,
-        total: String,
+        total: crate::tasks::kill_count::KillTotal,
         messages: Vec<Message>,
         updates: String,
         updated_jobs: String,

@@ -62,6 +62,8 @@ outputs! {
         row: Option<PlanRow>,
         details: String,
         kills: Option<u64> as OrNull,
+        /// Those of the first implicit reconciliation.
+        first_kills: Option<u64>,
         setbacks: usize,
         orphans: u64,
         has_holes: bool as Flag,
@@ -186,6 +188,8 @@ outputs! {
         /// `None` if the choice comes after the stop.
         chosen: Option<Chosen> as Flat,
         effects: EffectTexts as Flat,
+        kills: Option<String>,
+        backup_kills: Option<String>,
     }
 
     /// What an undo means for the jobs, in sentences.

@@ -17,6 +17,8 @@ fields! {
     ///
     /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared. With `moment`, the
     /// sentences `comes_back`, `also_lost` and `stays_dead` name jobs and changes, if there are any.
+    /// `kills` has two numbers, if they are known: all kills, and those of the first implicit reconciliation. `backup_kills` is the
+    /// same for the backup alone.
     pub struct ChosenPlan {
         /// The register of `recovery_plans`.
         pub plans: String,
@@ -62,9 +64,15 @@ impl Spec for ChosenPlan {
     }
 }
 
+fn predicted_kills(chosen: &Chosen) -> Option<String> {
+    let facts = chosen.plan.facts.as_ref()?;
+    Some(format!("{} {}", facts.kills?, facts.first_kills?))
+}
+
 impl Probe for ChosenPlan {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let plans: PlansOutputs = context.first_result(&self.plans).unwrap_or_default();
+        let backup_kills = plans.choose("backup").as_ref().and_then(predicted_kills);
         let (chosen, effects) = match &self.plan {
             Some(name) => (plans.choose(name.as_str()), EffectTexts::default()),
             None => self
@@ -76,7 +84,15 @@ impl Probe for ChosenPlan {
             || "none yet: you choose after the stop".to_owned(),
             |chosen| chosen.plan.describe() + &phrase(". ", &effects.comes_back, ""),
         );
-        Ok(Report::passes(seen).with_outputs(ChosenOutputs { chosen, effects }.into()))
+        Ok(Report::passes(seen).with_outputs(
+            ChosenOutputs {
+                kills: chosen.as_ref().and_then(predicted_kills),
+                backup_kills,
+                chosen,
+                effects,
+            }
+            .into(),
+        ))
     }
 }
 

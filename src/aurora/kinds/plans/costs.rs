@@ -80,7 +80,7 @@ impl Costs {
             kills, kills_later, ..
         } = self.offer;
         PhraseCounts {
-            total: kills.total_with(kills_later),
+            total: crate::tasks::kill_count::KillTotal(kills.total_with(kills_later)),
             kills,
         }
     }

@@ -174,6 +174,7 @@ impl Offer {
                 row: self.row(),
                 details: self.details(),
                 kills: self.all_kills(),
+                first_kills: self.kills.exact(),
                 setbacks: self.setbacks.len(),
                 orphans: self.orphans,
                 has_holes: self.has_holes,

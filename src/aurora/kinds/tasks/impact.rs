@@ -432,7 +432,9 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
         killed: predicted_kills(impact),
         verdict: Some(impact.verdict),
         headline: clean::line(impact.headline()),
-        total: kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
+        total: super::kill_count::KillTotal(
+            kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
+        ),
 
         updated_jobs: updates
             .iter()

@@ -5,6 +5,7 @@
 
 use actions::prelude::*;
 use aurora::impact::{RestoreImpact, TaskFate};
+use runbook::output::Shape;
 
 /// Stands for the number in "kill … tasks" if there is none.
 const UNKNOWN_NUMBER: &str = "an unknown number of";
@@ -60,8 +61,8 @@ impl KillCount {
 
 /// The number, or words that fit in its place in "kill … tasks".
 impl Output for KillCount {
-    fn shape() -> runbook::output::Shape {
-        runbook::output::Shape::Text
+    fn shape() -> Shape {
+        Shape::Count(&["N", "at least N", UNKNOWN_NUMBER])
     }
 
     fn from_json(value: &Value) -> Option<Self> {
@@ -77,6 +78,30 @@ impl Output for KillCount {
             Self::AtLeast(kills) => format!("{AT_LEAST}{kills}").into(),
             Self::Unknown => UNKNOWN_NUMBER.into(),
         }
+    }
+}
+
+/// A text of [`KillCount::total_with`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct KillTotal(pub String);
+
+impl Output for KillTotal {
+    fn shape() -> Shape {
+        Shape::Count(&[
+            "N tasks",
+            "N task",
+            "at least N tasks",
+            "at least N task",
+            "an unknown number of tasks",
+        ])
+    }
+
+    fn from_json(value: &Value) -> Option<Self> {
+        String::from_json(value).map(Self)
+    }
+
+    fn to_json(&self) -> Value {
+        self.0.to_json()
     }
 }
 
