@@ -150,7 +150,10 @@ conditions:
   installs_log:
     say: a whole log was built for the hosts
     any: [writes_recovered_log, { all: [chose_direct_route, { not: { text: "{{ inputs.backup.path }}", is: [""] } }] }]
-  has_log_file: { say: the scheduler has a log file, not: { text: "{{ host.log_file }}", is: [none] } }
+  names_no_log_file: { text: "{{ host.log_file }}", is: [none] }
+  leader_has_log_file:
+    say: the scheduler has a log file
+    not: { any: [names_no_log_file, { text: "{{ outputs.leader_log.no_log_file }}", known: true }] }
   has_local_backups: { say: you named a file with --backup, text: "{{ session.local_backups }}", is: ["yes"] }
   start_has_failed: { say: the direct restore does not start, text: "{{ outputs.started.registered }}", is: ["no"] }
   ends_recovered:

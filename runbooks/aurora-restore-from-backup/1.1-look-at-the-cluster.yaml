@@ -3,6 +3,7 @@
 # These steps only read. A problem of a later step is only noted here, so that it cannot hide the diagnosis.
 
 conditions:
+  has_log_file: { say: the scheduler has a log file, not: { any: [names_no_log_file, { text: "{{ outputs.dirs.no_log_file }}", known: true }] } }
   has_run_before: { say: the host is not new, not: { text: "{{ outputs.dirs.never_ran }}", known: true } }
 
 steps:
@@ -88,7 +89,7 @@ steps:
   may_skip: true
   timeout: 120s
   do:
-    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}" } }, may_fail: true, register: dirs }
+    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: dirs }
     - log_lines: {}
       when: { all: [has_run_before, has_log_file] }
       register: logs
@@ -263,7 +264,7 @@ steps:
       may_fail: true
       register: master_fits
     - { port: { reachable: {} }, may_fail: true, register: port }
-    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}" } }, may_fail: true, register: dirs }
+    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: dirs }
     - { scheduler_dirs: { readable: { listed: early } }, may_fail: true, register: access }
     - { scheduler_dirs: { usable: {} }, may_fail: true, register: writable }
 
@@ -306,6 +307,8 @@ steps:
   by_hand: Compare the time of the newest backup with {{ inputs.max_backup_age }}.
   danger: reads
   may_skip: true
+  # `compare-routes` has its own warning.
+  warning: "{{ outputs.routes.wrong_log_file }}"
   do:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
       register: newest

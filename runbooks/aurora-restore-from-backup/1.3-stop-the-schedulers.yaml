@@ -40,6 +40,7 @@ steps:
       - { step: way-is-open, as: Ready for the later steps }
     costs: |-
       {{ outputs.unlisted.warning }}
+      {{ outputs.routes.wrong_log_file }}
       {{ outputs.plan.also_lost }}
       {{ outputs.plan.stays_dead }}
     evidence:

@@ -124,9 +124,13 @@
   outcome: "{{ inputs.backup.replayed }}"
   danger: reads
   may_skip: true
+  warning: "{{ outputs.leader_log.wrong_log_file }}"
+  reminder: "{{ outputs.leader_log.wrong_log_file }}"
+  do:
+    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: leader_log }
   gates:
     - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
       say: its log file says that it applied the backup's snapshot
-      when: has_log_file
+      when: leader_has_log_file
     - log_path: { continues: last }
       say: it continues the restored log

@@ -308,6 +308,10 @@
   on: { host: "{{ outputs.committed.name }}" }
   outcome: "{{ outputs.restored.living_jobs }} jobs are back in the log"
   danger: reads
+  warning: "{{ outputs.leader_log.wrong_log_file }}"
+  reminder: "{{ outputs.leader_log.wrong_log_file }}"
+  do:
+    - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: leader_log }
   gates:
     - aurora: { ready: { staged: staged } }
       register: restored
@@ -315,4 +319,4 @@
       within: 120s
     - log_lines: { snapshot: "{{ outputs.chosen.timestamp_ms }}" }
       say: its log file says that it applied the backup's snapshot
-      when: has_log_file
+      when: leader_has_log_file

@@ -289,3 +289,42 @@ fn neither_route_needs_a_log_file() {
         );
     }
 }
+
+/// A file can be missing, belong to another program, or be the scheduler's log of last year.
+#[test]
+#[ignore = "long"]
+fn a_wrong_log_file_blocks_neither_route() {
+    let old = "I0102 03:04:05.678 [main, LogStorage] Applying snapshot taken on Fri Jan 02 03:04:05 UTC 2026\n";
+    for (route, text, why) in [
+        ("official", None, "does not exist"),
+        (
+            "official",
+            Some("Jan  2 03:04:05 s1 cron[7]: done\n"),
+            "gets no line",
+        ),
+        ("direct", Some(old), "gets no line"),
+    ] {
+        let rig = Rig::up(Scenario::WipedLog, 1);
+        let (before, wrong) = (Before::of(&rig), rig.path("other.log"));
+        if let Some(text) = text {
+            std::fs::write(&wrong, text).unwrap();
+        }
+        if text == Some(old) {
+            let file = std::fs::File::open(&wrong).unwrap();
+            file.set_modified(std::time::SystemTime::UNIX_EPOCH)
+                .unwrap();
+        }
+        super::unprepared::edit_inventory(&rig, |inventory| {
+            inventory["groups"]["schedulers"]["hosts"][0]["vars"]["log_file"] =
+                wrong.to_str().into();
+        });
+        let ran = rig
+            .start_recovery(&with_route(&rig, Scenario::WipedLog, route))
+            .wait(RECOVERY_TIMEOUT)
+            .expect(0);
+        before.assert_has_the_backup(&rig);
+        let warning = format!("other.log {why}");
+        assert!(ran.err.contains(&warning), "{}", ran.err);
+        assert!(rig.report().contains(&warning), "{}", rig.report());
+    }
+}

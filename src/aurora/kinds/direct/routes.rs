@@ -21,6 +21,7 @@ fields! {
     /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `no_log_file`: the checks that are left out because a scheduler has no log file
+    /// - `wrong_log_file`: a warning, if the inventory names another file
     /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     ///
     /// `official` and `direct` always describe the two routes.
@@ -63,6 +64,7 @@ outputs! {
         obstacle: Option<String>,
         other_log: Option<String>,
         no_log_file: Option<String>,
+        wrong_log_file: Option<String>,
         inventory_differs: Option<bool>,
         new_hosts: Option<String>,
         recommended: Option<String>,
@@ -91,6 +93,7 @@ pub struct RouteFacts {
     pub doubt: Option<String>,
     pub other_log: Option<String>,
     pub without_log_file: Vec<HostName>,
+    pub wrong_log_file: Option<String>,
     pub direct_doubt: Option<String>,
     pub login_doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
@@ -188,6 +191,9 @@ impl Probe for RestoreRoutes {
                 .find_map(|(host, found)| {
                     Some(format!("Check the path first: on {host}, {}.", found.hint?))
                 }),
+            wrong_log_file: context
+                .results::<DirsOutputs>(&self.dirs)
+                .find_map(|(host, dirs)| Some(format!("On {host}, {}", dirs.wrong_log_file?))),
             without_log_file: context
                 .results::<DirsOutputs>(&self.dirs)
                 .filter(|(_, dirs)| dirs.no_log_file.is_some())
@@ -275,6 +281,7 @@ impl RouteFacts {
                 "Give the scheduler a log file on {}. Without one, its earlier elections, its errors and its line about the loaded snapshot were NOT CHECKED.",
                 self.without_log_file.iter().joined(", ")
             )),
+            wrong_log_file: self.wrong_log_file,
             new_dirs: self.new_hosts,
             new_hosts,
             obstacle: obstacle

@@ -10,7 +10,7 @@ use crate::{
     leaders::{registration::Registrations, roster::required_var},
     schedulers::{log_lines::scan_tail, log_source::host_zone},
 };
-use actions::{inventory_values::NO_LOG_FILE, prelude::*};
+use actions::prelude::*;
 use aurora::vars::SchedulerLifecycle;
 use logs::logscan::LeaderTerm;
 
@@ -89,15 +89,9 @@ impl FirstStart {
         (scan.matched > 0).then_some(scan.elections)
     }
 
-    /// True if a scheduler has no log file, and the metrics show no leader that still loads its log.
+    /// True if the metrics show no leader that still loads its log.
     async fn metrics_show_no_leader(&self, context: &Context<'_>, hosts: &[&HostName]) -> bool {
         let var = |host, name| required_var(context.env, host, name).unwrap_or_default();
-        if hosts
-            .iter()
-            .all(|host| var(host, &self.log_var) != NO_LOG_FILE)
-        {
-            return false;
-        }
         for host in hosts {
             let may_lead = match crate::schedulers::vars::fetch(
                 context,
@@ -155,7 +149,9 @@ impl Probe for FirstStart {
             .iter()
             .all(|(_, note)| at_ms - note.at_ms > PATIENCE.as_millis() as i64);
         let hosts: Vec<_> = notes.iter().map(|(host, _)| *host).collect();
-        let is_over = self.stopped || is_late && self.metrics_show_no_leader(context, &hosts).await;
+        let lacks_a_log = terms.iter().any(|(_, terms)| terms.is_none());
+        let is_over = self.stopped
+            || is_late && lacks_a_log && self.metrics_show_no_leader(context, &hosts).await;
         Ok(judge(
             &terms,
             is_over,

@@ -33,6 +33,9 @@ fields! {
         pub user: Text,
         /// For `look`: the scheduler's log file. If neither it nor the replicated log exists, there is the output `never_ran`.
         pub log_file: Option<Text> = default,
+        /// For `look`: the scheduler's service. With it, a log file counts as `none` if it is missing, or gets no line from the
+        /// running scheduler. There is then the output `no_log_file`, and `wrong_log_file` says why.
+        pub service: Option<Text> = default,
         /// For `usable` and `readable`: the register of `backups`. The newest usable one of this host must be readable.
         pub listed: Option<String> = default,
         /// For `usable` and `readable`: another file that must be readable if this host has it.
@@ -45,6 +48,7 @@ outputs! {
         missing: Option<String>,
         never_ran: Option<bool>,
         no_log_file: Option<bool>,
+        wrong_log_file: Option<String>,
     }
 }
 
@@ -103,6 +107,7 @@ impl SchedulerDirs {
             backups: backups.into(),
             user: user.into(),
             log_file: None,
+            service: None,
             listed: None,
             chosen: None,
         })
@@ -230,16 +235,29 @@ async fn report_missing(context: &Context<'_>, dirs: &Dirs, paths: String) -> Ch
         }
         None => false,
     };
+    let is_none = dirs.log_file == Some(NO_LOG_FILE.into());
+    let wrong_log_file = match (&dirs.log_file, &dirs.service) {
+        (Some(log), Some(service)) if !is_none && !never_ran => {
+            super::silent_log::why_silent(context, log.as_str(), service).await
+        }
+        _ => None,
+    };
     let missing = (!paths.is_empty()).then_some(paths);
     let seen = format!(
-        "{}directories to create: {}",
+        "{}{}directories to create: {}",
+        phrase("", &wrong_log_file, "; "),
         text_if(never_ran, "no log file, as on a new host; "),
         missing.as_deref().unwrap_or("none")
     );
     let outputs = DirsOutputs {
         missing,
         never_ran: never_ran.then_some(true),
-        no_log_file: (dirs.log_file == Some(NO_LOG_FILE.into())).then_some(true),
+        no_log_file: (is_none || wrong_log_file.is_some()).then_some(true),
+        wrong_log_file: wrong_log_file.map(|why| {
+            clean::line(format!(
+                "{why}, so Firstlight does not read it. Correct `log_file` in the inventory."
+            ))
+        }),
     };
     Ok(Report::passes(seen).with_outputs(outputs.into()))
 }
