@@ -90,6 +90,11 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         write_duties(state, summary, doc);
         write_remaining_changes(state, &status, doc);
     });
+    write_part(doc, "Saved from deletion", |doc| {
+        for (host, path) in &status.remains.saved {
+            doc.text(TextRole::Plain, &format!("{path} on {host}"));
+        }
+    });
 }
 
 fn is_told_by_findings(state: &State, summary: &SessionSummary) -> bool {
@@ -307,9 +312,6 @@ fn write_directories(remains: &Leftovers, doc: &mut Doc) {
                 ),
             );
         }
-    }
-    for (host, path) in &remains.saved {
-        doc.fact("saved    ", &format!("{path} on {host}"));
     }
     // The copies that were made before a start could damage the originals.
     for (path, hosts) in grouped(remains.copied.iter().map(|(host, path)| (path, host))) {

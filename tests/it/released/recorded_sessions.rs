@@ -18,11 +18,11 @@ use ui::report;
 
 /// Each file has the events of one session. A line has the time on both clocks, and the event. The chain of hashes is
 /// left out, because it cannot be compressed.
-fn dir() -> PathBuf {
+pub fn dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/sessions")
 }
 
-fn records(packed: &[u8]) -> Vec<JournalRecord> {
+pub fn records(packed: &[u8]) -> Vec<JournalRecord> {
     let mut text = String::new();
     flate2::read::GzDecoder::new(packed)
         .read_to_string(&mut text)
@@ -44,7 +44,7 @@ fn records(packed: &[u8]) -> Vec<JournalRecord> {
     text.lines().enumerate().map(record).collect()
 }
 
-fn replayed(records: &[JournalRecord]) -> State {
+pub fn replayed(records: &[JournalRecord]) -> State {
     let Event::Opened(opened) = &records[0].event else {
         panic!("{:?}", records[0].event);
     };

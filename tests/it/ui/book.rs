@@ -142,6 +142,20 @@ fn draw(session: &mut Paused) -> String {
         .collect()
 }
 
+#[test]
+fn the_last_page_says_where_a_deleted_log_was_saved() {
+    use crate::released::recorded_sessions::{dir, records, replayed};
+    let packed = std::fs::read(dir().join("20261231-021823-practice-w5cz.gz")).unwrap();
+    let mut wizard = ScriptedWizard::default();
+    wizard.size = Some((80, 40));
+    let page = wizard.screen(&mut Paused(replayed(&records(&packed))));
+    let saved = page.split_once("Saved from deletion").map(|(_, rest)| rest);
+    assert!(
+        saved.is_some_and(|rest| rest.contains("deleted-")),
+        "{page}"
+    );
+}
+
 fn chapter(system: &str, mut recording: Recording) -> String {
     let (at, Event::Opened(mut opened)) = recording.events.remove(0) else {
         panic!("it was never opened")
