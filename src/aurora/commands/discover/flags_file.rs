@@ -1,9 +1,7 @@
 //! Chooses the file that has a scheduler's flags, or says what is wrong with each one that might have them.
 
 use super::{
-    installation::Installation,
-    machine::FoundScheduler,
-    start_files::{StartFile, lines_that_reset},
+    installation::Installation, machine::FoundScheduler, start_files::StartFile,
     trust::check_writers,
 };
 use crate::{
@@ -13,7 +11,9 @@ use crate::{
 use actions::program_cache::ProgramCache;
 use aurora::{
     flags::Flags,
-    flags_file::{FlagsFile, FlagsFileForm, evaluated_flags::EvaluatedFlags},
+    flags_file::{
+        FlagsFile, FlagsFileForm, evaluated_flags::EvaluatedFlags, script_text::lines_that_reset,
+    },
 };
 use aurora_kinds::{FlagsEvaluation, ServiceEnvironment, ServiceOnHost};
 use hosts::Host;
@@ -153,6 +153,10 @@ impl FlagsFileSearch<'_> {
             .facts
             .guess("log_dir")
             .map(|guess| guess.value.clone()));
+        let files: Vec<_> = files
+            .iter()
+            .map(|file| (file.path.as_str(), file.code()))
+            .collect();
         lines_that_reset(&files, variables.collect(), log_dir.as_deref())
     }
 

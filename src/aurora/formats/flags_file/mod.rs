@@ -24,6 +24,7 @@ mod edit;
 mod environment_file;
 pub mod evaluated_flags;
 mod form;
+pub mod script_text;
 mod start_script;
 mod systemd_unit;
 mod tokens;
