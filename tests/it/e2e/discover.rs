@@ -718,6 +718,47 @@ fn discover_detects_runit_and_supervisor() {
     }
 }
 
+/// Runs `discover` with the rig's directories in place of the machine's own. It cannot find everything there.
+fn discover_in_private_files(rig: &Rig, options: &str) -> (String, String) {
+    let at = |name: &str| rig.path(name).display().to_string();
+    let binary = crate::binary();
+    let script = format!(
+        "mount --bind {} /etc/default && mount --bind {} /etc/init.d && mount --bind {} /var/lib && exec {binary} \
+         discover west --scheduler localhost --out - {options}",
+        at("default"),
+        at("init.d"),
+        at("lib")
+    );
+    let ran = Command::new("unshare")
+        .args(["-m", "sh", "-c", &script])
+        .env("XDG_CONFIG_HOME", at("config"))
+        .output()
+        .unwrap();
+    let [out, err] =
+        [ran.stdout, ran.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    assert_eq!(ran.status.code(), Some(16), "{out}\n{err}");
+    (out, err)
+}
+
+#[test]
+fn discover_reads_and_searches_a_script_that_cannot_be_edited() {
+    if !needs::mounts() {
+        return;
+    }
+    let rig = Rig::bare();
+    for dir in ["default", "init.d", "lib"] {
+        fs::create_dir_all(rig.path(dir)).unwrap();
+    }
+    rig.file(
+        "lib/start",
+        "#!/bin/bash\nmesos-master --quorum=1 &\nrm -rf /var/lib/db\n/opt/bin/aurora-scheduler -mesos_master_address=127.0.0.1:1 \\\n\
+         -zk_endpoints=127.0.0.1:1 -native_log_file_path=/var/lib/db\n",
+    );
+    let (out, err) = discover_in_private_files(&rig, "--flags-file /var/lib/start");
+    assert!(out.contains("log_dir: /var/lib/db"), "{out}\n{err}");
+    assert!(err.contains("rm -rf /var/lib/db"), "{err}");
+}
+
 #[test]
 fn discover_reads_the_files_of_a_scheduler_that_is_down() {
     if !needs::mounts() {
@@ -738,26 +779,7 @@ fn discover_reads_the_files_of_a_scheduler_that_is_down() {
         "HTTP_PORT=8081\nQUORUM_SIZE=1\nZK_ENDPOINTS=\"127.0.0.1:1\"\nMESOS_MASTER=\"zk://${ZK_ENDPOINTS}/mesos\"\n\
          ZK_SERVERSET_PATH=/aurora/scheduler\nLOGDB_FILE_PATH=/var/lib/aurora/scheduler/db\n",
     );
-    // Replace the machine's own files, for this process only.
-    let at = |name: &str| rig.path(name).display().to_string();
-    let binary = crate::binary();
-    let script = format!(
-        "mount --bind {} /etc/default && mount --bind {} /etc/init.d && mount --bind {} /var/lib && exec {binary} \
-         discover west --scheduler localhost --out -",
-        at("default"),
-        at("init.d"),
-        at("lib")
-    );
-    let ran = Command::new("unshare")
-        .args(["-m", "sh", "-c", &script])
-        .env("XDG_CONFIG_HOME", at("config"))
-        .output()
-        .unwrap();
-    let (out, err) = (
-        String::from_utf8_lossy(&ran.stdout),
-        String::from_utf8_lossy(&ran.stderr),
-    );
-    assert_eq!(ran.status.code(), Some(16), "{out}\n{err}");
+    let (out, err) = discover_in_private_files(&rig, "");
     for said in [
         "quorum: 1",
         "localhost: -native_log_quorum_size, /etc/default/aurora-scheduler",

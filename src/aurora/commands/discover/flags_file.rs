@@ -65,10 +65,18 @@ impl FlagsFileSearch<'_> {
                 )
                 .await
             {
-                Ok((parsed, EvaluatedFlags { flags, guessed, .. })) => {
+                Ok((
+                    parsed,
+                    EvaluatedFlags {
+                        flags,
+                        guessed,
+                        is_by_text,
+                        ..
+                    },
+                )) => {
                     let master = flags.get(MASTER_FLAG);
                     // A script gives the flags of the settings that it reads, but an edit belongs where they are written.
-                    let is_elsewhere = parsed.flags().get(MASTER_FLAG) != master;
+                    let is_elsewhere = is_by_text || parsed.flags().get(MASTER_FLAG) != master;
                     accepted.push((
                         (
                             master != running_master,
@@ -139,10 +147,16 @@ impl FlagsFileSearch<'_> {
     /// Warns of each line that would delete or initialize the log at a start.
     pub async fn dangers(&self, scheduler: &FoundScheduler) -> Vec<String> {
         let mut files = self.installation.files.clone();
-        if let Some(path) = scheduler.facts.text("flags_file")
-            && files.iter().all(|file| file.path != path)
-        {
-            files.extend(StartFile::read(self.host, &path).await);
+        let chosen = scheduler.facts.text("flags_file");
+        // A file that was refused is the likeliest to have such a line.
+        let others = match chosen.or(self.named.map(str::to_owned)) {
+            Some(path) => vec![path],
+            None => self.usual.clone(),
+        };
+        for path in others {
+            if files.iter().all(|file| file.path != path) {
+                files.extend(StartFile::read(self.host, &path).await);
+            }
         }
         let environment = ServiceEnvironment::read(self.host, self.service, "").await;
         let variables = environment
@@ -204,6 +218,7 @@ impl FlagsFileSearch<'_> {
             timeout: COMMAND_TIMEOUT,
             finds_guesses: true,
             has_timed_out: &false.into(),
+            takes_text: true,
         };
         let flags = evaluation.of_file(&file).await?;
         flags

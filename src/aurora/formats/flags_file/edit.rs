@@ -23,6 +23,15 @@ impl FlagsFile {
         unset: &[String],
     ) -> Result<EditedFlagsFile, FlagsFileError> {
         let mut file = self.clone();
+        let with_flags = self
+            .commands()
+            .filter(|command| command.has_flags(&self.text))
+            .count();
+        if with_flags > 1 && self.form.is_read_by_shell() {
+            return Err(cannot_edit(&format!(
+                "{with_flags} of its commands have flags"
+            )));
+        }
         if let Some(flag) = unset.iter().find(|flag| set.contains_key(*flag)) {
             return Err(FlagsFileError::SetAndUnset(flag.clone()));
         }

@@ -4,7 +4,10 @@
 //! script follows the file like a real start, but starts nothing. The result is the command line of the file's own
 //! command, or the flags that the packages' start scripts build from its variables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use super::{
     EXTRA_ARGS_VARIABLE, EditedFlagsFile, FLAG_VARIABLES, FLAGS_ARRAY, FlagsFile, FlagsFileError,
@@ -84,6 +87,8 @@ pub struct EvaluatedFlags {
     pub unset_variable: Option<String>,
     /// The flags that depend on a variable whose setting is unknown, each with that variable.
     pub guessed: BTreeMap<String, String>,
+    /// True if the shell could not follow the script. The scheduler may then get more flags than these.
+    pub is_by_text: bool,
     /// Every variable with its value. Empty if the file's own command, or a script that reads the file, decides.
     variables: Vec<(String, String)>,
 }
@@ -129,6 +134,14 @@ impl ShellVariable {
 }
 
 impl EvaluatedFlags {
+    pub fn from_text(flags: Flags) -> Self {
+        Self {
+            flags,
+            is_by_text: true,
+            ..Self::default()
+        }
+    }
+
     /// Returns the same settings, with the flags that a start script builds from them.
     #[must_use]
     pub fn with_script_flags(self, script: Self) -> Self {
@@ -375,7 +388,7 @@ impl FlagsFile {
                     "it INITIALIZES THE LOG at a start, with `{command}`. A lost log would become an empty cluster: remove that line"
                 )
             } else {
-                format!("that depends on `{command}`, which Firstlight does not run for a check")
+                return Err(FlagsFileError::NotFollowed(command));
             };
             return Err(FlagsFileError::FlagsUnknown(why));
         }
@@ -414,6 +427,11 @@ impl FlagsFile {
             unset_variable: output.unset_variable,
             ..evaluated?
         };
+        if let Some(log) = evaluated.flags.get("native_log_file_path")
+            && let Some(command) = output.removals.iter().find(|rm| removes_log(rm, log))
+        {
+            return Err(FlagsFileError::DeletesLog(excerpt(&command.join(" "))));
+        }
         if let Some(word) = evaluated.words.iter().find(|word| word.starts_with('@')) {
             let why = format!(
                 "the scheduler reads more flags from {}",
@@ -550,6 +568,7 @@ impl FlagsFile {
             }),
             unset_variable: None,
             guessed: BTreeMap::new(),
+            is_by_text: false,
             variables: settings
                 .iter()
                 .map(|setting| (setting.name.clone(), setting.value.clone()))
@@ -642,6 +661,22 @@ fn quoted(word: &str) -> Result<String, FlagsFileError> {
         .map_err(|_| cannot_edit("a word cannot be quoted"))
 }
 
+/// True if this `rm` takes the log's directory, or the file without which LevelDB begins anew.
+fn removes_log(command: &[String], log: &str) -> bool {
+    let current = Path::new(log).join("CURRENT");
+    let is_recursive =
+        (command.iter()).any(|word| word.starts_with('-') && word.contains(['r', 'R']));
+    command
+        .iter()
+        .filter(|word| word.starts_with('/'))
+        .any(|path| {
+            let is_pattern = path
+                .strip_suffix("/*")
+                .is_some_and(|dir| Path::new(dir) == Path::new(log));
+            is_pattern || current == Path::new(path) || is_recursive && current.starts_with(path)
+        })
+}
+
 fn from_command(line: &[String]) -> Result<EvaluatedFlags, FlagsFileError> {
     let texts: Vec<&str> = line.iter().map(String::as_str).collect();
     let from = first_argument(&texts).unwrap_or(line.len());
@@ -663,6 +698,7 @@ struct ProbeOutput {
     start_command: Option<Vec<String>>,
     variables: Vec<ShellVariable>,
     unknown_command: Option<String>,
+    removals: Vec<Vec<String>>,
     bashism: Option<String>,
     unset_variable: Option<String>,
     outside: BTreeSet<String>,
@@ -695,6 +731,7 @@ impl ProbeOutput {
                     });
                 }
                 "unknown" => output.unknown_command = words.next(),
+                "removes" => output.removals.push(read_words(&mut words)),
                 "foreign" => output.bashism = words.next(),
                 "unset" => output.unset_variable = words.next(),
                 "outside" => output

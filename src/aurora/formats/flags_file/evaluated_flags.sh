@@ -8,6 +8,7 @@
 #   started COUNT WORD…                    the command that starts the scheduler
 #   set NAME array|text VALUE COUNT WORD…  a variable
 #   unknown COMMAND                        a command that would have to be run to find out
+#   removes COUNT WORD…                    an `rm` that a start would run
 #   foreign WHAT                           something that /bin/sh on this host reads differently from bash
 #   unset NAME                             a variable that may be set elsewhere
 #   outside NAME                           the same, but also if it has a default, or is only tested
@@ -242,6 +243,9 @@ _fl_step() {
   esac
   if declare -F "$_fl_program" > /dev/null || [[ $_fl_builtins == *" $_fl_program "* ]]; then ! _fl_writes; return; fi
   _fl_program=${_fl_program##*/}
+  if [[ $_fl_program = rm && $_fl_words != *['`(']* ]]; then
+    (eval "_fl_first=($_fl_words)" && _fl_tell removes ${#_fl_first[@]} "${_fl_first[@]}") 2> /dev/null
+  fi
   if [[ $_fl_tidies == *[[:space:]]"$_fl_program"[[:space:]]* ]]; then return 1; fi
   if [[ $_fl_looks != *[[:space:]]"$_fl_program"[[:space:]]* ]]; then _fl_hand_over "$@"; fi
   _fl_rest=${_fl_words#* * }

@@ -96,8 +96,8 @@ impl FlagsFileForm {
         match self {
             Self::Variables | Self::Array => Ok(assignments(text)),
             Self::Unit => systemd_unit::regions(text),
-            Self::Job => upstart::regions(text),
-            Self::Script => upstart::script_regions(text),
+            Self::Job => Ok(upstart::regions(text)),
+            Self::Script => Ok(upstart::script_regions(text)),
             Self::Environment => Ok(environment_file::regions(text)),
             Self::Arguments => Ok(vec![Region::unnamed(0..text.len(), Quoting::File)]),
         }

@@ -103,6 +103,15 @@ pub enum FlagsFileError {
     /// The shell that reads it does not show the scheduler's flags.
     #[error("the scheduler's flags are unknown: {0}")]
     FlagsUnknown(String),
+    /// The shell stops at a command that it may not run. [`FlagsFile::flags_by_text`] may still read the script.
+    #[error(
+        "the scheduler's flags are unknown: that depends on `{0}`, which Firstlight does not run for a check"
+    )]
+    NotFollowed(String),
+    #[error(
+        "it DELETES THE LOG at a start, with `{0}`. No restore would last: remove that command"
+    )]
+    DeletesLog(String),
     /// The flag is both set and unset.
     #[error("-{0} cannot be both set and removed")]
     SetAndUnset(String),
@@ -297,6 +306,34 @@ impl FlagsFile {
         Flags {
             flags: written.chain(from_variables).collect(),
         }
+    }
+
+    /// Returns the flags that a start script writes once, with a plain value. `None` if the master's address is not
+    /// among them. They show what the script says, but prove no edit.
+    pub fn flags_by_text(&self) -> Option<Flags> {
+        // Only the shell knows which of several assignments counts.
+        let mut plain = self.clone();
+        plain.regions.retain(|region| {
+            let same_name = self
+                .regions
+                .iter()
+                .filter(|other| other.name == region.name);
+            region.name.is_empty() || region.quoting == Quoting::Array || same_name.count() == 1
+        });
+        let words: Vec<String> = (plain.regions.iter())
+            .flat_map(|region| split_words(&self.text, region))
+            .filter(|word| referenced_variable(&word.text).is_none())
+            .map(|word| plain.expanded(&word.text))
+            .collect();
+        let all = Flags::from_words(&words);
+        let mut found = all.clone();
+        // The programs of Mesos take two dashes.
+        found.flags.retain(|flag| {
+            let same_name = |other: &&Flag| other.name == flag.name && other.dashes == 1;
+            let is_plain = flag.value.iter().all(|value| !value.contains(['$', '`']));
+            flag.dashes == 1 && is_plain && all.flags.iter().filter(same_name).count() == 1
+        });
+        (self.form.has_command() && found.has("mesos_master_address")).then_some(found)
     }
 
     fn written_flags(&self) -> Vec<(&Region, WrittenFlag)> {

@@ -2,12 +2,9 @@
 
 use std::ops::Range;
 
-use super::{
-    FlagsFileError,
-    tokens::{
-        Quoting, Region, assignment, detect_quoting, is_name, names_scheduler, next_line,
-        shell_word_end, slice, split_words,
-    },
+use super::tokens::{
+    Quoting, Region, assignment, detect_quoting, is_name, names_scheduler, next_line,
+    shell_word_end, slice, split_words,
 };
 
 /// Stanzas that only a job file has.
@@ -68,7 +65,7 @@ fn parse_stanzas(text: &str) -> Vec<Stanza> {
 }
 
 /// Returns the places of flags in a job: the command of `exec` or of the main `script`, and variables.
-pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
+pub(super) fn regions(text: &str) -> Vec<Region> {
     let mut regions = Vec::new();
     for stanza in parse_stanzas(text) {
         match stanza {
@@ -79,7 +76,7 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
             Stanza::Env(statement) => regions.extend(parse_env(text, statement)),
         }
     }
-    keep_one_command(text, regions)
+    without_idle_commands(text, regions)
 }
 
 /// Converts a job to a start script that does the same.
@@ -97,24 +94,20 @@ pub(super) fn as_script(text: &str) -> String {
 }
 
 /// Returns the places of flags in a start script.
-pub(super) fn script_regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
-    keep_one_command(text, shell_regions(text, 0..text.len()))
+pub(super) fn script_regions(text: &str) -> Vec<Region> {
+    without_idle_commands(text, shell_regions(text, 0..text.len()))
 }
 
-fn keep_one_command(text: &str, mut regions: Vec<Region>) -> Result<Vec<Region>, FlagsFileError> {
-    let with_flags = regions
+/// Drops the commands without flags, if another one has some.
+fn without_idle_commands(text: &str, mut regions: Vec<Region>) -> Vec<Region> {
+    let is_command = |region: &Region| region.quoting == Quoting::Command;
+    if regions
         .iter()
-        .filter(|region| region.quoting == Quoting::Command && region.has_flags(text))
-        .count();
-    if with_flags > 1 {
-        return Err(FlagsFileError::Unsafe(format!(
-            "{with_flags} of its commands have flags"
-        )));
+        .any(|region| is_command(region) && region.has_flags(text))
+    {
+        regions.retain(|region| !is_command(region) || region.has_flags(text));
     }
-    if with_flags == 1 {
-        regions.retain(|region| region.quoting != Quoting::Command || region.has_flags(text));
-    }
-    Ok(regions)
+    regions
 }
 
 /// Returns the start of the line `end script`.

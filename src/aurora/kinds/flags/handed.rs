@@ -36,6 +36,8 @@ pub struct FlagsEvaluation<'a> {
     pub finds_guesses: bool,
     /// Set if the shell ran out of time. An error then says nothing about the file.
     pub has_timed_out: &'a AtomicBool,
+    /// True to read the text of a script that the shell cannot follow.
+    pub takes_text: bool,
 }
 
 impl FlagsEvaluation<'_> {
@@ -50,6 +52,12 @@ impl FlagsEvaluation<'_> {
                 .await?
             }
         };
+        if self.takes_text
+            && matches!(handed, Err(FlagsFileError::NotFollowed(_)))
+            && let Some(flags) = file.flags_by_text()
+        {
+            return Ok(EvaluatedFlags::from_text(flags));
+        }
         handed.map_err(|error| format!("{}: {error}", self.path))
     }
 

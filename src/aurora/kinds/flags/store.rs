@@ -212,6 +212,7 @@ impl<'a> FlagsStore<'a> {
             timeout: self.context.time_left(),
             finds_guesses,
             has_timed_out: &self.has_timed_out,
+            takes_text: false,
         };
         let mut flags = evaluation.of_file(&file).await?;
         if let Some(script) = script

@@ -441,3 +441,46 @@ fn a_path_with_the_name_of_the_scheduler_does_not_start_it() {
         assert!(why.contains(command), "{why}");
     }
 }
+
+#[test]
+fn a_script_that_the_shell_cannot_follow_is_read_by_its_text() {
+    let flags = "LOG=/srv/db\nDIR=/a\n[ -d /b ] && exit\nDIR=/b\nFLAGS=(-mesos_master_address=m:5050 -native_log_file_path=$LOG -backup_dir=$DIR -ip=$(hostname))";
+    for start in [
+        "mesos-master --cluster_name=other &\n/opt/bin/aurora-scheduler \"${FLAGS[@]}\" -cluster_name=west",
+        "while true; do\n/opt/bin/aurora-scheduler \"${FLAGS[@]}\" -cluster_name=west\ndone &\nexec tail -f /dev/null",
+    ] {
+        let file = FlagsFile::parse(format!("#!/bin/bash\n{flags}\n{start}\n").as_bytes()).unwrap();
+        assert!(
+            matches!(handed(&file), Err(FlagsFileError::NotFollowed(_))),
+            "{start}"
+        );
+        let read = file.flags_by_text().unwrap();
+        let names = ["cluster_name", "native_log_file_path", "backup_dir", "ip"];
+        assert_eq!(
+            names.map(|name| read.get(name)),
+            [Some("west"), Some("/srv/db"), None, None],
+            "{start}"
+        );
+    }
+}
+
+#[test]
+fn a_script_is_refused_only_if_a_start_would_delete_the_log() {
+    for (line, deletes) in [
+        ("rm -rf $LOG", true),
+        ("rm -f \"$LOG\"/*", true),
+        ("rm -r /no/such", true),
+        ("rm -f $LOG/LOCK /no/such", false),
+        ("[ \"$1\" != reset ] || rm -rf $LOG", false),
+    ] {
+        let text = format!(
+            "#!/bin/bash\nLOG=/no/such/db\n{line}\nexec /opt/bin/aurora-scheduler -native_log_file_path=$LOG\n"
+        );
+        let found = handed(&FlagsFile::parse(text.as_bytes()).unwrap());
+        assert_eq!(
+            matches!(found, Err(FlagsFileError::DeletesLog(_))),
+            deletes,
+            "{line}: {found:?}"
+        );
+    }
+}
