@@ -18,7 +18,9 @@ use aurora::{
     flag_rules::{self, BadFlag, FlagSupport},
     flags::Flags as Given,
     flags_file::{
-        EditedFlagsFile, FlagsFile, FlagsFileForm, StartScript, evaluated_flags::EvaluatedFlags,
+        EditedFlagsFile, FlagsFile, FlagsFileForm, StartScript,
+        evaluated_flags::EvaluatedFlags,
+        script_text::{lines_that_reset, without_comments},
     },
     version::AuroraVersion,
 };
@@ -49,6 +51,8 @@ pub(super) struct FlagsStore<'a> {
     /// The script that reads the file at a start.
     script: OnceCell<Option<StartScript>>,
     pub has_timed_out: std::sync::atomic::AtomicBool,
+    /// The text of a script can show a flag's value. It proves no edit, and not that a flag is missing.
+    takes_text: bool,
 }
 
 enum FlagsBackend {
@@ -121,6 +125,7 @@ impl<'a> FlagsStore<'a> {
             evaluated: Mutex::default(),
             script: OnceCell::new(),
             has_timed_out: false.into(),
+            takes_text: matches!(flags, Flags::File { has_not, .. } if has_not.is_empty()),
         })
     }
 
@@ -212,9 +217,19 @@ impl<'a> FlagsStore<'a> {
             timeout: self.context.time_left(),
             finds_guesses,
             has_timed_out: &self.has_timed_out,
-            takes_text: false,
+            takes_text: self.takes_text,
         };
         let mut flags = evaluation.of_file(&file).await?;
+        if flags.is_by_text {
+            let code = without_comments(&String::from_utf8_lossy(bytes));
+            let log = flags.flags.get("native_log_file_path").map(str::to_owned);
+            let log =
+                log.or_else(|| string_var(self.context.env, self.context.host_name, "log_dir"));
+            let resets = lines_that_reset(&[(self.path, code)], BTreeMap::new(), log.as_deref());
+            if let Some(danger) = resets.into_iter().next() {
+                return Err(danger);
+            }
+        }
         if let Some(script) = script
             && let Some(by_script) = evaluation.of_script(script, &file).await?
         {
