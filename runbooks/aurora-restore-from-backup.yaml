@@ -178,6 +178,8 @@ conditions:
       - { text: "{{ inputs.survivor }}", is: [restore] }
       - { all: [survivor_is_open, { not: may_keep_log }] }
   plans_backup_alone: { all: [{ mode: recovery }, plans_a_backup, { not: names_a_plan }, { text: "{{ inputs.backup }}", is: [""] }] }
+  plans_without_master:
+    all: [plans_a_backup, { text: "{{ outputs.before.tasks }}", is: [unknown] }, { not: { text: "{{ outputs.before.at_least }}", known: true } }]
   plans_listed_state:
     all:
       - { mode: recovery }

@@ -118,6 +118,7 @@ phases:
           outcome: >-
             nothing was changed: only {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members have a leader, which is no
             quorum. To restore the cluster, run: firstlight start etcd-restore
+          refusal: true
 
       - id: choose
         title: Choose the member to replace
@@ -148,6 +149,12 @@ phases:
         do:
           - etcd_replace: { settings: {} }
             register: lost
+        gates:
+          - possible: { plan: {} }
+            say: it has what the later steps need
+            needs_repair: host
+            every: 5s
+            within: 30s
 
       - id: others
         title: Check that the cluster can replace it

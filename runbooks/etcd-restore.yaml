@@ -251,6 +251,7 @@ phases:
           outcome: >-
             nothing was changed: no member has its data, and no snapshot can be read. Copy a snapshot to the snapshot
             directory of any member, and start again. Or name one on this machine with --backup FILE
+          refusal: true
 
       - id: diagnosis
         title: Find out what the cluster needs
@@ -348,7 +349,10 @@ phases:
         by_hand: follow “Keys of the v2 API” in firstlight manual etcd
         when: has-only-v2-keys
         danger: reads
-        ends: { when: has-only-v2-keys, outcome: "nothing was changed: there are only v2 keys, and a restore would lose them all" }
+        ends:
+          when: has-only-v2-keys
+          outcome: "nothing was changed: there are only v2 keys, and a restore would lose them all"
+          refusal: true
 
       - id: none-runs
         title: Check that no other member runs
@@ -360,6 +364,7 @@ phases:
         ends:
           when: { text: "{{ outputs.others.serving }}", is: "yes" }
           outcome: "nothing was changed, because a restore could leave two clusters. {{ outputs.others.seen }} {{ outputs.others.how_to_add }}"
+          refusal: true
         do:
           - { etcd_unlisted: {}, register: others }
         gates:
@@ -414,17 +419,22 @@ phases:
             register: plan
 
       - id: programs
-        title: Check that etcd's programs can restore
+        title: Check that the later steps can run
         why: >-
           Since etcd 3.6, only etcdutl can restore a snapshot, and some packages and images do not have it. Without it, a stopped
           member stays stopped.
-        expect: etcdutl, or etcdctl up to 3.5.
+        expect: etcdutl, or etcdctl up to 3.5, and commands that stop and start etcd.
         by_hand: etcdutl snapshot restore --help; with etcd 3.4 etcdctl snapshot restore --help
         on: members
         danger: reads
         gates:
           - etcd_restore: { possible: {} }
             say: a program can restore a snapshot
+          - possible: { plan: {} }
+            say: it has what the later steps need
+            needs_repair: host
+            every: 5s
+            within: 30s
 
       - id: can-start
         title: Check that the members can start again

@@ -230,12 +230,11 @@ steps:
   danger: reads
   timeout: 30s
   do:
-    - possible:
-        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
+    - possible: { plan: { route: official, survivor: restore } }
       may_fail: true
       register: official_steps
     - { aurora_login: {}, may_fail: true, register: login }
-    - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
+    - possible: { plan: { route: direct, survivor: restore, backup: first } }
       may_fail: true
       register: direct_steps
     - flags:
@@ -260,7 +259,11 @@ steps:
             backup_dir: "{{ host.backup_dir }}"
       may_fail: true
       register: file_fits
-    - flags: { file: { version: "{{ cluster.version }}", has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
+    - flags:
+        file:
+          version: "{{ cluster.version }}"
+          has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
+          where_given: { http_port: "{{ host.http_at }}" }
       may_fail: true
       register: master_fits
     - { port: { reachable: {} }, may_fail: true, register: port }

@@ -187,6 +187,7 @@ steps:
   by_hand: Write down the plan and its costs.
   when: { say: you chose a listed plan, text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }
   danger: reads
+  warning: "{{ outputs.routes.obstacle }}"
   do:
     - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
 
@@ -208,8 +209,7 @@ steps:
   warning: "{{ outputs.routes.unwritable }}"
   reminder: "{{ outputs.routes.unwritable }}"
   gates:
-    - possible:
-        steps: [stop-schedulers, hold, block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup]
+    - possible: { plan: { route: official, survivor: restore } }
       say: each host has what the later steps need
       when: chose_official_route
       needs_repair: host
@@ -256,13 +256,13 @@ steps:
       needs_repair: host
       every: 5s
       within: 30s
-    - possible: { steps: [stop-schedulers, hold, stage-log, set-old-aside, copy-log] }
+    - possible: { plan: { route: direct, survivor: restore, backup: first } }
       say: each host has what the direct route needs
       when: chose_direct_route
       needs_repair: host
       every: 5s
       within: 30s
-    - possible: { steps: [stop-schedulers, hold, stage-log, set-lost-aside, copy-log] }
+    - possible: { plan: { survivor: copy } }
       say: each host has what a recovered log needs
       when: { all: [chose_log, { not: chose_direct_route }] }
       needs_repair: host
@@ -330,6 +330,20 @@ steps:
       text: The cluster is up, and I know why it has to be restored anyway.
   confirm: key
 
+- id: unlisted
+  title: Look for schedulers outside the inventory
+  why: Firstlight cannot stop such a scheduler, or read its log. It would vote, and could reach Mesos with an empty log.
+  expect: The inventory has at least a quorum of hosts, and every replica that is registered in ZooKeeper.
+  by_hand: "zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}   # one node for each running replica"
+  danger: reads
+  warning: "{{ outputs.unlisted.warning }}"
+  reminder: "{{ outputs.unlisted.reminder }}"
+  gates:
+    - unlisted_schedulers: {}
+      register: unlisted
+      say: the inventory has every scheduler that matters
+      within: 15s
+
 - include: rare/a-training.yaml
   when: trains_on_healthy_log
 
@@ -354,17 +368,3 @@ steps:
   warning: "{{ outputs.risks.warning }}"
   do:
     - { write_risks: { service: scheduler, route: official, empty: true }, register: risks }
-
-- id: unlisted
-  title: Look for schedulers outside the inventory
-  why: Firstlight cannot stop such a scheduler, or read its log. It would vote, and could reach Mesos with an empty log.
-  expect: The inventory has at least a quorum of hosts, and every replica that is registered in ZooKeeper.
-  by_hand: "zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}   # one node for each running replica"
-  danger: reads
-  warning: "{{ outputs.unlisted.warning }}"
-  reminder: "{{ outputs.unlisted.reminder }}"
-  gates:
-    - unlisted_schedulers: {}
-      register: unlisted
-      say: the inventory has every scheduler that matters
-      within: 15s

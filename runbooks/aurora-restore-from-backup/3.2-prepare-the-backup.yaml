@@ -155,6 +155,7 @@ steps:
   with: [move-aside, stop-schedulers]
   holds_until: commit
   again_from: list-backups
+  planned: [{ when: { all: [plans_a_backup, { not: { text: "{{ inputs.new_backup }}", is: ["yes"] } }] } }]
   warning: "{{ outputs.replayed.other_base }}"
   watch:
     no_new_facts: { since: replayed, back: "{{ session.back }}" }
@@ -166,6 +167,7 @@ steps:
       type: pick
       from: found
       also_from: replayed
+      preview_from: early
       list: backups
       value: path
       show: [age, host, fit, impact, name]

@@ -121,6 +121,7 @@
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.total }}", when: kills_no_other_task }
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
   planned:
+    - { when: plans_without_master, numbers: none }
     - { when: plans_backup_alone, numbers: "{{ outputs.plan.backup_kills }}" }
     - { when: plans_listed_state, numbers: "{{ outputs.plan.kills }} {{ outputs.plan.backup_kills }}" }
     - { when: plans_a_backup }

@@ -6,7 +6,8 @@ use hosts::{DiscardOutput, ProgramEnd, Run};
 
 /// Prints a line for each unmet need. The arguments are pairs of type and value.
 const SCRIPT: &str = r#"while [ $# -gt 1 ]; do case $1 in
-program) case $2 in */*) [ ! -d "$2" ];; esac && command -v "$2" > /dev/null 2>&1 || echo "there is no program $2";;
+program) case $2 in */*) [ ! -d "$2" ] && [ -x "$2" ];; esac && command -v "$2" > /dev/null 2>&1 || echo "there is no program $2";;
+libraries) ldd "$(command -v "$2")" 2> /dev/null | while read -r name rest; do [ "$rest" != '=> not found' ] || { echo "$2 lacks the library $name"; break; }; done;;
 write) [ ! -e "$2" ] || [ -w "$2" ] || echo "this user ($(id -un)) may not write in $2";;
 give) [ "$(id -u)" = 0 ] || [ "$(id -u)" = "$2" ] || echo "this user ($(id -un)) may not give files to their owner, user $2";;
 replace) [ ! -e "$2" ] || [ "$(id -u)" = 0 ] || [ -O "$2" ] || echo "this user ($(id -un)) may not replace $2 without changing its owner";;
@@ -19,6 +20,8 @@ esac; shift 2; done"#;
 pub enum Need<'a> {
     /// This program is installed.
     Program(&'a str),
+    /// If this program exists, it finds its libraries.
+    Libraries(&'a str),
     /// This directory is writable.
     Write(&'a str),
     /// Files can be created for this user id.
@@ -69,6 +72,7 @@ pub async fn find_missing(
     for need in to_check {
         let (need_type, value) = match need {
             Need::Program(name) => ("program", (*name).to_owned()),
+            Need::Libraries(name) => ("libraries", (*name).to_owned()),
             Need::Write(directory) => ("write", (*directory).to_owned()),
             Need::Chown(uid) => ("give", uid.to_string()),
             Need::Replace(file) => ("replace", (*file).to_owned()),

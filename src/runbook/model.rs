@@ -216,6 +216,7 @@ pub struct PlannedPhrase {
     /// It counts only if this is known to be true. A later question has the answer of the file here, or is empty.
     pub when: Condition,
     /// The numbers that the phrase will probably accept, the best one first. A file with another number gets a warning.
+    /// `none` refuses a file whose phrase has any number.
     pub numbers: Option<Text>,
 }
 
@@ -618,6 +619,9 @@ pub struct EarlyEnd {
     /// The name of a runbook. The wizard opens it next, for the same cluster, unless a change is left to undo.
     #[serde(default)]
     pub then: Option<String>,
+    /// True if it ends because the procedure cannot work here. A dry run then exits with 22.
+    #[serde(default)]
+    pub refusal: bool,
 }
 
 /// A question to the engineer.

@@ -16,7 +16,7 @@ const SPACE: &str = r"\s+";
 const ANYTHING: &str = ".*";
 
 impl Runbook {
-    /// False if the step refuses this phrase, whatever the unknown values turn out to be.
+    /// False if the step will certainly refuse this phrase. An unknown value can match anything.
     pub fn phrase_may_fit(&self, step: &Step, typed: &str, known: &dyn Lookup) -> bool {
         let Confirm::Phrase(own) = &step.confirm else {
             return true;
@@ -34,7 +34,7 @@ impl Runbook {
             || !self.spelled_out(step, typed, known).is_empty()
     }
 
-    /// If a phrase ends with a bare number in the place of an exact count, returns what that can stand for.
+    /// Returns the full forms of a phrase that ends with a bare number: `kill 1 tasks` and `kill 1 task` for `kill 1`.
     pub fn spelled_out(&self, step: &Step, typed: &str, known: &dyn Lookup) -> Vec<String> {
         let Confirm::Phrase(own) = &step.confirm else {
             return Vec::new();
@@ -56,10 +56,26 @@ impl Runbook {
 
     /// Shows a phrase with an unknown count in its usual form, as in `kill N tasks`.
     pub fn shown_phrase(&self, text: &Text, known: &dyn Lookup) -> String {
+        self.with_count(text, known, <[_]>::first)
+    }
+
+    /// Shows a phrase in the form that it has if nobody can count.
+    pub fn phrase_without_count(&self, text: &Text, known: &dyn Lookup) -> String {
+        self.with_count(text, known, |forms| {
+            forms.iter().find(|form| !form.contains(DIGITS))
+        })
+    }
+
+    fn with_count(
+        &self,
+        text: &Text,
+        known: &dyn Lookup,
+        choose: fn(&'static [&'static str]) -> Option<&'static &'static str>,
+    ) -> String {
         let mut shown = template::render_known(text, known);
         for name in template::names(&text.0).unwrap_or_default() {
-            if let Some([usual, ..]) = self.count_forms(&name) {
-                shown = shown.replace(&format!("<{name}>"), usual);
+            if let Some(form) = self.count_forms(&name).and_then(choose) {
+                shown = shown.replace(&format!("<{name}>"), form);
             }
         }
         shown

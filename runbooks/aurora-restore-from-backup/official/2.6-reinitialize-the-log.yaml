@@ -134,6 +134,10 @@ steps:
     - service: { held: {} }
       say: its start stays blocked for others
       when: stays_blocked
+    - port: { open: "{{ host.http_at }}" }
+      say: its HTTP port accepts connections
+      every: 250ms
+      within: 120s
   checks: [uses_the_right_log]
   # Behind the block, nothing restarts a scheduler that has ended.
   watch: { process: { present: scheduler }, when: stays_blocked, then: recheck, until: commit }

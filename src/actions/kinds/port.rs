@@ -139,7 +139,7 @@ const ADDRESS_FILES_MAX: usize = 4;
 
 impl Probe for Port {
     fn early_check(&self) -> Option<EarlyCheck> {
-        matches!(self, Self::NoMasterAt(_)).then_some(EarlyCheck::MustPass)
+        matches!(self, Self::NoMasterAt(_) | Self::MasterAt(_)).then_some(EarlyCheck::MustPass)
     }
 
     async fn check(&self, context: &Context<'_>) -> CheckResult {
@@ -262,17 +262,21 @@ async fn check_reachable(context: &Context<'_>, url: &Text, at: &Text) -> CheckR
             (PortState::Unknown(why), _) => {
                 Report::unknown(format!("the host cannot try its own address {at}: {why}"))
             }
+            (PortState::Refused, Ok(Way::Direct)) if has_other_port(&address.to_string(), &at) => {
+                let problem = format!(
+                    "{url} has another port than {at}: correct one of them, unless a proxy is in between"
+                );
+                Report::passes(&problem)
+                    .with_outputs(session::shared_outputs::Tolerated::doubt(problem).into())
+            }
             (_, Ok(Way::Direct)) => Report::passes(format!("{address} needs no tunnel")),
             (_, Ok(Way::Unproven(why))) => Report::passes(format!(
                 "{address} refuses; whether a firewall does that is unknown"
             ))
             .with_outputs(
-                session::shared_outputs::Tolerated {
-                    problem: Some(format!(
-                        "the firewall must let this machine reach {address}, because {why}"
-                    )),
-                    no_result: Some(true),
-                }
+                session::shared_outputs::Tolerated::doubt(format!(
+                    "the firewall must let this machine reach {address}, because {why}"
+                ))
                 .into(),
             ),
             (_, Ok(Way::Ssh)) => Report::passes(format!("calls to {address} go through ssh")),
@@ -283,6 +287,14 @@ async fn check_reachable(context: &Context<'_>, url: &Text, at: &Text) -> CheckR
             )),
         },
     )
+}
+
+fn has_other_port(one: &str, other: &str) -> bool {
+    let ((host, port), (other_host, other_port)) = (
+        text::units::host::split(one),
+        text::units::host::split(other),
+    );
+    host == other_host && port != other_port
 }
 
 /// Returns the machines that a text names: a group, a host or the operator's machine.

@@ -19,10 +19,18 @@ use crate::{
     run::predict_until_deadline,
 };
 use runbook::inventory::Reach;
-use runbook::kind::{LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible};
+use runbook::kind::{LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible, WayPast};
 
 /// Longest time to check the programs of one host.
 const PROGRAMS_MAX: Duration = Duration::from_secs(5);
+
+/// Why a later step would not pass.
+struct Obstacle {
+    finding: Finding,
+    /// With the title of the step.
+    why: String,
+    way_past: Option<WayPast>,
+}
 
 impl Probe for Possible {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
@@ -39,7 +47,8 @@ impl Probe for Possible {
             signs::find_contradictions(context, &self.checks),
             join_all(self.checks.iter().map(|check| check_early(context, check)))
         );
-        if self.steps.is_empty() {
+        if self.steps.is_empty() && self.plan.is_none() {
+            let missing: Vec<String> = missing.into_iter().map(describe_missing).collect();
             return Ok(if missing.is_empty() {
                 // A host that does not answer must not block the others. Its own steps report it.
                 Report::passes("no program for the later steps is known to be missing")
@@ -50,15 +59,47 @@ impl Probe for Possible {
                 .with_cause(Cause::MissingPrograms).with_details(missing)
             });
         }
-        let check_problems: Vec<(String, Finding, String)> = contradictions
-            .into_iter()
-            .chain(unmet.into_iter().flatten())
-            .collect();
         let predicted = self.actions.iter().filter(|action| !action.unasked);
         let results: Vec<_> = predicted.zip(&predictions).collect();
-        let mut refused = collect_reasons(&check_problems, &results, Finding::Fails);
-        refused.extend(missing);
-        let unknown = collect_reasons(&check_problems, &results, Finding::Unknown);
+        let contradictions = contradictions
+            .into_iter()
+            .map(|(step, finding, why)| Obstacle {
+                finding,
+                why: format!("\u{201c}{step}\u{201d}: {why}"),
+                way_past: None,
+            });
+        let of_actions = results.iter().filter_map(|(action, prediction)| {
+            let prediction = prediction.as_ref()?;
+            (prediction.possible != Finding::Holds).then(|| Obstacle {
+                finding: prediction.possible,
+                why: format!("{}: {}", step_label(action), prediction.summary),
+                way_past: action.way_past.clone(),
+            })
+        });
+        // The prediction of an action has named its program already.
+        let is_named = |needed: &NeededProgram| {
+            let message = needs::missing_program_message(&needed.program);
+            predictions
+                .iter()
+                .flatten()
+                .any(|prediction| prediction.summary.contains(&message))
+        };
+        let missing = missing
+            .into_iter()
+            .filter(|needed| !is_named(needed))
+            .map(describe_missing);
+        let of_programs = missing.map(|why| Obstacle {
+            finding: Finding::Fails,
+            why,
+            way_past: None,
+        });
+        let obstacles: Vec<Obstacle> = contradictions
+            .chain(unmet.into_iter().flatten())
+            .chain(of_actions)
+            .chain(of_programs)
+            .collect();
+        let refused = reasons(&obstacles, Finding::Fails);
+        let unknown = reasons(&obstacles, Finding::Unknown);
         let details = results
             .iter()
             .flat_map(|(action, prediction)| detail_lines(action, prediction.as_ref()))
@@ -91,7 +132,15 @@ impl Probe for Possible {
                 results.len()
             ));
         }
-        Ok(Report::new(finding, parts.join("; ")).with_details(details))
+        let report = Report::new(finding, parts.join("; ")).with_details(details);
+        let ways: Option<Vec<WayPast>> = obstacles
+            .into_iter()
+            .map(|obstacle| obstacle.way_past)
+            .collect();
+        Ok(match ways {
+            Some(ways) if !ways.is_empty() => report.with_cause(Cause::LaterSteps { ways }),
+            _ => report,
+        })
     }
 }
 
@@ -144,7 +193,10 @@ async fn predict<'a>(
 
 /// Returns the missing programs, each with the first step that needs it. A host that does not answer in time
 /// reports nothing.
-async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Vec<String> {
+async fn missing_programs<'a>(
+    context: &Context<'_>,
+    needed: &'a [NeededProgram],
+) -> Vec<&'a NeededProgram> {
     let hosts: BTreeSet<&HostName> = needed.iter().map(|needed| &needed.host).collect();
     let futures = hosts.into_iter().map(|name| async move {
         let on_host: Vec<&NeededProgram> = needed
@@ -163,13 +215,7 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
         let on_host = on_host
             .into_iter()
             .filter(|needed| missing.contains(&needs::missing_program_message(&needed.program)));
-        let messages = on_host.map(|needed| {
-            format!(
-                "\u{201c}{}\u{201d} needs {}, which is not installed on {}",
-                needed.step, needed.program, needed.host
-            )
-        });
-        Some(messages.collect::<Vec<_>>())
+        Some(on_host.collect::<Vec<_>>())
     });
     join_all(futures)
         .await
@@ -179,36 +225,41 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
         .collect()
 }
 
-/// Runs a check whose result does not depend on earlier steps: if it fails or is unknown now, it would be the
-/// same later.
-async fn check_early(
-    context: &Context<'_>,
-    check: &LaterCheck,
-) -> Option<(String, Finding, String)> {
-    let must_pass = action_of(&check.kind).early_check()? == EarlyCheck::MustPass;
-    let report = check_once(context, &check.kind).await;
-    let counts =
-        report.finding == Finding::Unknown || must_pass && report.finding == Finding::Fails;
-    counts.then(|| (check.step.clone(), report.finding, report.seen))
+fn describe_missing(needed: &NeededProgram) -> String {
+    format!(
+        "\u{201c}{}\u{201d} needs {}, which is not installed on {}",
+        needed.step, needed.program, needed.host
+    )
 }
 
-/// Returns the reasons of all predictions with this result, each after the title of its step.
-fn collect_reasons(
-    check_problems: &[(String, Finding, String)],
-    results: &[(&LaterAction, &Option<ActionPrediction>)],
-    finding: Finding,
-) -> Vec<String> {
-    let from_checks = check_problems
+/// Runs a check whose result does not depend on earlier steps: if it fails or is unknown now, it would be the
+/// same later.
+async fn check_early(context: &Context<'_>, check: &LaterCheck) -> Option<Obstacle> {
+    let must_pass = action_of(&check.kind).early_check()? == EarlyCheck::MustPass;
+    let local = HostName::from(runbook::model::LOCAL);
+    let report = if check.is_local {
+        check_once(
+            &context.for_host(&local, context.host_named(&local).ok()?),
+            &check.kind,
+        )
+        .await
+    } else {
+        check_once(context, &check.kind).await
+    };
+    let counts =
+        report.finding == Finding::Unknown || must_pass && report.finding == Finding::Fails;
+    counts.then(|| Obstacle {
+        finding: report.finding,
+        why: format!("\u{201c}{}\u{201d}: {}", check.step, report.seen),
+        way_past: check.way_past.clone(),
+    })
+}
+
+fn reasons(obstacles: &[Obstacle], finding: Finding) -> Vec<&str> {
+    let found = obstacles
         .iter()
-        .filter(|(_, result, _)| *result == finding);
-    let from_checks = from_checks.map(|(step, _, why)| format!("\u{201c}{step}\u{201d}: {why}"));
-    let from_predictions = results.iter().filter_map(|(action, prediction)| {
-        let prediction = prediction
-            .as_ref()
-            .filter(|prediction| prediction.possible == finding)?;
-        Some(format!("{}: {}", step_label(action), prediction.summary))
-    });
-    let mut reasons: Vec<String> = from_checks.chain(from_predictions).collect();
+        .filter(|obstacle| obstacle.finding == finding);
+    let mut reasons: Vec<&str> = found.map(|obstacle| obstacle.why.as_str()).collect();
     // Two actions of a step can have the same reason.
     reasons.dedup();
     reasons

@@ -9,6 +9,8 @@ use runbook::{
 };
 use session::{Need, RenderContext, State, StepStatus};
 
+const NO_NUMBER: &str = "none";
+
 /// Returns the file's phrase for a step that waits. A bare number gets the unit of its count.
 pub(super) fn typed(state: &State, model: &Step, written: &str) -> String {
     let longer = state
@@ -30,11 +32,19 @@ pub(super) fn is_last_chance(state: &State, model: &Step) -> bool {
 /// Says why the run would certainly end at a later phrase.
 pub(super) fn refusal(state: &State, answers: &AnswersFile) -> Option<String> {
     let known = WithLaterAnswers { state, answers };
-    known.needed_phrases().into_iter().find_map(|(model, written, _)| {
+    known.needed_phrases().into_iter().find_map(|(model, written, plan)| {
         let Confirm::Phrase(phrase) = &model.confirm else {
             return None;
         };
         let (runbook, context) = (state.runbook(), RenderContext::local(state));
+        let takes_no_number = plan.and_then(|plan| plan.numbers.as_ref()).is_some_and(|numbers| numbers.as_str() == NO_NUMBER);
+        if takes_no_number && numbers(written).next().is_some() {
+            return Some(format!(
+                "step `{}` will not accept \u{201c}{written}\u{201d}, because that number cannot be counted here. Repair the cause, which `firstlight doctor` names, or write \u{201c}{}\u{201d} below `type:`",
+                model.id,
+                runbook.phrase_without_count(phrase, &Settled(context))
+            ));
+        }
         (!runbook.phrase_may_fit(model, written, &Settled(context))).then(|| {
             format!(
                 "step `{}` will ask for the phrase \u{201c}{}\u{201d}, not \u{201c}{written}\u{201d}. Correct it below `type:`",
@@ -58,6 +68,11 @@ pub(super) fn warning(state: &State, answers: &AnswersFile) -> Option<String> {
             )
         })
     })
+}
+
+/// False if a step names its plans, and the file does not certainly choose one of them.
+pub(super) fn is_planned(state: &State, answers: &AnswersFile, model: &Step) -> bool {
+    model.planned.is_empty() || WithLaterAnswers { state, answers }.plan_of(model).is_some()
 }
 
 fn numbers(text: &str) -> impl Iterator<Item = u64> {
@@ -89,6 +104,12 @@ impl<'a> WithLaterAnswers<'a> {
             .is_some_and(|step| step.status == StepStatus::Locked)
     }
 
+    fn plan_of(&self, model: &'a Step) -> Option<&'a PlannedPhrase> {
+        let mode = self.state.session.opened.mode;
+        let mut plans = model.planned.iter();
+        plans.find(|plan| template::evaluate(&plan.when, mode, self) == Ok(true))
+    }
+
     /// The later steps that the run gets to, each with its phrase in the file. It ends where the file has none.
     fn needed_phrases(&self) -> Vec<(&'a Step, &'a str, Option<&'a PlannedPhrase>)> {
         let Self { state, answers } = *self;
@@ -96,7 +117,6 @@ impl<'a> WithLaterAnswers<'a> {
         if answers.copies_phrases {
             return needed;
         }
-        let mode = state.session.opened.mode;
         for model in state.runbook().all_steps() {
             let has_phrase =
                 matches!(model.confirm, Confirm::Phrase(_)) && model.excludes.is_none();
@@ -104,8 +124,7 @@ impl<'a> WithLaterAnswers<'a> {
                 continue;
             }
             let need = state.need_so_far(model);
-            let mut plans = model.planned.iter();
-            let plan = plans.find(|plan| template::evaluate(&plan.when, mode, self) == Ok(true));
+            let plan = self.plan_of(model);
             if need.is_no() || plan.is_none() && need != Need::Yes {
                 continue;
             }

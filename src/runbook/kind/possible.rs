@@ -1,5 +1,7 @@
 //! `possible`: predicts whether later steps would be refused now.
 
+use std::collections::BTreeMap;
+
 use crate::output::OutputType;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,7 +11,7 @@ use crate::output::NeededRegister;
 use crate::{
     Mode,
     checker::Checker,
-    model::{HostName, Step},
+    model::{HostName, Step, StepId},
     problem::DocPath,
     template::{self, Lookup},
 };
@@ -24,7 +26,12 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Possible {
-    /// The ids of the steps. They come after this one and run on the same hosts.
+    /// Follows the whole plan that these answers to later questions choose, from its first change on. Other questions
+    /// have their defaults. It leaves out a team's steps, steps that depend on a later result, and optional steps of the cleanup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<BTreeMap<String, String>>,
+    /// Instead of `plan`: the ids of the steps. They come after this one and run on the same hosts.
+    #[serde(default)]
     pub steps: Vec<String>,
     /// The actions of these steps on the row's host, in order; set automatically before the check runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -48,6 +55,25 @@ pub struct LaterCheck {
     pub step: String,
     /// The check, with its texts rendered.
     pub kind: Kind,
+    /// True if it runs on the operator's machine.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_local: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub way_past: Option<WayPast>,
+}
+
+/// How a person can get past a later step that fails.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WayPast {
+    Skip(StepId),
+    Override(StepId),
+}
+
+impl WayPast {
+    pub fn skip(step: &Step) -> Option<Self> {
+        step.may_skip.then(|| Self::Skip(step.id.clone()))
+    }
 }
 
 impl LaterCheck {
@@ -60,13 +86,21 @@ impl LaterCheck {
                 let mut when = gate.when.iter();
                 when.all(|when| template::evaluate(when, mode, lookup) == Ok(true))
             })
-            .map(|gate| &gate.kind);
-        let checks = step.guards().chain(gates).filter_map(|kind| {
+            .map(|gate| {
+                let by_override = gate
+                    .allows_override()
+                    .then(|| WayPast::Override(step.id.clone()));
+                (&gate.kind, by_override.or_else(|| WayPast::skip(step)))
+            });
+        let guards = step.guards().map(|kind| (kind, WayPast::skip(step)));
+        let checks = guards.chain(gates).filter_map(|(kind, way_past)| {
             let mut kind = kind.clone();
             template::render_kind(&mut kind, lookup).ok()?;
             Some(Self {
                 step: step.title.clone(),
                 kind,
+                is_local: step.on == crate::model::Target::Local,
+                way_past,
             })
         });
         checks.collect()
@@ -94,11 +128,13 @@ pub struct LaterAction {
     /// True if it is not certain yet that this action runs on this host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub perhaps: bool,
-    /// True if `steps` does not name its step. The prediction only uses its effects on later steps.
+    /// True if `steps` does not name its step, or an equal action comes first. The prediction only uses its effects on later steps.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unasked: bool,
     /// The values that are known now.
     pub known: PlannedAction,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub way_past: Option<WayPast>,
 }
 
 /// The part of an action that is known before its turn.
@@ -138,6 +174,7 @@ impl Possible {
             .iter()
             .map(|id| title(id).unwrap_or(id).to_owned());
         Self {
+            plan: self.plan.clone(),
             steps: steps.collect(),
             ..Self::default()
         }
@@ -167,6 +204,17 @@ impl Spec for Possible {
     }
 
     fn describe(&self) -> String {
+        if let Some(answers) = &self.plan {
+            let answers: Vec<String> = answers
+                .iter()
+                .map(|(input, answer)| format!("{input}: {answer}"))
+                .collect();
+            return if answers.is_empty() {
+                "the later steps can be done now".to_owned()
+            } else {
+                format!("the later steps can be done now ({})", answers.join(", "))
+            };
+        }
         if self.steps.is_empty() {
             return "the programs that later steps need are installed".to_owned();
         }
@@ -175,10 +223,15 @@ impl Spec for Possible {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        if self.steps.is_empty() {
+        if self.plan.is_some() && !self.steps.is_empty() {
             checker.error(
                 &path.key("steps"),
-                "there is no step: add its id to `steps`",
+                "`plan` finds its steps itself: remove `steps`",
+            );
+        } else if self.plan.is_none() && self.steps.is_empty() {
+            checker.error(
+                &path.key("steps"),
+                "there is no step: add its id to `steps`, or write `plan: {}`",
             );
         }
         checker.require_unique(
@@ -191,6 +244,9 @@ impl Spec for Possible {
         self.steps
             .iter()
             .for_each(|step| visit(&["steps"], Reference::LaterStep(step)));
+        for (input, _) in self.plan.iter().flatten() {
+            visit(&["plan"], Reference::Input(input));
+        }
     }
 
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {

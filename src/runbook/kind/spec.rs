@@ -392,4 +392,6 @@ pub enum Reference<'a> {
     RowVar(&'a str),
     /// A later step that runs on the same hosts.
     LaterStep(&'a str),
+    /// A question of the runbook.
+    Input(&'a str),
 }

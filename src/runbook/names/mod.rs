@@ -588,6 +588,10 @@ impl<'a> NameChecker<'a, '_> {
                     let message = "this action allows connections from the hosts of its group, so the step needs `on` with a group";
                     self.checker.error(path, message);
                 }
+                (Reference::Input(id), _) if self.runbook.input(&id.into()).is_none() => {
+                    self.checker.error(path, format!("the runbook has no input `{id}`"));
+                }
+                (Reference::Input(_), _) => {}
                 (Reference::LaterStep(id), _) => self.check_predicted_step(id, path, scope),
             }
         });

@@ -258,6 +258,7 @@ impl State {
     fn foreseen_answer(&self, input: &Input, text: &str) -> Option<Result<RecordedAnswer, String>> {
         let InputKind::Pick {
             preview_from: Some(preview),
+            also_from,
             ..
         } = &input.kind
         else {
@@ -265,8 +266,26 @@ impl State {
         };
         let context = RenderContext::local(self);
         let mut entries = context.pick_entries_in(input, preview);
-        // Without a preview, nothing is known.
-        entries.first()?;
+        let is_any = [FIRST, RECOMMENDED].contains(&text);
+        if also_from.is_none() {
+            // Without a preview, nothing is known.
+            entries.first()?;
+        } else if is_any
+            && !entries
+                .iter()
+                .any(|entry| is_usable(entry) || EntryLimits::read(entry).last_resort)
+        {
+            self.outputs.get(preview)?;
+            return Some(Err("its list has no usable entry".to_owned()));
+        } else {
+            // The second list has no preview. Its entries can come first, and their names begin with one of this list.
+            let mut names = entries
+                .iter()
+                .filter_map(|entry| EntryName::read(entry).name);
+            if is_any || names.any(|name| text.contains(&format!("{name}-"))) {
+                return None;
+            }
+        }
         let previews = self
             .outputs
             .get(preview)?

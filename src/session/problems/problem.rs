@@ -416,6 +416,7 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
         Cause::HostUnreachable { .. }
         | Cause::ServiceRuns { .. }
         | Cause::NoResult
+        | Cause::LaterSteps { .. }
         | Cause::ChangedSinceGuard
         | Cause::Interrupted => return None,
     })

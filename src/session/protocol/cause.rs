@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use runbook::model::HostName;
+use runbook::{kind::WayPast, model::HostName};
 
 /// A cause that somebody can act on. Other failures have only their message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +24,10 @@ pub enum Cause {
     IgnoresStop,
     /// Programs that later steps need are not installed.
     MissingPrograms,
+    /// Later steps would fail, but each of them has a way past it.
+    LaterSteps {
+        ways: Vec<WayPast>,
+    },
     LoginRefused,
     DiskFull,
     PermissionDenied,

@@ -6,7 +6,7 @@ use crate::{
     Exclusion, RecordedAnswer, State,
     state::{CloseReason, EndReason, SessionLifecycle, StepStatus},
     values::{
-        later_actions::{is_listed, later_actions, later_checks, needed_programs},
+        later_actions,
         shared_outputs::{EntryLimits, EntryMarks, EntryNotes, HostEntry},
     },
 };
@@ -53,15 +53,7 @@ impl<'a> RenderContext<'a> {
         let mut kind = kind.clone();
         template::render_kind(&mut kind, self)?;
         if let Some(possible) = kind.get_mut::<Possible>() {
-            possible.actions = later_actions(self.state, self.host, &possible.steps);
-            let steps: Vec<&Step> = self
-                .state
-                .runbook()
-                .all_steps()
-                .filter(|step| is_listed(step, &possible.steps))
-                .collect();
-            possible.programs = needed_programs(self.state, self.host, &steps);
-            possible.checks = later_checks(self.state, self.host, &possible.steps);
+            later_actions::fill_in(possible, self.state, self.host);
         }
         Ok(kind)
     }

@@ -192,3 +192,13 @@ impl State {
         registers.filter_map(|register| T::from_json(self.outputs.get(register)?.values().next()?))
     }
 }
+
+impl Tolerated {
+    /// For a check that passes, but has seen something that may fail later.
+    pub fn doubt(problem: String) -> Self {
+        Self {
+            problem: Some(problem),
+            no_result: Some(true),
+        }
+    }
+}

@@ -44,7 +44,8 @@ impl Lack {
 pub fn check(cluster: &Cluster, kind: &Kind) -> Report {
     let found = cluster.lacks.filter(|lack| match (lack, typed(kind)) {
         (Lack::EditableFlags, Typed::Possible(later)) => {
-            later.steps.iter().any(|step| step == "set-flags")
+            let mut actions = later.actions.iter().filter_map(|action| action.kind());
+            actions.any(|kind| kind.name() == "flags")
         }
         (Lack::ReadableBackup, Typed::SchedulerDirs(SchedulerDirs::Readable(_)))
         | (Lack::WritableBackups, Typed::SchedulerDirs(SchedulerDirs::Usable(_))) => true,

@@ -743,7 +743,20 @@ async fn prediction_finds_why_initialize_log_would_fail() {
     let aside: Kind =
         serde_json::from_value(json!({ "files": { "move_aside": { "path": path } } })).unwrap();
     let aside = (HostName::from(LOCAL), aside);
+    let (unlinked, mut program) = (dir.path().join("mesos-log"), fs::read("/bin/true").unwrap());
+    let library = program
+        .windows(7)
+        .position(|name| name == b"libc.so")
+        .unwrap();
+    program[library + 3] = b'X';
+    fs::copy("/bin/true", &unlinked).unwrap();
+    fs::write(&unlinked, program).unwrap();
     for (asked, before, refused) in [
+        (
+            asked(unlinked.to_str().unwrap(), &user),
+            std::slice::from_ref(&aside),
+            Some("lacks the library libX.so"),
+        ),
         (asked("none", &user), &[][..], Some("not empty")),
         (asked("none", &user), std::slice::from_ref(&aside), None),
         (

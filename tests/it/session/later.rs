@@ -153,3 +153,31 @@ fn the_possible_gate_gets_the_later_actions_of_its_host() {
         sim.state.steps[0].rows[1].gates[0].rendered
     );
 }
+
+#[test]
+fn a_plan_has_the_changes_that_its_answers_choose() {
+    for (plan, expected) in [("{}", 2), ("{ how: well }", 3)] {
+        let runbook = RUNBOOK
+            .replace("{ steps: [copy, aside, never, perhaps] }", &format!("{{ plan: {plan} }}"))
+            .replace(
+                "is: [well] }\n        danger: reads\n        do:\n          - wait: { for: 1s }",
+                "is: [well] }\n        danger: changes\n        confirm: key\n        undo: inverse\n        do:\n          - files: { copy: { from: /a, to: /b } }",
+            );
+        let check = |_: &CheckRequest| Some(Report::fails("in the way"));
+        let world = Scripted {
+            check: Some(check),
+            ..Scripted::default()
+        };
+        let mut sim = Sim::new(&runbook, Mode::Recovery, world);
+        sim.begin();
+        sim.settle(10);
+        let steps: Vec<String> = ahead(&sim, "s2")
+            .into_iter()
+            .map(|action| action.step)
+            .collect();
+        assert_eq!(
+            steps,
+            ["Move it aside", "Move it aside", "If all is well"][..expected]
+        );
+    }
+}

@@ -231,6 +231,10 @@ impl Spec for Firewall {
 }
 
 impl ActionImpl for Firewall {
+    fn early_check(&self) -> Option<EarlyCheck> {
+        matches!(self, Self::Open { .. }).then_some(EarlyCheck::MustAnswer)
+    }
+
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.block_name()?;
         let (inspection, lines) = inspect(context, &name).await?;

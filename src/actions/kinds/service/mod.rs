@@ -578,12 +578,16 @@ impl ActionImpl for Service {
         lines.extend(
             lock_file.map(|(verb, beside, _)| format!("{verb} {}", lock_file_path(beside))),
         );
-        // The undo of a stop is a start.
+        // The undo of a stop is a start, and that of a block is its release.
         let stops = matches!(
             self,
             Self::Stop(_) | Self::StopUnwatched(_) | Self::Restart(_)
         );
-        let needed = if stops { vec![stop, start] } else { commands };
+        let needed = match self {
+            _ if stops => vec![stop, start],
+            Self::Hold { .. } => vec![hold, release],
+            _ => commands,
+        };
         check_needs(
             context,
             &needed,

@@ -514,9 +514,10 @@ async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     let has_requirements = !resolved.set.is_empty() || !resolved.unset.is_empty();
     // A variable with an unknown value names no directory.
     let named = requested.where_given.iter().filter(|(flag, _)| {
-        flag_values(&given, flag)
-            .iter()
-            .any(|value| !value.is_empty() && !value.contains(['$', '%']))
+        *flag != running::PORT_FLAG
+            && flag_values(&given, flag)
+                .iter()
+                .any(|value| !value.is_empty() && !value.contains(['$', '%']))
     });
     resolved
         .set
@@ -556,6 +557,19 @@ async fn check_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
             .await?
     {
         return Ok(Report::fails(format!("{}, but {why}", report.seen)));
+    }
+    // A container can publish another port, so only a start settles this.
+    if report.finding == Finding::Holds
+        && let Some((port, at)) = given
+            .get(running::PORT_FLAG)
+            .zip(requested.where_given.get(running::PORT_FLAG))
+        && port.parse::<u16>().is_ok_and(|port| port != 0)
+        && at.as_str().rsplit(':').next() != Some(port)
+    {
+        let problem =
+            format!("{path} has -http_port={port}, but the inventory has {at} (correct http_at)");
+        return Ok(Report::passes(&problem)
+            .with_outputs(session::shared_outputs::Tolerated::doubt(problem).into()));
     }
     Ok(report)
 }

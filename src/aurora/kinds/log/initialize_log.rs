@@ -225,6 +225,7 @@ async fn check_feasible(context: &Context<'_>, action: &InitializeLog) -> Result
             context,
             &[
                 Need::Program(action.with.as_str()),
+                Need::Libraries(action.with.as_str()),
                 Need::RunAs(action.user.as_str()),
             ],
         )

@@ -100,6 +100,11 @@ impl Spec for SchedulerDirs {
 }
 
 impl SchedulerDirs {
+    /// Returns the warning of `look` about the log file.
+    pub fn wrong_log_file(report: &Report) -> Option<String> {
+        DirsOutputs::read(&report.outputs).wrong_log_file
+    }
+
     /// The check that a user can write backups into a directory.
     pub fn writable(backups: &str, user: &str) -> Self {
         Self::Usable(Dirs {

@@ -164,7 +164,8 @@ const IDS_MAX: usize = 200;
 
 impl Probe for Master {
     fn early_check(&self) -> Option<EarlyCheck> {
-        Some(EarlyCheck::MustAnswer)
+        // A scheduler that has started says itself whether it is registered.
+        (self.registered != Some(true)).then_some(EarlyCheck::MustAnswer)
     }
 
     async fn check(&self, context: &Context<'_>) -> CheckResult {
