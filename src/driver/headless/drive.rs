@@ -325,9 +325,12 @@ fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove>
         if let Some(why) = state.why_none_is_recommended(input, text) {
             return Some(missing_answer(format!("input `{id}`: {why} Name an entry, or write `{id}: first`")));
         }
+        if !state.runbook_step(step).is_some_and(|model| phrases::is_planned(state, answers, model)) {
+            return None;
+        }
         if let Some(why) = state.foreseen_refusal(input, text) {
             return Some(missing_answer(format!(
-                "input `{id}`: {why}. Write one of them as `{id}` under `inputs:`"
+                "input `{id}`: {why}. Write an entry as `{id}` under `inputs:`, or bring a file with --backup"
             )));
         }
         let why = state.foreseen_failure(input, text).filter(|_| !answers.overrides.contains_key(step))?;
@@ -595,7 +598,11 @@ impl CurrentStep<'_> {
         let from = wait.1;
         if let Some(gate) = self.overdue_gate(row, from)
             && model.gates.get(gate).is_some_and(Gate::allows_override)
-            && let Some(reason) = answers.overrides.get(&model.id).cloned()
+            && let Some(reason) = row
+                .gates
+                .get(gate)
+                .and_then(|gate| answers.override_reason(&model.id, gate))
+                .cloned()
         {
             let (step, host) = key;
             return Some(DriverMove::Send(Command::Override {
@@ -704,15 +711,18 @@ impl CurrentStep<'_> {
     /// True if a check still fails after the time that the file allows. Before an override, the check gets the
     /// runbook's full time.
     fn has_waited_enough(&self, row: &StepRow, from: Stamp) -> bool {
-        let AnswersFile {
-            wait, overrides, ..
-        } = self.answers;
+        let wait = self.answers.wait;
         let waited = Duration::from_millis(self.now.since(from));
         let max = wait.unwrap_or(WAIT_DEFAULT);
         if waited <= max {
             return false;
         }
-        if wait.is_none() || overrides.contains_key(&self.model.id) {
+        if wait.is_none()
+            || row
+                .gates
+                .iter()
+                .any(|gate| self.answers.override_reason(&self.model.id, gate).is_some())
+        {
             return self.overdue_gate(row, from).is_some();
         }
         // After a resume each check runs once more, but a very slow one does not delay the decision.
@@ -736,7 +746,7 @@ fn count_reopened_before(state: &State, id: &StepId) -> u32 {
     u32::try_from(before.filter(|step| step.reopen_reason.is_some()).count()).unwrap_or(u32::MAX)
 }
 
-fn describe_block(state: &State, model: &Step, now: Stamp) -> String {
+pub(super) fn describe_block(state: &State, model: &Step, now: Stamp) -> String {
     let lines = block_reasons(state, &model.id, now)
         .into_iter()
         .map(|(host, why)| match host {

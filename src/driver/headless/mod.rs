@@ -10,6 +10,7 @@ mod drive;
 mod event_line;
 mod leave_out;
 mod other_versions;
+mod overrides;
 mod phrases;
 mod printer;
 mod rehearsal;
