@@ -3,7 +3,7 @@
 //! A file appears under its name only when it is complete and synced, and only its owner can read it. Its name
 //! begins with the action or check that saved it (`evidence/a12-staged.jsonl`); files of checks also have a
 //! digest in the name, because checks are repeated. The journal contains name, size and SHA-256, so that a
-//! changed or lost file is noticed. Without a session (a dry run or a prediction), nothing is saved, and the
+//! changed or lost file is noticed. Without a session (`doctor` or a prediction), nothing is saved, and the
 //! report says so.
 
 use std::{

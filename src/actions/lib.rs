@@ -49,7 +49,7 @@ pub use inventory_values::{InvalidValue, find_invalid_values};
 pub use journal_copies::{JournalCopies, LOCK_GONE};
 pub use kinds::service::block_start::{StartBlock, read_start_block};
 pub use prediction_copies::fetch_predictions;
-pub use run::{attempt, check, predict, predict_within, reattach};
+pub use run::{attempt, check, predict, predict_within, reattach, refusal_by_guards};
 pub use secrets::{Secrets, keep_memory_private};
 pub use session_lock::{ClusterLockResult, FoundLock, LockLocations, LockOwner, lock_paths};
 pub use sink::Sink;

@@ -82,6 +82,20 @@ pub async fn reattach(
     finish_attempt(env, sink, result)
 }
 
+/// Runs only the safety checks of an action.
+pub async fn refusal_by_guards(env: &Environment, request: &ActionRequest) -> Option<Outcome> {
+    let sink = Sink::new(
+        request.attempt,
+        request.host.clone(),
+        session::OutputStore::default(),
+        env.secrets.clone(),
+        None,
+    );
+    let (_stopper, stop) = StopSignal::pair();
+    let refused = check_guards(env, request, &sink, &stop).await.err()?;
+    Some(env.secrets.redact_outcome(*refused))
+}
+
 fn finish_attempt(env: &Environment, sink: &Sink, outcome: Outcome) -> Outcome {
     if let Outcome::Refused { why, .. }
     | Outcome::Failed { why, .. }

@@ -1,25 +1,29 @@
-//! `run --dry-run`: predicts every action and changes nothing.
+//! `run --dry-run`: runs the steps before the first change, predicts every later action, and changes nothing.
 
-use std::{cell::RefCell, sync::Arc, time::Duration};
+use std::{
+    cell::RefCell, fs::Permissions, os::unix::fs::PermissionsExt as _, sync::Arc, time::Duration,
+};
 
 use serde_json::Value;
 
 use actions::{
-    Environment, check,
+    Environment, EvidenceStore, check,
     kinds::{Http, Tally},
     predict_within,
 };
 use driver::{
+    cluster_locks::session_in_the_way,
     connect,
     exit::Exit,
     headless::{
         AnswersFile, Rehearsal,
         run::{ensure_complete, ensure_same_plan, read_secrets},
+        trial::{Refusal, Trial},
     },
     locate,
     output::print,
     predict::{self, EarlierActions},
-    run::SessionSetup,
+    run::{SessionSetup, wait_for_signal},
 };
 use engine::system_clock;
 use runbook::{
@@ -39,6 +43,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     let mut state = setup.initial_state()?;
     ensure_complete(&state, answers)?;
     let answers = &*answers.for_session(&state);
+    let initial = state.clone();
     // Unlike the loaded one, it has the phase that undoes the changes.
     let runbook = state.runbook().clone();
     for (host, reason) in answers.hosts_to_exclude(&state.clone()) {
@@ -61,15 +66,59 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         "DRY RUN of {}: nothing is changed.\n",
         runbook.title
     ))?;
-    let mut rehearsal = Rehearsal { state, answers };
+    // The steps save files for each other, such as a copy of a log.
+    let scratch = tempfile::Builder::new()
+        .prefix("firstlight-dry-run-")
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir()?;
+    let work = async {
+        let reading = env
+            .clone()
+            .with_evidence(EvidenceStore::in_session(scratch.path()));
+        let mut trial = Trial::run(reading, initial, answers).await;
+        if let Some(why) = session_in_the_way(&state, &hosts).await {
+            trial.refusal = Some(Refusal {
+                exit: Exit::Unhealthy,
+                why,
+            });
+        }
+        report(&env, trial, Rehearsal { state, answers }).await
+    };
+    let exit = runtime.block_on(async {
+        tokio::select! {
+            exit = Box::pin(work) => exit,
+            signal = wait_for_signal() => Err(Exit::Unknown.error(format!("the dry run was stopped by {signal}"))),
+        }
+    });
+    connect::close(&hosts)?;
+    runtime.shutdown_background();
+    exit
+}
+
+/// Prints what the trial has found, and predicts the steps after it.
+async fn report(
+    env: &Environment,
+    trial: Trial,
+    mut rehearsal: Rehearsal<'_>,
+) -> anyhow::Result<Exit> {
+    let (runbook, answers) = (trial.state.runbook(), rehearsal.answers);
     let (mut earlier, mut possible) = (EarlierActions::default(), Finding::Holds);
+    rehearsal.continue_after(&trial.state);
     let refusals = rehearsal.answer(&runbook.inputs);
     let mut answers_valid = refusals.is_empty();
     for why in refusals {
         print(&format!("  REFUSED: {why}\n"))?;
     }
+    let mut has_run = true;
     for (_, phase, step) in runbook.numbered_steps() {
         print(&format!("\n{phase} / {} [{:?}]\n", step.title, step.danger))?;
+        has_run &= trial.next.as_ref() != Some(&step.id);
+        if has_run {
+            for line in trial.lines(&step.id) {
+                print(&format!("  {line}\n"))?;
+            }
+            continue;
+        }
         if let Some(why) = answers.skip.get(&step.id) {
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;
@@ -89,8 +138,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         }
         let is_certain = need == Need::Yes;
         rehearsal.begin(step);
-        let (predicted, found) =
-            runtime.block_on(predict_step(&env, &rehearsal, step, need, &mut earlier));
+        let (predicted, found) = predict_step(env, &rehearsal, step, need, &mut earlier).await;
         for line in predicted.lines {
             print(&format!("  {line}\n"))?;
         }
@@ -100,17 +148,25 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
             print(&format!("  {end}\n"))?;
         }
     }
-    connect::close(&hosts)?;
-    Ok(match possible {
+    if let Some(warning) = trial.phrase_warning(answers) {
+        tell!("firstlight: warning: {warning}");
+    }
+    let refusal = trial.refusal.as_ref();
+    if let Some(Refusal { why, .. }) = refusal {
+        tell!("firstlight: the run would be refused before its first change: {why}");
+    }
+    Ok(match (refusal.map(|refusal| refusal.exit), possible) {
         _ if !answers_valid => Exit::MissingAnswer,
-        Finding::Holds => Exit::Done,
-        Finding::Fails => {
+        (Some(Exit::Unknown), Finding::Fails) => Exit::Unhealthy,
+        (Some(exit), _) => exit,
+        (None, Finding::Holds) => Exit::Done,
+        (None, Finding::Fails) => {
             tell!(
                 "firstlight: some actions would fail: see \u{201c}could not\u{201d} above, and fix them before the run"
             );
             Exit::Unhealthy
         }
-        Finding::Unknown => {
+        (None, Finding::Unknown) => {
             tell!(
                 "firstlight: it is unknown whether all actions would work: see \u{201c}cannot tell\u{201d} and \u{201c}might fail\u{201d} above"
             );
@@ -132,7 +188,8 @@ async fn predict_step(
 ) -> (predict::StepPrediction, CheckOutputs) {
     let (state, check_outputs) = (&rehearsal.state, RefCell::new(Vec::new()));
     let predicted = predict::for_step(state, step, need, earlier, async |host, kind, earlier| {
-        if kind.is_read_only() && rehearsal.lacks_results_for(kind) {
+        let needs_results = !provides_outputs(kind) && !kind.needed_registers().is_empty();
+        if kind.is_read_only() && (needs_results || rehearsal.lacks_results_for(kind)) {
             return ActionPrediction::new(
                 Finding::Holds,
                 format!("would check: {}", kind.describe()),
@@ -175,8 +232,8 @@ async fn predict_step(
     (predicted, check_outputs.into_inner())
 }
 
-/// Returns whether a dry run passes the outputs of this check to later steps. Checks of Aurora need files that only a
-/// session has.
+/// Returns whether a dry run passes the outputs of this check to later steps. A system answers differently after the
+/// changes.
 fn provides_outputs(kind: &Kind) -> bool {
     kind.is_read_only()
         && (kind.get::<runbook::kind::Command>().is_some()

@@ -443,6 +443,24 @@ pub fn how_to_continue(sessions: &SessionStore, holder: &FoundLock, cluster: &st
     }
 }
 
+/// Says which session has changed the cluster, and keeps a new one from starting. It only reads.
+pub async fn session_in_the_way(state: &State, hosts: &Hosts) -> Option<String> {
+    let sessions = super::locate::sessions().ok()?;
+    let places = LockLocations::from_inventory(state.inventory(), hosts).await;
+    let (locks, _) = places.find_locks().await;
+    let lock = with_local_copy(&sessions, with_newest_copy(&locks)?.clone());
+    let other = state_from_copy(&lock).ok()?;
+    if is_obsolete(&sessions, &lock) || is_over_without_changes(&other) {
+        return None;
+    }
+    unfinished_work(&other)?;
+    let advice = how_to_continue(&sessions, &lock, &state.session.opened.inventory_name);
+    Some(format!(
+        "another session is at work: {}. {advice}",
+        describe_lock(&lock)
+    ))
+}
+
 fn locked_error(sessions: &SessionStore, holder: &FoundLock, cluster: &str) -> anyhow::Error {
     let why = format!(
         "nothing was started, because ANOTHER SESSION is at work on {}: {}. {}",

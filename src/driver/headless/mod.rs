@@ -15,6 +15,7 @@ mod phrases;
 mod printer;
 mod rehearsal;
 pub mod run;
+pub mod trial;
 mod validate;
 mod validate_selections;
 

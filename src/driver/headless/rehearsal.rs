@@ -22,6 +22,13 @@ impl Rehearsal<'_> {
         self.state.foresight.get_or_insert_default()
     }
 
+    /// Takes the answers and results of the steps that have really run.
+    pub fn continue_after(&mut self, tried: &State) {
+        self.state.answers = Arc::clone(&tried.answers);
+        self.state.outputs = Arc::clone(&tried.outputs);
+        self.foresight().ends_early = tried.end_reason().is_some();
+    }
+
     /// Returns whether the run would get to this step, and need it.
     pub fn need(&mut self, step: &Step) -> Need {
         let runs_always = self

@@ -125,6 +125,22 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
         "{}",
         checked.tail()
     );
+    let inventory = rig.inventory();
+    let dry = [
+        "run",
+        "aurora-restore-from-backup",
+        "--cluster",
+        &inventory,
+        "--answers",
+        &answers,
+        "--dry-run",
+    ];
+    let refused = rig.run(&dry).expect(22);
+    assert!(
+        refused.err.contains("another session is at work"),
+        "{}",
+        refused.tail()
+    );
 }
 
 /// The program is killed midway. Another state directory stands for another machine.

@@ -83,6 +83,10 @@ impl Shop {
                 "      - {{ id: s{at}, title: Step {at}, why: w, expect: e, by_hand: b, on: all, danger: changes, confirm: key, do: [{action}], {lines} }}"
             );
         }
+        self.run_runbook(&text, more)
+    }
+
+    fn run_runbook(&self, text: &str, more: &[&str]) -> (Option<i32>, String) {
         fs::write(
             self.at("own.yaml"),
             text.replace("DIR", &self.at("data").display().to_string()),
@@ -199,6 +203,60 @@ fn a_dry_run_accounts_for_earlier_steps_in_its_output_and_exit_code() {
     }
     assert_eq!(fs::read_to_string(shop.at("data/list")).unwrap(), "old");
     assert!(shop.service("status"), "a dry run stopped it");
+}
+
+#[test]
+fn a_dry_run_is_refused_by_the_guards_of_the_first_change() {
+    let shop = Shop::new();
+    let stop = "{ service: { stop: search } }";
+    for (path, code) in [("DIR", 0), ("DIR/none", 22)] {
+        let keys =
+            format!("undo: inverse, guard: [ {{ files: {{ exists: {{ path: {path} }} }} }} ]");
+        let (found, said) = shop.run_steps(&[(stop, &keys)], &["--dry-run"]);
+        assert_eq!(found, Some(code), "{said}");
+    }
+    assert!(shop.service("status"), "a dry run stopped it");
+}
+
+/// A runbook that looks, and then has these steps.
+fn after_a_look(look: &str, steps: &str) -> String {
+    format!(
+        "{{ format: 1, id: own, title: Own, needs: {{ services: [search] }}, phases: [{{ title: Work, steps: [\n\
+         {{ id: look, title: Look, on: all, {look} }}, {steps}] }}] }}"
+    )
+}
+
+#[test]
+fn a_dry_run_fails_at_an_early_end_only_if_that_is_a_refusal() {
+    let shop = Shop::new();
+    for (refusal, code) in [(false, 0), (true, 22)] {
+        let look = format!(
+            "do: [{{ files: {{ exists: {{ path: DIR }} }} }}], ends: {{ when: {{ mode: recovery }}, outcome: no need, refusal: {refusal} }}"
+        );
+        let later = "{ title: Wait, do: [{ wait: { for: 1s } }] }";
+        let (found, said) = shop.run_runbook(&after_a_look(&look, later), &["--dry-run"]);
+        assert!(
+            found == Some(code) && said.contains("would end here: no need"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn a_later_step_that_the_answers_skip_does_not_block_its_plan() {
+    let shop = Shop::new();
+    let runbook = after_a_look(
+        "gates: [{ possible: { plan: {} }, say: it can run, within: 1s }]",
+        "{ id: copy, title: Copy, on: all, danger: changes, confirm: key, may_skip: true, undo: inverse, do: [{ files: { copy: { from: DIR/none, to: DIR/x } } }] }",
+    );
+    let answers = fs::read_to_string(shop.at("answers.yaml")).unwrap();
+    for (skip, is_done) in [("{}", false), ("{ copy: not needed }", true)] {
+        let with_skip = answers.replace("wait: 5s", &format!("wait: 1s, skip: {skip}"));
+        fs::write(shop.at("answers.yaml"), with_skip).unwrap();
+        let (found, said) = shop.run_runbook(&runbook, &[]);
+        assert_eq!(found == Some(0), is_done, "{said}");
+        assert!(said.contains("data/none"), "{said}");
+    }
 }
 
 #[test]
