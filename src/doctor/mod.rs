@@ -9,6 +9,7 @@ pub mod excluded_hosts;
 pub mod host;
 pub mod metrics;
 pub mod other_system;
+pub mod plans;
 pub mod runbook_checks;
 pub mod text;
 
@@ -47,6 +48,8 @@ pub struct Doctor {
     pub cluster_arg: String,
     /// The shipped runbooks for its groups.
     pub shipped: Vec<Runbook>,
+    /// Their sessions before the first step, to render checks.
+    pub unbegun: Vec<session::State>,
 }
 
 impl Doctor {
@@ -57,6 +60,7 @@ impl Doctor {
     ) -> anyhow::Result<Arc<Self>> {
         let hosts = connect::to_hosts(&inventory)?;
         Ok(Arc::new(Self {
+            unbegun: plans::unbegun_sessions(&shipped, &inventory),
             env: Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts),
             cluster_arg: request.to_owned(),
             shipped,

@@ -10,9 +10,9 @@ use driver::locate;
 use runbook::{
     Mode,
     inventory::Inventory,
-    kind::{Kind, LaterCheck, Possible, Spec},
+    kind::{Kind, LaterCheck, Spec},
     load_runbook,
-    model::{Danger, Gate, GroupName, HostName, Runbook, Step, Target},
+    model::{Danger, GroupName, HostName, Runbook, Target},
     plan::HostLookup,
     shipped::RUNBOOKS,
     template::{self, Lookup, LookupError},
@@ -116,57 +116,20 @@ pub fn broken_team_steps(
     }
 }
 
-/// Returns the checks of the steps that find out whether the later steps can run.
+/// Returns the checks beside `possible` that every plan has to pass.
 pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
     let names = lookup(target);
-    let mut checks = Vec::new();
-    for runbook in &target.doctor.shipped {
-        let is_possible = |gate: &Gate| gate.kind.get::<Possible>().is_some();
-        let preflight = runbook
-            .all_steps()
-            .filter(|step| !runbook.is_branch(step) && step.gates.iter().any(is_possible))
-            .flat_map(|step| {
-                // A session may find a way around a problem, but it is still worth repairing.
-                let mut step = step.clone();
-                step.gates
-                    .iter_mut()
-                    .filter(|gate| is_possible(gate))
-                    .take(1)
-                    .for_each(|gate| gate.when = None);
-                LaterCheck::for_step(&step, Mode::Recovery, &names)
-            });
-        for LaterCheck { mut kind, .. } in preflight {
-            // A login has its own row.
-            if kind.name() == "aurora_login" {
-                continue;
-            }
-            if let Some(possible) = kind.get::<Possible>() {
-                let later_checks =
-                    checks_of(runbook, &names, &|step| possible.steps.contains(&step.id.0));
-                kind = Kind::from(Possible {
-                    checks: later_checks,
-                    ..possible.clone()
-                });
-            }
-            checks.push(RunbookCheck {
-                row: CheckKind::Inventory,
-                kind,
-                advice: "correct the inventory; no restore starts before".to_owned(),
-            });
-        }
-    }
-    checks
-}
-
-fn checks_of(
-    runbook: &Runbook,
-    names: &dyn Lookup,
-    is_wanted: &dyn Fn(&Step) -> bool,
-) -> Vec<LaterCheck> {
-    runbook
-        .steps_with_phases()
-        .filter(|(_, step)| is_wanted(step))
-        .flat_map(|(_, step)| LaterCheck::for_step(step, Mode::Recovery, names))
+    let runbooks = target.doctor.shipped.iter();
+    runbooks
+        .flat_map(|runbook| runbook.all_steps().filter(|step| !runbook.is_branch(step)))
+        .filter(|step| step.gates.iter().any(|gate| gate.kind.predicts_steps()))
+        .flat_map(|step| LaterCheck::for_step(step, Mode::Recovery, &names))
+        .filter(|check| !check.kind.predicts_steps())
+        .map(|check| RunbookCheck {
+            row: CheckKind::Inventory,
+            kind: check.kind,
+            advice: "correct the inventory; no restore starts before".to_owned(),
+        })
         .collect()
 }
 
@@ -201,7 +164,11 @@ pub fn first_and_last(
             if !is_new || !matches!(&step.on, Target::Group(of) if of == group) {
                 continue;
             }
-            for gate in step.gates.iter().filter(|gate| gate.when.is_none()) {
+            for gate in step
+                .gates
+                .iter()
+                .filter(|gate| gate.when.is_none() && !gate.kind.predicts_steps())
+            {
                 let mut kind = gate.kind.clone();
                 if template::render_kind(&mut kind, &names).is_ok() {
                     let advice = advice.clone();

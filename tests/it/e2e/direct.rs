@@ -324,6 +324,12 @@ fn a_wrong_log_file_blocks_neither_route() {
             .expect(0);
         before.assert_has_the_backup(&rig);
         let warning = format!("other.log {why}");
+        let checked = rig.run(&["doctor", &rig.inventory(), "--json"]);
+        assert!(
+            text.is_none() || checked.out.contains(&warning),
+            "{}",
+            checked.out
+        );
         assert!(ran.err.contains(&warning), "{}", ran.err);
         assert!(rig.report().contains(&warning), "{}", rig.report());
     }

@@ -19,7 +19,9 @@ pub(super) fn may_be_changed_by_session(row: &CheckRow) -> bool {
         CheckKind::Log,
         CheckKind::Scheduler,
     ];
-    its_own.contains(&row.check) || matches!(row.mend.as_deref(), Some(LEADERLESS | NOT_ADVERTISED))
+    its_own.contains(&row.check)
+        || row.mend.as_deref() == Some(crate::doctor::plans::ADVICE)
+        || matches!(row.mend.as_deref(), Some(LEADERLESS | NOT_ADVERTISED))
 }
 
 /// Reads the file that blocks the start of a host's scheduler.

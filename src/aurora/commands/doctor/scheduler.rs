@@ -115,10 +115,33 @@ pub(super) async fn compare_with_inventory(target: &CheckedHost) -> Vec<CheckRow
     rows.push(isolated(target).await);
     rows.extend(writes_backups(target).await);
     rows.retain(|row| row.state != CheckState::Well);
+    let plans = crate::doctor::plans::rows(target).await.into_iter();
+    let (notes, problems): (Vec<_>, Vec<_>) = plans.partition(|row| row.state == CheckState::Well);
+    rows.extend(problems);
     if rows.is_empty() {
         rows.push(CheckKind::Inventory.good("it matches everything that is running"));
     }
+    rows.extend(notes);
+    rows.extend(silent_log(target).await);
     rows
+}
+
+/// A session does without a log file that gets no line, so this is only a note.
+async fn silent_log(target: &CheckedHost) -> Option<CheckRow> {
+    let state = target.doctor.unbegun.first()?;
+    let actions = state.runbook().step(&"logs".into())?.actions.iter();
+    let look = actions
+        .map(|action| &action.kind)
+        .find(|kind| kind.get::<aurora_kinds::SchedulerDirs>().is_some())?;
+    let look = session::RenderContext::new(state, &target.name)
+        .render_kind(look)
+        .ok()?;
+    let report = target
+        .doctor
+        .check(target.name.clone(), look, crate::doctor::CHECK_TIMEOUT)
+        .await;
+    let why = aurora_kinds::SchedulerDirs::wrong_log_file(&report)?;
+    Some(CheckKind::Ready.good(format!("note: {why}")))
 }
 
 /// Finds a scheduler that still runs with flags that isolate it from the master. It could win an election, and the
