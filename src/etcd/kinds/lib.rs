@@ -13,6 +13,7 @@ mod loss;
 mod member;
 mod member_host;
 mod observe;
+mod own_settings;
 mod plan;
 pub mod ranking;
 mod readiness;

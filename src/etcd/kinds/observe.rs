@@ -10,6 +10,7 @@ use crate::{
     etcdctl::{CallError, Refusal, Reply},
     limits,
     member_host::{MemberHost, Printed},
+    own_settings,
 };
 use actions::prelude::*;
 use etcd_formats::{
@@ -149,6 +150,12 @@ pub async fn observe(
         }
         Err(error) => {
             explain_silence(host, facts, &mut member, error)?;
+            if let Some(mistake) = own_settings::wrong_client(host, facts).await {
+                return Err(mistake);
+            }
+            if depth == Depth::Thorough {
+                member.notes.extend(own_settings::doubts(host, facts).await);
+            }
             member.state = if facts.has("running") {
                 MemberState::Silent
             } else {

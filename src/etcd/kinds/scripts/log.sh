@@ -1,6 +1,6 @@
 #!/bin/sh
-# log.sh OUTPUTS [start]: prints the end of the member's log. OUTPUTS are those of its configuration file.
-# With `start`, it prints the data directory of the last start, if that has data.
+# log.sh OUTPUTS [start|settings]: prints the end of the member's log. OUTPUTS are those of its configuration file.
+# With `start`, it prints the data directory of the last start, if that has data. With `settings`, it prints that start's own line.
 . ./settings.sh
 
 file=${LOG_FILE:-$(echo "${1:-$(in_text "$(named_file; usual_files)" log-outputs)}" | tr , '\n' | grep -m 1 ^/)}
@@ -21,6 +21,8 @@ if [ "${2:-}" = start ]; then
   # A locked database belongs to another etcd, whose path on the host equals this member's path in its container.
   if [ -f "$dir/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$dir/member/snap/db" true; then exit 0; fi
   case $dir in *.aside-*) ;; /*) [ ! -d "$dir/member" ] || echo "started-in $dir" ;; esac
+elif [ "${2:-}" = settings ]; then
+  last_lines 20000 5 | grep -aF 'starting an etcd server' | tail -n 1 | cut -c1-4000 | sed 's/^/start /'
 else
   # The stacks of a panic can be longer than all that is kept.
   last_lines 3000 5 | grep -avE '(^| stderr F )([[:space:]]|goroutine |created by |$|[^ ]+\(.*\)$)' | tail -n 300 | cut -c1-4000 | sed 's/^/line /'
