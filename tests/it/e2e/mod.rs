@@ -30,3 +30,4 @@ pub mod survivor;
 mod team_steps;
 mod unprepared;
 mod wrong_inventory;
+mod wrong_sites;
