@@ -3,8 +3,8 @@
 use super::known_cluster::ClusterRef;
 use crate::aurora_commands::known_cluster;
 use aurora::{
+    releases::{Feature, Support},
     vars::Vars,
-    version::{Feature, Support},
 };
 use aurora_kinds::client::{LeaderHealth, SchedulerClient};
 use driver::{exit::Exit, output::print};

@@ -2,9 +2,9 @@
 //!
 //! The client and the practice cluster's server both use this code.
 
+use super::releases::Feature;
 use super::types::{Response, ResponseCode, TaskQuery};
 use super::value::{Struct, ThriftMessage, Value};
-use super::version::Feature;
 
 /// Path of the API.
 pub const API_PATH: &str = "/api";

@@ -9,7 +9,7 @@ use actions::{
     inventory_values::{InvalidValue, StepOnHost, top_level_error, url_error},
     kinds::{Files, Port},
 };
-use aurora::version::AuroraVersion;
+use aurora::releases::AuroraVersion;
 use hosts::Hosts;
 use runbook::{
     inventory::{Inventory, PasswordSource},

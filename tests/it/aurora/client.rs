@@ -15,13 +15,13 @@ use std::{
 
 use aurora::{
     api::{ApiMethod, CommitOutcome, is_backup_name},
+    releases::AuroraVersion,
     tbinary, tjson,
     types::{
         JobKey, JobUpdateQuery, JobUpdateStatus, MaintenanceMode, Response, ResponseCode, TaskQuery,
     },
     value::{MessageKind, Struct, ThriftMessage},
     vars::SchedulerLifecycle,
-    version::AuroraVersion,
 };
 use aurora_kinds::client::{
     BasicLogin, ClientError, ClientOptions, Credentials, LeaderHealth, Protocol, SchedulerClient,

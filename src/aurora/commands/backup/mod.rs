@@ -23,7 +23,7 @@ pub use replay::ReplayArgs;
 pub use to_log::ToLogArgs;
 
 pub fn parse_release(text: &str) -> Result<String, &'static str> {
-    aurora::version::AuroraVersion::parse(text)
+    aurora::releases::AuroraVersion::parse(text)
         .map(|_| text.to_owned())
         .ok_or("write a release of Aurora, such as 0.22.0")
 }

@@ -10,8 +10,8 @@ use crate::{
 };
 use actions::kinds::Service;
 use aurora::{
+    releases::AuroraVersion,
     vars::{SchedulerLifecycle, Vars},
-    version::AuroraVersion,
 };
 use aurora_kinds::{Flags, client::SchedulerClient};
 use runbook::plan::describe_on;

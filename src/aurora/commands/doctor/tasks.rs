@@ -20,7 +20,7 @@ const LISTED_TASKS_MAX: usize = 20_000;
 const NAMED_MAX: usize = 3;
 
 fn advice(doctor: &Doctor) -> String {
-    let words = aurora::release_words::ReleaseWords::of(
+    let words = aurora::releases::ReleaseWords::of(
         aurora_kinds::site_release(doctor.inventory()).as_deref(),
     );
     format!(

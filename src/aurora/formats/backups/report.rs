@@ -257,7 +257,7 @@ impl BackupReport {
     #[must_use]
     pub fn for_release(mut self, release: Option<&str>) -> Self {
         let release = release
-            .filter(|text| crate::version::AuroraVersion::parse(text).is_some())
+            .filter(|text| crate::releases::AuroraVersion::parse(text).is_some())
             .or_else(|| self.written_by.as_ref()?.version.as_deref());
         if let Some(message) =
             crate::snapshot::load_failure(&self.unloadable, release).filter(|_| self.fit)

@@ -123,8 +123,8 @@ impl RestoreImpact {
     }
 
     /// The words of the release that restores the backup.
-    pub fn words(&self) -> crate::release_words::ReleaseWords {
-        crate::release_words::ReleaseWords::of(
+    pub fn words(&self) -> crate::releases::ReleaseWords {
+        crate::releases::ReleaseWords::of(
             self.site_release
                 .as_deref()
                 .or(self.version.read_by.as_deref()),

@@ -7,9 +7,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    releases::{AuroraVersion, Support, since},
     types::{HostAttributes, QuotaConfiguration, Resource, StoredCronJob, StoredJobUpdateDetails},
     value::{Struct, Value},
-    version::{AuroraVersion, Support, since},
 };
 
 /// The stores in memory check what they get.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{admin_tool::AdminTool, credentials};
-use aurora::version::AuroraVersion;
+use aurora::releases::AuroraVersion;
 use hosts::tls::Trust;
 use text::secret::Secret;
 

@@ -29,6 +29,7 @@ use aurora::{
     api::{
         self, ApiMethod, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, CommitOutcome,
     },
+    releases::{AuroraVersion, Feature, Support},
     tbinary, tjson,
     types::{
         GetQuotaResult, HostStatus, Hosts, JobConfiguration, JobUpdateQuery, JobUpdateSummary,
@@ -36,7 +37,6 @@ use aurora::{
     },
     value::{ApplicationException, MessageKind, Struct},
     vars::Vars,
-    version::{AuroraVersion, Feature, Support},
 };
 
 /// Maximum size of other pages: `/vars` of a scheduler with 100,000 jobs has about 30 MB.

@@ -1,7 +1,7 @@
 //! `write_risks`: what the engineer has to know before the stop, if Firstlight will replace the log.
 
 use actions::prelude::*;
-use aurora::version::AuroraVersion;
+use aurora::releases::AuroraVersion;
 
 /// The only release that was run with a backup written as a log.
 const TRIED_RELEASE: u16 = 23;

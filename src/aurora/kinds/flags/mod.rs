@@ -23,8 +23,8 @@ use self::{
 };
 use crate::inventory_values::RELEASE;
 use actions::prelude::*;
-use aurora::flag_rules::{self, BadFlag};
 use aurora::flags::Flags as Given;
+use aurora::releases::flag_rules::{self, BadFlag};
 use hosts::Precondition;
 
 fields! {

@@ -15,14 +15,14 @@ use actions::{
     prelude::*,
 };
 use aurora::{
-    flag_rules::{self, BadFlag, FlagSupport},
     flags::Flags as Given,
     flags_file::{
         EditedFlagsFile, FlagsFile, FlagsFileForm, StartScript,
         evaluated_flags::EvaluatedFlags,
         script_text::{lines_that_reset, without_comments},
     },
-    version::AuroraVersion,
+    releases::AuroraVersion,
+    releases::flag_rules::{self, BadFlag, FlagSupport},
 };
 use hosts::{Attributes, DiscardOutput, HostError, ProgramEnd, Replacement, Run, lock, parent_dir};
 use runbook::inventory::{FlagCommands, ManagedService, NEEDS_RELOAD};

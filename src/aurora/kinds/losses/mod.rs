@@ -256,7 +256,7 @@ mod tests {
     fn revived_tasks_and_the_end_of_a_drain_are_named() {
         let loss = predicted(&json!({
             "jobs": [{ "job": "a/b/back", "kills": 0, "starts": 2 }, { "job": "a/b/same", "kills": 3, "starts": 3 }],
-            "drain_commands": crate::tasks::aftermath::drain_commands(aurora::release_words::ReleaseWords::of(None), "west", &["h1".to_owned()]),
+            "drain_commands": crate::tasks::aftermath::drain_commands(aurora::releases::ReleaseWords::of(None), "west", &["h1".to_owned()]),
         }));
         assert!(
             matches!(&*report::other_changes(&loss.prediction), [LossLine::Named(_, job, what)] if job == "a/b/back" && what.contains("2 tasks"))

@@ -10,8 +10,8 @@ use aurora::{
     api::ApiMethod,
     brief::TaskBrief,
     impact::{BackupSide, MasterAnswer, SchedulerSide, TaskTable},
+    releases::AuroraVersion,
     types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate},
-    version::AuroraVersion,
 };
 
 /// Longest time for one call: a large cluster's tasks are some hundred megabytes.

@@ -6,7 +6,7 @@ use crate::{client::SchedulerClient, schedulers::api::change_error};
 use actions::prelude::*;
 use aurora::{
     impact::{RevertedChange, RevertedSection},
-    release_words::ReleaseWords,
+    releases::ReleaseWords,
     types::{JobUpdateQuery, JobUpdateStatus, JobUpdateSummary},
 };
 use text::words::count;

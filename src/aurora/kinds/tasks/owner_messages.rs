@@ -6,7 +6,7 @@ use crate::tasks::impact::{jobs_with_kills, lost_jobs};
 use actions::prelude::*;
 use aurora::{
     impact::{RestoreImpact, RevertedChange, TaskFate},
-    release_words::ReleaseWords,
+    releases::ReleaseWords,
     replay::Setback,
 };
 use session::shared_outputs::{Amendment, Message};

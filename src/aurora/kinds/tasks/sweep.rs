@@ -161,9 +161,7 @@ pub(crate) fn delay_on_cluster(context: &Context<'_>, flags: &Flags) -> Result<D
         return Err(why.to_owned());
     }
     let inventory = &context.env.inventory;
-    if !aurora::release_words::ReleaseWords::of(crate::site_release(inventory).as_deref())
-        .reconciles()
-    {
+    if !aurora::releases::ReleaseWords::of(crate::site_release(inventory).as_deref()).reconciles() {
         return Err(format!(
             "without -{GC_EXECUTOR_FLAG}, this release NEVER kills them"
         ));

@@ -7,14 +7,12 @@ use std::ops::RangeInclusive;
 
 use thiserror::Error;
 
-use super::{
-    flags::{Flags, TimeAmount, parse_data_bytes},
-    version::{AuroraVersion, since},
-};
+use super::{AuroraVersion, since};
+use crate::flags::{Flags, TimeAmount, parse_data_bytes};
 use text::units::master_address::MasterAddress;
 
 /// Whether a release has a flag. It does not start with one that it does not have.
-pub use super::version::Support as FlagSupport;
+pub use super::Support as FlagSupport;
 
 /// The releases that read their flags with `JCommander`. They need a value for each boolean, `true` or `false` in
 /// any case. They accept words from a list in any case, and an option that is a list more than once. Earlier releases

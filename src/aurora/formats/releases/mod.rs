@@ -6,6 +6,11 @@
 //!
 //! Other code reads `/vars`, and decides what a call does with a feature.
 
+pub mod flag_rules;
+mod words;
+
+pub use words::ReleaseWords;
+
 use super::types::TaskQuery;
 use super::vars::Vars;
 use std::fmt;
