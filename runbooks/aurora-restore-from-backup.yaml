@@ -111,6 +111,8 @@ conditions:
   chose_direct_route: { say: you chose the direct route, text: "{{ inputs.route }}", is: [direct] }
   has_zookeeper: { say: the cluster uses ZooKeeper, not: { text: "{{ cluster.zookeeper }}", is: [none] } }
   has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
+  has_old_mesos:
+    any: [never_reconciles, { text: "{{ cluster.version }}", is: ["0.9.0", "0.9.1", "0.10.0", "0.11.0", "0.12.0"] }]
   never_reconciles:
     say: Aurora is older than 0.9
     text: "{{ cluster.version }}"
@@ -348,6 +350,8 @@ reword:
   - from: " --bypass-leader-redirect"
     to: ""
     when: { any: [never_reconciles, { text: "{{ cluster.version }}", is: ["0.9.0", "0.9.1", "0.10.0", "0.11.0"] }] }
+  - { from: /state, to: /master/state.json, when: has_old_mesos }
+  - { from: MASTER/frameworks, to: MASTER/master/state.json, when: has_old_mesos }
   - { from: aurora update, to: aurora beta-update, when: { text: "{{ cluster.version }}", is: ["0.6.0", "0.6.1", "0.7.0", "0.7.1"] } }
 
 clocks:

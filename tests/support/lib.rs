@@ -9,6 +9,7 @@
 pub mod aurora;
 pub mod master_state;
 pub mod needs;
+pub mod releases;
 pub mod replicas;
 pub mod roll_forward;
 pub mod scheduler_logs;

@@ -55,6 +55,8 @@ pub struct PackedTasks<S> {
     resources: ResourceInterner,
     /// Number of the master's tasks that were ignored, because their id is missing or a text is too long.
     pub ignored: u64,
+    /// Number of running GC executors that the master lists as tasks. They are not in the table.
+    pub gc_runs: u64,
     /// Number of duplicate ids.
     pub duplicates: u64,
 }

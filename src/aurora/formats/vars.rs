@@ -4,7 +4,7 @@
 //! a value is unknown. Values may contain secrets (environment, command line), which are removed before they are
 //! shown.
 
-use super::flags::Flags;
+use super::{flags::Flags, releases::traces::release_of_jar};
 use std::collections::BTreeMap;
 use std::fmt;
 use thiserror::Error;
@@ -257,7 +257,14 @@ impl Vars {
         self.command_line().map(Flags::parse_line)
     }
 
-    /// Returns the version of the build, if it has one.
+    /// Returns the version of the build, or else the release in the name of Aurora's jar.
+    pub fn release(&self) -> Option<String> {
+        let names = ["jvm_prop_java_class_path", "jvm_prop_java.class.path"];
+        let of_jar = || release_of_jar(names.iter().find_map(|name| self.text(name))?);
+        self.build_version().or_else(|| of_jar().map(str::to_owned))
+    }
+
+    /// Returns the version of the build, if it has one. 0.7 and 0.8 have none.
     pub fn build_version(&self) -> Option<String> {
         [
             "build.build.version",

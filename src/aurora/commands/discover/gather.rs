@@ -363,7 +363,7 @@ async fn fetch_vars(url: &str, options: &ClientOptions, flags: Option<&Flags>) -
 
 /// Adds the values from a scheduler's `/vars`. Takes its flags only if its command line was not seen.
 fn add_vars(vars: &Vars, facts: &mut DiscoveredFacts, flags: &mut Option<Flags>) {
-    if let Some(release) = vars.build_version().as_deref().and_then(normalize_release) {
+    if let Some(release) = vars.release().as_deref().and_then(normalize_release) {
         facts.observe("version", release, "its build, in /vars");
     }
     if flags.is_none()

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::{aurora_commands::survey::normalize_release, discover::connect::command_stdout};
-use aurora::flags_file::script_text::{paths_in, without_comments};
+use aurora::{
+    flags_file::script_text::{paths_in, without_comments},
+    releases::traces::release_of_jar,
+};
 use hosts::Host;
 
 /// Largest script or flags file.
@@ -55,9 +58,7 @@ impl StartFile {
 
     /// The release in the name of Aurora's jar, which its launcher has in the class path.
     pub fn release(&self) -> Option<String> {
-        self.code()
-            .split(['/', ':', '"', ' ', '\n'])
-            .find_map(|name| normalize_release(name.strip_prefix("aurora-")?.strip_suffix(".jar")?))
+        normalize_release(release_of_jar(&self.code())?)
     }
 }
 

@@ -57,15 +57,18 @@ fn lifecycle(vars: &Vars) -> CheckRow {
 }
 
 fn version(target: &CheckedHost, vars: &Vars) -> CheckRow {
-    let running = vars.build_version().as_deref().and_then(normalize_release);
-    let guessed = AuroraVersion::from_vars(vars).to_string();
+    let running = vars.release().as_deref().and_then(normalize_release);
+    let guessed = AuroraVersion::from_vars(vars);
     match (running, target.var("version")) {
         (running, None) => CheckKind::Version
             .unknown(format!(
                 "it is {}, and the inventory has no version",
-                running.unwrap_or(guessed)
+                running.unwrap_or(guessed.to_string())
             ))
             .with_advice("write `version` into the inventory: flags and calls depend on it"),
+        (None, Some(expected)) if guessed.fits(&expected) => CheckKind::Version.good(format!(
+            "not reported; the inventory's {expected} fits {guessed}"
+        )),
         (None, _) => CheckKind::Version.unknown(format!("not reported; probably {guessed}")),
         (Some(running), Some(expected))
             if normalize_release(&expected).as_ref() == Some(&running) =>

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::sides::{BackupSide, LiveSide};
+use crate::releases::Feature;
 
 /// Whether the two releases fit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -35,18 +36,16 @@ pub struct VersionCheck {
 }
 
 /// First release whose snapshots have everything in Thrift again.
-const SQL_ENDS: u32 = 19;
+const SQL_ENDS: u16 = *Feature::WritesSql.releases().end() + 1;
 /// First release that does not read the SQL.
-const SQL_UNSUPPORTED: u32 = 20;
-/// First release that writes SQL.
-const SQL_BEGINS: u32 = 13;
-/// First release with quotas of exactly three kinds, maintenance requests and policies.
-const POLICIES_BEGIN: u32 = 21;
+const SQL_UNSUPPORTED: u16 = *Feature::ReadsSql.releases().end() + 1;
+const SQL_BEGINS: u16 = *Feature::WritesSql.releases().start();
+const POLICIES_BEGIN: u16 = *Feature::MaintenanceRequests.releases().start();
 
 /// Minor number of a version like `0.22.0` or `0.23.0-SNAPSHOT`.
-fn minor_version(version: &str) -> Option<u32> {
+fn minor_version(version: &str) -> Option<u16> {
     let mut parts = version.trim().trim_start_matches('v').split(['.', '-']);
-    let major: u32 = parts.next()?.parse().ok()?;
+    let major: u16 = parts.next()?.parse().ok()?;
     let minor = parts.next()?.parse().ok()?;
     (major == 0).then_some(minor)
 }
@@ -138,7 +137,7 @@ fn check_different(
 }
 
 /// Describes what the reading release loses of a backup from the writing release, and why.
-fn describe_loss(writer_minor: u32, reader_minor: u32, reader: &str) -> Option<String> {
+fn describe_loss(writer_minor: u16, reader_minor: u16, reader: &str) -> Option<String> {
     if writer_minor >= SQL_UNSUPPORTED && reader_minor < SQL_UNSUPPORTED {
         Some(format!(
             ": releases before 0.20, such as {reader}, cannot read it"

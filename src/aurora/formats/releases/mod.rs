@@ -1,14 +1,16 @@
-//! Finds out the release of a scheduler, and its features.
+//! How Aurora's releases differ: in `features`, in their flags, in their `traces` in logs, metrics and the master's
+//! state, and in the `words` of their tools. Other code asks here, and compares no release itself.
 //!
-//! The input is `/vars`. If it has a version, that counts. Otherwise, metrics and flags that were added or removed in
+//! This file finds the release from `/vars`. If it has a version, that counts. Otherwise, metrics and flags that were added or removed in
 //! some release limit the possible versions. Without such a hint the version is unknown, and so are its features; calls
 //! then use the form that every release accepts. Contradictory hints are reported, and make the version unknown.
-//!
-//! Other code reads `/vars`, and decides what a call does with a feature.
 
+mod features;
 pub mod flag_rules;
+pub mod traces;
 mod words;
 
+pub use features::Feature;
 pub use words::ReleaseWords;
 
 use super::types::TaskQuery;
@@ -21,6 +23,8 @@ use text::units::release;
 pub const OLDEST: u16 = 5;
 /// The newest known release.
 pub const NEWEST: u16 = 27;
+/// The releases that Firstlight has really recovered, each by both routes.
+pub const TRIED: [u16; 5] = [7, 8, 18, 22, 23];
 /// The longest version text that is shown.
 const TEXT_MAX: usize = 80;
 
@@ -67,33 +71,6 @@ impl Support {
     }
 }
 
-/// Features that were added or removed in a release.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Feature {
-    /// Admin calls take a session argument.
-    SessionKey,
-    /// A query has a separate field for the role. Older releases ignore it, and read a query without other terms as
-    /// empty.
-    QueryByRole,
-    /// The header that keeps a call at this scheduler.
-    BypassHeader,
-    BinaryProtocol,
-    /// Updates of jobs by the scheduler.
-    JobUpdates,
-}
-
-impl Feature {
-    /// The releases that have it, as numbers after `0.`.
-    pub const fn releases(self) -> RangeInclusive<u16> {
-        match self {
-            Self::SessionKey => 0..=10,
-            Self::QueryByRole | Self::JobUpdates => since(6),
-            Self::BypassHeader => since(12),
-            Self::BinaryProtocol => since(16),
-        }
-    }
-}
-
 /// Flags on the command line and exported statistics, with the releases that show them. A missing hint has no meaning:
 /// a flag can be left out, and a statistic may not be exported yet.
 const VERSION_HINTS: &[(&str, RangeInclusive<u16>)] = &[
@@ -118,7 +95,7 @@ pub(crate) const fn since(minor: u16) -> RangeInclusive<u16> {
 impl AuroraVersion {
     /// Finds the release from everything that a scheduler exports.
     pub fn from_vars(vars: &Vars) -> Self {
-        if let Some(version) = vars.build_version().and_then(|text| Self::parse(&text)) {
+        if let Some(version) = vars.release().and_then(|text| Self::parse(&text)) {
             return version;
         }
         let flags = vars.flags().unwrap_or_default();
@@ -182,6 +159,17 @@ impl AuroraVersion {
     /// Returns true for a number that no release will have: `0.70` is `0.7.0`, perhaps.
     pub fn is_implausibly_new(&self) -> bool {
         !self.is_unknown() && *self.range().start() > NEWEST + 10
+    }
+
+    /// True if there is a hint, and this release agrees with it.
+    pub fn fits(&self, release: &str) -> bool {
+        !self.is_unknown()
+            && Self::parse(release)
+                .is_some_and(|named| named.is_among(self.range()) == Support::Yes)
+    }
+
+    pub fn was_tried(&self) -> bool {
+        matches!(self, Self::Built { minor, .. } if TRIED.contains(minor))
     }
 
     /// Returns whether the release has the feature.

@@ -1,5 +1,7 @@
 //! Commands and terms that differ between releases. An unknown release gets those of the newest.
 
+use super::Feature;
+
 #[derive(Clone, Copy)]
 pub struct ReleaseWords {
     minor: u16,
@@ -15,41 +17,44 @@ impl ReleaseWords {
         }
     }
 
-    /// False if the GC executor on each agent kills unknown tasks instead.
+    fn has(self, feature: Feature) -> bool {
+        feature.releases().contains(&self.minor)
+    }
+
     pub fn reconciles(self) -> bool {
-        self.minor >= 9
+        self.has(Feature::Reconciliation)
     }
 
     /// `pause`, `resume` or `abort` follows.
     pub fn update(self) -> &'static str {
-        if self.minor < 8 {
-            "aurora beta-update"
-        } else {
+        if self.has(Feature::UpdateCommand) {
             "aurora update"
+        } else {
+            "aurora beta-update"
         }
     }
 
     pub fn show_update(self) -> &'static str {
-        if self.minor < 8 {
-            "aurora beta-update status"
-        } else {
+        if self.has(Feature::UpdateCommand) {
             "aurora update info"
+        } else {
+            "aurora beta-update status"
         }
     }
 
     pub fn end_drain(self) -> &'static str {
-        if self.minor < 6 {
-            "aurora_admin end_maintenance_hosts"
-        } else {
+        if self.has(Feature::HostCommands) {
             "aurora_admin host_activate"
+        } else {
+            "aurora_admin end_maintenance_hosts"
         }
     }
 
     pub fn add_instance(self) -> &'static str {
-        if self.minor < 13 {
-            "an update of the job"
-        } else {
+        if self.has(Feature::AddCommand) {
             "`aurora job add`"
+        } else {
+            "an update of the job"
         }
     }
 }

@@ -1,10 +1,7 @@
 //! `write_risks`: what the engineer has to know before the stop, if Firstlight will replace the log.
 
 use actions::prelude::*;
-use aurora::releases::AuroraVersion;
-
-/// The only release that was run with a backup written as a log.
-const TRIED_RELEASE: u16 = 23;
+use aurora::releases::{AuroraVersion, TRIED};
 
 fields! {
     /// Says from the inventory whether starts can be blocked, and whether the release was ever run with the direct route.
@@ -28,7 +25,7 @@ outputs! {
 pub(super) fn is_untried(release: Option<&str>) -> bool {
     release
         .and_then(AuroraVersion::parse)
-        .is_none_or(|release| release.range() != (TRIED_RELEASE..=TRIED_RELEASE))
+        .is_none_or(|release| !release.was_tried())
 }
 
 impl Spec for WriteRisks {
@@ -63,9 +60,8 @@ impl Probe for WriteRisks {
         let untried = (self.route.0 == super::ROUTE
             && is_untried(crate::site_release(inventory).as_deref()))
         .then(|| {
-            format!(
-                "The direct route was never run with this release, only with 0.{TRIED_RELEASE}."
-            )
+            let tried = TRIED.iter().map(|minor| format!("0.{minor}")).joined(", ");
+            format!("The direct route was never run with this release, only with {tried}.")
         });
         let warning =
             Some(unblocked.iter().chain(&untried).joined(" ")).filter(|text| !text.is_empty());
@@ -80,11 +76,11 @@ impl Probe for WriteRisks {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn only_one_release_was_tried() {
+    fn only_the_listed_releases_were_tried() {
         assert_eq!(
             [
                 Some("0.23.0-SNAPSHOT"),
-                Some("0.22.0"),
+                Some("0.21.0"),
                 Some("unknown"),
                 None
             ]

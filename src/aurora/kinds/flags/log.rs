@@ -1,24 +1,18 @@
 //! Reads the flags that a scheduler logged at its last start, for a scheduler that does not stay up.
-//!
-//! Releases from 0.20 on print one flag per line as `-name: value` after a line `Parameters:`, releases up to
-//! 0.18 as `name: value` after `Command line argument values`; 0.19 prints none. Defaults are printed too, as
-//! `null` if there is none, and times as `(360, mins)`.
 
 use std::time::Duration;
 
 use crate::schedulers::log_source;
 use actions::kinds::service::signs::REREAD_DELAY;
-use aurora::flags::{Flag, Flags};
+use aurora::{
+    flags::{Flag, Flags},
+    releases::traces::FlagLine,
+};
 use hosts::Host;
 use logs::logscan::{LogClock, unwrap_line};
 
 /// Number of bytes to read from the end of a log. A start prints about 20 kB.
 const TAIL_BYTES: u64 = 16 * 1024 * 1024;
-
-/// The classes that print the flags, depending on the release.
-const LOGGING_CLASSES: [&str; 2] = ["CommandLine", "ArgScanner"];
-/// The lines before the flags.
-const HEADER_LINES: [&str; 2] = ["Parameters:", "Command line argument values"];
 
 pub(super) async fn flags_of_newest_start(
     host: &dyn Host,
@@ -59,23 +53,12 @@ fn parse(text: &str) -> Vec<(String, String)> {
     for line in text.lines() {
         let (_, line) = unwrap_line(line, &clock);
         let line = logs::logscan::parse(&line, &clock);
-        if !line
-            .origin
-            .is_some_and(|origin| LOGGING_CLASSES.iter().any(|writer| origin.contains(writer)))
-        {
-            continue;
-        }
-        let message = line.message.trim();
-        if HEADER_LINES
-            .iter()
-            .any(|begins| message.starts_with(begins))
-        {
-            flags.clear();
-        } else if let Some((name, value)) = message.split_once(": ") {
-            let name = name.strip_prefix('-').unwrap_or(name);
-            if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && value != "null" {
+        match FlagLine::read(line.origin, line.message) {
+            Some(FlagLine::Header) => flags.clear(),
+            Some(FlagLine::Flag { name, value }) if value != "null" => {
                 flags.push((name.to_owned(), to_flag_value(value)));
             }
+            _ => {}
         }
     }
     flags
@@ -125,41 +108,29 @@ I1122 16:04:37.694 [main, CommandLine] -thermos_executor_flags: null \n";
     }
 
     #[test]
-    fn the_log_format_of_every_release_is_parsed() {
-        let expected = vec![
-            ("max_registration_delay".to_owned(), "360mins".to_owned()),
-            (
-                "mesos_master_address".to_owned(),
-                "zk://localhost:1111/mesos".to_owned(),
-            ),
-        ];
-        let lines = |prefix: &str, begins: &str, dash: &str| {
-            format!(
-                "{prefix}{begins}\n{prefix}{dash}max_registration_delay: (360, mins) \n\
-                 {prefix}{dash}mesos_master_address: zk://localhost:1111/mesos\n{prefix}{dash}gc_executor_path: null\n"
-            )
-        };
-        for (prefix, begins, dash) in [
-            (
-                "I1122 16:03:37.689 [main, CommandLine] ",
-                "Parameters: ",
-                "-",
-            ),
-            (
-                "I1122 16:03:37.689 [main, ArgScanner] ",
-                "Command line argument values",
-                "",
-            ),
-            (
-                "I1122 16:03:37.689 THREAD1 com.twitter.common.args.ArgScanner.process: ",
-                "Command line argument values",
-                "",
-            ),
-        ] {
+    fn the_recorded_start_of_every_release_is_read() {
+        for release in testing::releases::ALL {
+            let log = String::from_utf8(testing::releases::file(release, "start.log")).unwrap();
+            let flags = super::parse(&log);
+            assert_eq!(flags, super::parse(&log.repeat(2)), "{release}");
+            for flag in [
+                ("mesos_master_address", "zk://master1:2181/mesos"),
+                ("max_leading_duration", "1days"),
+            ] {
+                assert!(
+                    flags
+                        .iter()
+                        .any(|(name, value)| (&**name, &**value) == flag),
+                    "{release}: {flags:?}"
+                );
+            }
+            let mut paths = log.lines().filter_map(|line| {
+                aurora::releases::traces::logged_value(line, "native_log_file_path")
+            });
             assert_eq!(
-                super::parse(&lines(prefix, begins, dash)),
-                expected,
-                "{prefix}"
+                paths.next(),
+                Some("/var/lib/aurora/scheduler/db"),
+                "{release}"
             );
         }
     }

@@ -131,21 +131,20 @@ impl Evidence {
         path: &Text,
         log_file: &Text,
     ) -> Result<Self, String> {
-        let label = format!("{FLAG}: ");
         let search = LogLines {
             file: log_file.clone(),
-            contains: Some(label.as_str().into()),
+            contains: Some(FLAG.into()),
             since: None,
             at_least: None,
             at_most: None,
             snapshot: None,
         };
         let found = Probe::check(&search, context).await?;
-        let last = found.details.last();
-        let Some((_, used)) = last.and_then(|line| line.split_once(&label)) else {
+        let mut lines = found.details.iter().rev();
+        let Some(used) = lines.find_map(|line| aurora::releases::traces::logged_value(line, FLAG))
+        else {
             return Ok(Self::None);
         };
-        let used = used.trim();
         let compared =
             Self::compare(context, path, used, "the scheduler's last start used").await?;
         if matches!(compared, Self::Same) {

@@ -242,10 +242,11 @@ impl MasterState {
         {
             return 0;
         }
-        let shown = self
-            .frameworks
-            .iter()
-            .map(|framework| framework.count_tasks(TaskState::Running) + framework.tasks.ignored);
+        let shown = self.frameworks.iter().map(|framework| {
+            framework.count_tasks(TaskState::Running)
+                + framework.tasks.ignored
+                + framework.tasks.gc_runs
+        });
         counters.running.saturating_sub(shown.sum())
     }
 

@@ -553,11 +553,16 @@ impl RawTask<'_> {
             tasks.ignored += 1;
             return Ok(());
         }
+        let state = TaskState::from_name(&self.state.0);
+        if crate::releases::traces::is_gc_run(&self.id.0, &self.name.0) {
+            tasks.gc_runs += u64::from(state == TaskState::Running);
+            return Ok(());
+        }
         let resources = self.resources.as_ref();
         let task = TaskView {
             id: &self.id.0,
             name: &self.name.0,
-            state: TaskState::from_name(&self.state.0),
+            state,
             agent_id: &self.slave_id.0,
             resources: resources
                 .map(|used| (used.cpus, used.mem, used.disk))
