@@ -328,7 +328,7 @@ defaults:
     frameworks: frameworks
   outcome: { frameworks: frameworks, schedulers: "{{ hosts.schedulers.api_url }}" }
   port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
-  rebuilt_log: { frameworks: frameworks }
+  rebuilt_log: { backups: early, frameworks: frameworks }
   recovery_plans:
     { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks, deleted: true, unattended: "{{ session.unattended }}" }
   replica: { path: "{{ host.log_dir }}" }
@@ -336,7 +336,7 @@ defaults:
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
   serving_leader: { among: schedulers, url_var: api_url }
   sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}", frameworks: frameworks }
-  unknown_tasks: { master: "{{ cluster.master_url }}", flags_var: flags_file, service: scheduler, frameworks: frameworks }
+  unknown_tasks: { master: "{{ cluster.master_url }}", flags_var: flags_file, service: scheduler, backups: early, frameworks: frameworks }
   unlisted_schedulers:
     among: schedulers
     service: scheduler

@@ -233,6 +233,7 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Assessment<'a> {
             build_version: backup.build_version.clone(),
             tasks: backup.tasks.len() as u64,
             active_tasks: active.count() as u64,
+            unknown: backup.unknown.clone(),
         },
         live: live_facts(live, source),
         framework,

@@ -76,7 +76,7 @@ impl RestoreImpact {
         (later, self.describe_resumed(false))
     }
 
-    /// Names the updates and drains that go on, in a sentence after a space. Empty if there are none.
+    /// Names the updates and drains that go on or are unknown, in sentences after a space. Empty if there are none.
     pub fn describe_resumed(&self, are_updates_paused: bool) -> String {
         let resumed: Vec<String> = [
             ("updating", &self.reverted.updates),
@@ -86,13 +86,18 @@ impl RestoreImpact {
         .skip(are_updates_paused.into())
         .filter_map(|(verb, section)| Some(format!("{verb} {}", resumed_names(section)?)))
         .collect();
-        if resumed.is_empty() {
-            return String::new();
+        let mut text = String::new();
+        if !resumed.is_empty() {
+            let _ = write!(
+                text,
+                " The restore resumes {}, which may kill more tasks.",
+                resumed.join(" and ")
+            );
         }
-        format!(
-            " The restore resumes {}, which may kill more tasks.",
-            resumed.join(" and ")
-        )
+        if let Some(doubt) = self.backup.unknown.doubt() {
+            let _ = write!(text, " {} tasks.", capitalized(doubt));
+        }
+        text
     }
 
     /// Names the jobs with tasks on unreachable agents, in a sentence. Empty if there are none.

@@ -13,6 +13,7 @@ use super::{
     reverted::Reverted,
     version::VersionCheck,
 };
+use crate::snapshot::UnknownStores;
 
 /// Version of the JSON format.
 pub const FORMAT: u32 = 1;
@@ -55,6 +56,9 @@ pub struct BackupFacts {
     pub tasks: u64,
     /// Tasks in an active state.
     pub active_tasks: u64,
+    /// Stores that cannot be read, because they are only in SQL statements.
+    #[serde(default, skip_serializing_if = "UnknownStores::is_empty")]
+    pub unknown: UnknownStores,
 }
 
 /// Main facts of the running cluster.

@@ -110,11 +110,11 @@ fn add_version_notes(impact: &mut RestoreImpact) {
 }
 
 fn add_backup_notes(impact: &mut RestoreImpact, backup: &BackupSide, live: &LiveSide) {
-    if backup.tasks_in_sql {
+    if backup.unknown.has(crate::snapshot::StoreName::Tasks) {
         let message = "the tasks and cron jobs of this backup are stored as SQL statements, and are not counted here";
         impact.add_unknown("tasks-in-sql", message);
     }
-    if backup.has_sql {
+    if !backup.unknown.is_empty() {
         let message = "quotas, hosts, updates and locks of this backup may be stored as SQL statements, and are not counted here";
         impact.add_warning("kept-in-sql", message);
     }

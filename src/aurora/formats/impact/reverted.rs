@@ -11,6 +11,7 @@ use super::{
 };
 use crate::interner::TaskResources;
 use crate::mesos::state::TaskState;
+use crate::snapshot::StoreName;
 use crate::task_table::{TaskTable, to_mesos_resources};
 use crate::types::{
     JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
@@ -89,10 +90,9 @@ pub struct Reverted {
 }
 
 impl RevertedSection {
-    /// Begins a section. `count` is unknown if it is 0 and the items may be stored as SQL statements.
-    fn new(count: usize, in_sql: bool) -> Self {
+    fn new(count: usize, is_unknown: bool) -> Self {
         Self {
-            in_backup: (count > 0 || !in_sql).then_some(count as u64),
+            in_backup: (!is_unknown).then_some(count as u64),
             ..Self::default()
         }
     }
@@ -286,7 +286,7 @@ fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection 
         .flatten()
         .filter(|job| !job.schedule().is_empty());
     let current: BTreeMap<_, _> = jobs.map(|job| (job.name(), job)).collect();
-    let mut section = RevertedSection::new(old.len(), backup.tasks_in_sql);
+    let mut section = RevertedSection::new(old.len(), backup.unknown.has(StoreName::Tasks));
     section.compared = scheduler.jobs.is_some();
     for (name, job) in &current {
         match old.get(name).map(|before| cron_differences(before, job)) {
@@ -392,7 +392,8 @@ fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
         })
         .collect();
     let current = scheduler.quotas.as_ref();
-    let mut section = RevertedSection::new(backup.quotas.len(), backup.has_sql);
+    let mut section =
+        RevertedSection::new(backup.quotas.len(), backup.unknown.has(StoreName::Quotas));
     section.compared = current.is_some() && section.in_backup.is_some();
     for (role, before) in &old {
         match current
@@ -432,10 +433,8 @@ fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
             )
         })
         .collect();
-    let mut section = RevertedSection::new(
-        backup.updates.len(),
-        backup.has_sql && backup.updates_ended == 0,
-    );
+    let mut section =
+        RevertedSection::new(backup.updates.len(), backup.unknown.has(StoreName::Updates));
     section.compared = scheduler.updates.is_some() && section.in_backup.is_some();
     let mut old = BTreeSet::new();
     for update in &backup.updates {
@@ -503,7 +502,8 @@ fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSectio
         .map(|host| (&host.host, host.mode.unwrap_or_default()))
         .collect();
     let current = scheduler.hosts.as_ref();
-    let mut section = RevertedSection::new(backup.hosts.len(), backup.has_sql);
+    let mut section =
+        RevertedSection::new(backup.hosts.len(), backup.unknown.has(StoreName::Hosts));
     section.compared = current.is_some() && section.in_backup.is_some();
     for (host, mode) in &old {
         let (change, mut description) = match mode {
@@ -557,7 +557,8 @@ fn locks(backup: &BackupSide) -> RevertedSection {
             )
         })
         .collect();
-    let mut section = RevertedSection::new(backup.locks.len(), backup.has_sql);
+    let mut section =
+        RevertedSection::new(backup.locks.len(), backup.unknown.has(StoreName::Locks));
     for (job, user) in users {
         section.add(RevertedChange::InBackup, &job, format!("locked by {user}"));
     }

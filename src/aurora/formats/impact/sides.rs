@@ -6,7 +6,7 @@ use crate::{
     brief::TaskBrief,
     interner::InternerFull,
     mesos::state::{MasterState, MesosFramework},
-    snapshot::{SnapshotInfo, SnapshotSink, walk_from},
+    snapshot::{SnapshotInfo, SnapshotSink, UnknownStores, walk_from},
     task_table::TaskTable,
     types::{
         HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateStatus,
@@ -54,8 +54,7 @@ pub struct BackupSide {
     pub is_restored: bool,
     /// Part of the state is stored as SQL statements, which only a scheduler can run.
     pub has_sql: bool,
-    /// The tasks and cron jobs are stored there too, and are loaded from there.
-    pub tasks_in_sql: bool,
+    pub unknown: UnknownStores,
     pub tasks: TaskTable,
     /// When Aurora replaces each PARTITIONED task, by id, in milliseconds since the epoch. Tasks that it never
     /// replaces are missing.
@@ -68,8 +67,6 @@ pub struct BackupSide {
     pub hosts: Vec<HostAttributes>,
     /// Unfinished job updates.
     pub updates: Vec<StoredJobUpdateDetails>,
-    /// Number of finished job updates.
-    pub updates_ended: u64,
     /// Locks, up to 0.19.
     pub locks: Vec<Struct>,
     /// Maintenance requests, from 0.21.
@@ -99,7 +96,7 @@ impl BackupSide {
         self.is_restored = info.is_restored();
         self.framework_id = info.framework_id();
         self.has_sql = info.db_statements > 0;
-        self.tasks_in_sql = info.has_tasks_in_sql();
+        self.unknown = info.unknown_stores();
         Ok(self)
     }
 
@@ -165,8 +162,6 @@ impl SnapshotSink for BackupSide {
         // An update without a status may be unfinished.
         if update.status().is_none_or(JobUpdateStatus::is_active) {
             self.updates.push(update);
-        } else {
-            self.updates_ended += 1;
         }
     }
 

@@ -16,6 +16,7 @@ use crate::{
         },
     },
     schema::SetOf,
+    snapshot::{StoreName, UnknownStores},
     tbinary::{TBinaryError, decode_struct, encode_struct},
     types::{
         HostAttributes, JobConfiguration, JobUpdate, JobUpdateDetails, JobUpdateEvent,
@@ -69,11 +70,14 @@ impl<'a> Store<'a> {
     pub fn new(mut rest: Snapshot, tasks: Option<Vec<RawTask<'a>>>) -> Self {
         let has_tasks = rest.experimental_task_store.take() != Some(true)
             || tasks.is_some() && rest.cron_jobs.is_some();
-        let has_rest = rest.host_attributes.is_some()
-            && rest.quotas.is_some()
-            && rest.locks.is_some()
-            && rest.job_updates.is_some();
-        let is_complete = rest.db_script.take().is_none() || has_tasks && has_rest;
+        let unknown = UnknownStores::beside_sql(|store| match store {
+            StoreName::Tasks => has_tasks,
+            StoreName::Hosts => rest.host_attributes.is_some(),
+            StoreName::Quotas => rest.quotas.is_some(),
+            StoreName::Locks => rest.locks.is_some(),
+            StoreName::Updates => rest.job_updates.is_some(),
+        });
+        let is_complete = rest.db_script.take().is_none() || unknown.is_empty();
         let hosts = rest
             .host_attributes
             .take()

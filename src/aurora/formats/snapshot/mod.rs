@@ -24,6 +24,7 @@ mod loader;
 mod log_entry;
 mod problems;
 mod replica_file;
+mod stores;
 mod summarize;
 mod summary;
 mod task;
@@ -39,6 +40,7 @@ mod window;
 pub use loader::{LoaderCheck, Unloadable, load_failure};
 pub use log_entry::{SnapshotEntryInfo, walk_entry_from};
 pub use replica_file::{describe_replica_file_by_head, describe_replica_file_by_tail};
+pub use stores::{StoreName, UnknownStores};
 pub use summarize::{
     read_and_check_backup, read_backup, read_backup_from, read_backup_until_fault,
 };

@@ -2,6 +2,7 @@
 
 use super::duplicate_ids::DuplicateIds;
 use super::problems;
+use super::stores::{StoreName, UnknownStores};
 use super::summary::{
     BackupCounts, BackupLists, BackupSummary, BackupWriter, CronBrief, HostBrief, JobCount,
     LISTED_BYTES_MAX, LISTED_MAX, LockBrief, MaintenanceBrief, NotListed, QuotaBrief, UpdateBrief,
@@ -55,7 +56,7 @@ fn summarize(
     tally.finish();
     let fit = problems::usability(&info, &tally, bits.seen);
     let warnings = problems::warnings(&info, &tally);
-    let (in_sql, tasks_in_sql) = (info.db_statements > 0, info.has_tasks_in_sql());
+    let (unknown, tasks_in_sql) = (info.unknown_stores(), info.has_tasks_in_sql());
     let metadata = info.metadata.unwrap_or_default();
     BackupSummary {
         size: info.size,
@@ -68,7 +69,7 @@ fn summarize(
         framework_id: metadata.framework_id,
         sql_statements: info.db_statements,
         tasks_in_sql,
-        counts: tally.counts(in_sql),
+        counts: tally.counts(&unknown),
         newest_event_ms: tally.newest_event_ms,
         unloadable: std::mem::take(&mut tally.loader.0),
         lists: tally.lists(),
@@ -328,17 +329,17 @@ impl SnapshotTally<'_> {
         }
     }
 
-    fn counts(&self, in_sql: bool) -> BackupCounts {
+    fn counts(&self, unknown: &UnknownStores) -> BackupCounts {
+        let known = |store, count| (!unknown.has(store)).then_some(count);
         BackupCounts {
             tasks: self.tasks,
             active_tasks: self.active_tasks,
             cron_jobs: self.cron_jobs,
-            quotas: unless_in_sql(self.quota_list.count(), in_sql),
-            host_attributes: unless_in_sql(self.hosts, in_sql),
-            job_updates: unless_in_sql(self.updates, in_sql),
-            active_job_updates: unless_in_sql(self.updates, in_sql)
-                .map(|_| self.update_list.count()),
-            locks: unless_in_sql(self.lock_list.count(), in_sql),
+            quotas: known(StoreName::Quotas, self.quota_list.count()),
+            host_attributes: known(StoreName::Hosts, self.hosts),
+            job_updates: known(StoreName::Updates, self.updates),
+            active_job_updates: known(StoreName::Updates, self.update_list.count()),
+            locks: known(StoreName::Locks, self.lock_list.count()),
             maintenance_requests: self.maintenance_list.count(),
         }
     }
@@ -381,11 +382,6 @@ impl SnapshotTally<'_> {
             maintenance_requests: self.maintenance_list.sorted(),
         }
     }
-}
-
-/// Returns a number, unless the release may store these elements as SQL statements.
-fn unless_in_sql(count: u64, in_sql: bool) -> Option<u64> {
-    (count > 0 || !in_sql).then_some(count)
 }
 
 fn last_part((_, _, name): (&str, &str, &str)) -> String {

@@ -5,6 +5,7 @@
 )]
 
 use super::elements::{self, Decode};
+use super::stores::{StoreName, UnknownStores};
 use super::task;
 use super::unusual_fields::{FieldCounts, UnusualFields};
 use super::utf8_check::Utf8Check;
@@ -17,7 +18,7 @@ use crate::types::{
     StoredJobUpdateDetails,
 };
 use crate::value::{Struct, TType};
-use std::io::Read;
+use std::{collections::BTreeSet, io::Read};
 use thiserror::Error;
 
 /// The largest number of values in one element that is not a task. An update of a job with 100,000 instances has about
@@ -86,6 +87,8 @@ pub struct SnapshotInfo {
     pub metadata: Option<SchedulerMetadata>,
     /// Statements of field 11.
     pub db_statements: u64,
+    /// The stores that have a field, also an empty one.
+    pub in_thrift: BTreeSet<StoreName>,
     /// Field 12.
     pub experimental_task_store: bool,
     /// The first 64 top-level fields that no release has, or that have another type than declared. Each is listed
@@ -126,6 +129,16 @@ impl SnapshotInfo {
         self.metadata
             .as_ref()
             .is_some_and(SchedulerMetadata::is_restored)
+    }
+
+    pub fn unknown_stores(&self) -> UnknownStores {
+        if self.db_statements == 0 {
+            return UnknownStores::default();
+        }
+        UnknownStores::beside_sql(|store| match store {
+            StoreName::Tasks => !self.experimental_task_store,
+            _ => self.in_thrift.contains(&store),
+        })
     }
 
     /// Returns whether a scheduler loads tasks and cron jobs from the SQL statements.
@@ -320,6 +333,7 @@ impl<'s> SnapshotWalker<'s> {
     }
 
     fn decode_each(&mut self, id: i16, decode: Decode) -> Result<(), WalkError> {
+        self.info.in_thrift.extend(StoreName::of_field(id));
         for _ in 0..self.read_item_count(id, TType::Struct)? {
             decode(self.decode_struct(2)?, &mut self.unusual, self.sink);
         }

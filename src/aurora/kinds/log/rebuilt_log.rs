@@ -58,6 +58,8 @@ fields! {
         pub logs: Option<String> = default,
         /// The register of an earlier `verdict`. An excluded host whose log it found empty has no newer entries.
         pub verdict: Option<String> = default,
+        /// The register of `backups`. The newest one names the owners of jobs.
+        pub backups: Option<String> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
     }
@@ -78,6 +80,7 @@ impl Spec for RebuiltLog {
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         [
             read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<crate::outputs::BackupList>(&self.backups),
             read_as::<FrameworksOutputs>(&self.frameworks),
             read_as::<LogLinesOutputs>(&self.logs),
             read_as::<VerdictOutputs>(&self.verdict),
@@ -107,7 +110,7 @@ impl Probe for RebuiltLog {
             };
         let written = last_written_positions(context, self.logs.as_deref());
         let loses = describe_loss(&built.report, written.into_values().max());
-        let (mut start, starts) = predict_impact(context, self.master.as_str(), &inspection).await;
+        let (mut start, starts) = predict_impact(context, self, &inspection).await;
         let mut details = vec![
             format!("the new log: {}", describe_replica(&inspection)),
             format!("lost: {loses}"),
@@ -278,21 +281,22 @@ fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
 /// Predicts which tasks Aurora kills and restarts if it starts with this log.
 async fn predict_impact(
     context: &Context<'_>,
-    master: &str,
+    check: &RebuiltLog,
     inspection: &ReplicaInspection,
 ) -> (KillsAtStart, Option<u64>) {
-    if !inspection.content.held.complete {
+    if !inspection.content.held.knows_tasks() {
         return (
             unknown_tasks::unknown_kills("the log could not be read completely"),
             None,
         );
     }
-    let live = fetch_live_side(context, master).await;
+    let live = fetch_live_side(context, check.master.as_str()).await;
     let framework = inspection.content.held.framework_id.clone();
     let tasks = inspection.tasks();
-    let side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
+    let mut side = BackupSide::from_log(framework.clone(), &live, |id| tasks.status(id));
+    side.unknown = inspection.content.held.unknown.clone();
     (
-        unknown_tasks::kills_at_start(context, &side, &live),
+        unknown_tasks::kills_at_start(context, &side, &live, check.backups.as_deref()).await,
         count_restarts(&live.master, framework.as_deref(), tasks),
     )
 }

@@ -441,7 +441,7 @@ fn unverified_empty_log(
             .summary
             .as_ref()
             .map(|summary| &summary.content.held);
-        held.is_some_and(|held| held.complete && held.tasks == 0)
+        held.is_some_and(|held| held.knows_tasks() && held.tasks == 0)
     })?;
     Some(format!(
         "{} has no task in its log, and it is unknown whether tasks run: if they do, that log was lost",

@@ -128,6 +128,8 @@ outputs! {
         costs: Option<String>,
         spares: Option<String>,
         when_text: Option<String>,
+        /// Why it may kill more.
+        doubt: Option<String>,
     }
 
     pub struct OutcomeOutputs {

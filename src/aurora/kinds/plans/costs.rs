@@ -57,6 +57,7 @@ impl Costs {
             killed: kills.exact().map(|_| prediction.killed_ids()),
             setbacks,
             at_ms: side.timestamp_ms,
+            kill_doubt: side.unknown.doubt().map(str::to_owned),
             updates: updates
                 .iter()
                 .filter_map(|name| name.split(' ').next())
@@ -152,6 +153,7 @@ pub fn of_log(rebuilt: &RebuiltOutputs) -> Option<Offer> {
             .map(|job| (job.job.clone(), (job.kills, job.owners.first().cloned())))
             .collect(),
         orphans: rebuilt.start.orphans.unwrap_or(0),
+        kill_doubt: rebuilt.start.doubt.clone(),
         has_holes: rebuilt.whole == Some(false),
         is_uncompared: rebuilt.whole.is_none(),
         lacks: Some(rebuilt.loses.clone()),

@@ -62,6 +62,8 @@ pub struct Offer {
     pub is_uncompared: bool,
     /// The jobs whose updates go on.
     pub updates: Vec<String>,
+    /// Why it may kill more tasks than were counted.
+    pub kill_doubt: Option<String>,
     /// The updates that a repair has paused.
     pub paused_by_repair: u64,
     /// True if the engineer has had all updates paused.
@@ -103,6 +105,7 @@ impl Offer {
         self.all_kills() == Some(0)
             && self.setbacks.is_empty()
             && self.orphans == 0
+            && self.kill_doubt.is_none()
             && self.completeness() == Completeness::Whole
     }
 
@@ -274,7 +277,7 @@ impl Offer {
     }
 
     fn other_costs(&self) -> Vec<String> {
-        let mut costs = Vec::new();
+        let mut costs = Vec::from_iter(self.kill_doubt.clone());
         if self.orphans > 0 {
             costs.push(format!("leaves {} orphaned", self.orphans));
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{aftermath::resumed, impact::jobs_with_kills};
+use super::{aftermath::resumed, impact::jobs_with_kills, owners::role_of};
 use crate::outputs::{CostRows, KillCount, PlanWords};
 use actions::prelude::*;
 use aurora::{
@@ -37,6 +37,7 @@ pub(super) fn cost_rows(
     if !resumes.is_empty() {
         resumes += ", which may kill more tasks";
     }
+    let doubt = phrase("", impact.backup.unknown.doubt(), " tasks");
     CostRows {
         restores: plan.state,
         guesses: plan.guesses,
@@ -50,7 +51,7 @@ pub(super) fn cost_rows(
             orphans > 0,
             format!("{} of another framework", count(orphans, "task")),
         ),
-        resumes,
+        resumes: parts([resumes, doubt]),
         pauses: clean::line(updates(impact, RevertedChange::Stays)),
         tell: clean::line(owners.iter().first_few(NAMED_MAX)),
     }
@@ -58,10 +59,6 @@ pub(super) fn cost_rows(
 
 fn parts<const N: usize>(all: [String; N]) -> String {
     clean::line(all.iter().filter(|part| !part.is_empty()).joined("; "))
-}
-
-fn role_of(job: &str) -> &str {
-    job.split('/').next().unwrap_or_default()
 }
 
 fn kills(impact: &RestoreImpact) -> String {

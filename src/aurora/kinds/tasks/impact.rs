@@ -294,9 +294,9 @@ pub(crate) async fn fetch_live_side(context: &Context<'_>, url: &str) -> LiveSid
 fn with_staged(file: &BackupSide, staged: &TaskList) -> Result<BackupSide, String> {
     let mut side = BackupSide {
         tasks: TaskTable::default(),
-        tasks_in_sql: false,
         ..file.clone()
     };
+    side.unknown.remove(aurora::snapshot::StoreName::Tasks);
     let described = file
         .tasks
         .iter()

@@ -9,6 +9,7 @@ pub(crate) mod kill_count;
 pub(crate) mod master;
 pub(crate) mod outcome;
 pub(crate) mod owner_messages;
+mod owners;
 pub(crate) mod sweep;
 pub(crate) mod task_fates;
 pub(crate) mod task_list;

@@ -12,17 +12,21 @@ use crate::{
     leaders::roster::required_var,
     log::progress::read_replica,
     losses::TaskLoss,
-    outputs::{KillsAtStart, PredictedKills, ReplicaOutputs},
+    outputs::{BackupList, KillsAtStart, PredictedKills, ReplicaOutputs},
     remote_check::{self, FileProbe, FileReport},
     tasks::{
         frameworks::describe_left_orphaned,
         impact::{fetch_live_side, predicted_kills},
         kill_count::{KillCount, describe_unknowns},
+        owners::OwnersInBackup,
         sweep::delay_on_cluster,
     },
 };
 use actions::prelude::*;
-use aurora::impact::{BackupSide, FrameworkFate, LiveSide, RestoreImpact, assess};
+use aurora::{
+    impact::{BackupSide, FrameworkFate, LiveSide, RestoreImpact, assess},
+    snapshot::UnknownStores,
+};
 use logs::replog::{TaskIndex, VotingStatus, inspect};
 use runbook::kind::loss::Loss;
 
@@ -38,6 +42,7 @@ fields! {
     /// - `killed_jobs`: the jobs, with `first` and `later`; `killed_jobs_omitted` and `totals` as for `impact`
     /// - `orphans`: the number of tasks of this cluster's other frameworks. They count for `costs`
     /// - `owners_text`: whom to tell
+    /// - `doubt`: only if the log's updates or drains are unknown
     /// - `when_text`: with `flags_var`, a sentence that says when the first implicit reconciliation comes
     pub struct UnknownTasks {
         /// The register with each host's `replica` outputs.
@@ -48,6 +53,8 @@ fields! {
         pub flags_var: Option<String> = default,
         /// The service that reads these flags.
         pub service: Option<Text> = default,
+        /// The register of `backups`. The newest one names the owners of jobs.
+        pub backups: Option<String> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
     }
@@ -56,6 +63,7 @@ fields! {
 outputs! {
     struct HeldTasks {
         framework_id: Option<String> as OrNull,
+        unknown: UnknownStores as Serde,
     }
 }
 
@@ -82,6 +90,7 @@ impl Spec for UnknownTasks {
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         [
             read_as::<ReplicaOutputs>([&self.replicas]),
+            read_as::<BackupList>(&self.backups),
             read_as::<FrameworksOutputs>(&self.frameworks),
         ]
         .concat()
@@ -95,10 +104,12 @@ impl Spec for UnknownTasks {
 impl Probe for UnknownTasks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let mut outputs = match fetch_log_tasks(context, &self.replicas).await {
-            Ok((framework, held)) => {
+            Ok((held, tasks)) => {
                 let live = fetch_live_side(context, self.master.as_str()).await;
-                let side = BackupSide::from_log(framework, &live, |id| held.status(id));
-                kills_at_start(context, &side, &live)
+                let mut side =
+                    BackupSide::from_log(held.framework_id, &live, |id| tasks.status(id));
+                side.unknown = held.unknown;
+                kills_at_start(context, &side, &live, self.backups.as_deref()).await
             }
             Err(why) => unknown_kills(&why),
         };
@@ -140,12 +151,12 @@ impl UnknownTasks {
     }
 }
 
-/// Returns the framework id and the tasks of the log, from the readable voting replica with the highest
+/// Returns the facts and the tasks of the log, from the readable voting replica with the highest
 /// position.
 async fn fetch_log_tasks(
     context: &Context<'_>,
     replicas: &str,
-) -> Result<(Option<String>, TaskIndex), String> {
+) -> Result<(HeldTasks, TaskIndex), String> {
     let mut voting = Vec::new();
     for (host, read) in context.results::<ReplicaOutputs>(replicas) {
         if let (Some(view), Some(path)) =
@@ -165,7 +176,7 @@ async fn fetch_log_tasks(
         let result =
             remote_check::read(&context.for_host(name, host), FileProbe::HeldTasks { path }).await;
         if let Some(held) = result.values.as_deref().and_then(TaskIndex::from_bytes) {
-            return Ok((HeldTasks::read(&result.report.outputs).framework_id, held));
+            return Ok((HeldTasks::read(&result.report.outputs), held));
         }
         why = format!("{name}: {}", result.report.seen);
     }
@@ -178,13 +189,25 @@ pub(crate) async fn read_tasks_on_host(
     path: &str,
 ) -> Result<FileReport, String> {
     let inspection = read_replica(context, path, inspect).await?;
-    if !(inspection.mesos_view.certain && inspection.content.held.complete) {
+    if !(inspection.mesos_view.certain && inspection.content.held.knows_tasks()) {
         return Err(format!("{path} could not be read completely"));
     }
+    // The commit of 0.17 and 0.18 writes only SQL. Its own prediction has read the backup's stores.
+    let is_committed = inspection
+        .content
+        .snapshots
+        .last()
+        .is_some_and(|last| last.restored);
+    let unknown = if is_committed {
+        UnknownStores::default()
+    } else {
+        inspection.content.held.unknown.clone()
+    };
     let message = format!("{} tasks in {path}", inspection.content.held.tasks);
     let report = Report::passes(message).with_outputs(
         HeldTasks {
             framework_id: inspection.content.held.framework_id.clone(),
+            unknown,
         }
         .into(),
     );
@@ -194,13 +217,20 @@ pub(crate) async fn read_tasks_on_host(
     })
 }
 
-pub(crate) fn kills_at_start(
+pub(crate) async fn kills_at_start(
     context: &Context<'_>,
     side: &BackupSide,
     live: &LiveSide,
+    backups: Option<&str>,
 ) -> KillsAtStart {
     let mut impact = assess(side, live);
     impact.site_release = crate::site_release(&context.env.inventory);
+    if impact.kills() > 0 {
+        let owners = OwnersInBackup::read(context, backups, live).await;
+        for job in impact.by_job.iter_mut().filter(|job| job.is_affected()) {
+            job.owners = owners.of(&job.job);
+        }
+    }
     let reason = match impact.framework.fate {
         _ if impact.stops.is_empty() => {
             return kills_in_own_framework(
@@ -233,16 +263,16 @@ fn kills_in_own_framework(impact: &RestoreImpact, orphans: u64) -> KillsAtStart 
     if kills == KillCount::Unknown {
         return unknown_kills(unknowns.trim_end_matches('.'));
     }
-    let mut killed = predicted_kills(impact);
+    let (mut killed, doubt) = (predicted_kills(impact), impact.backup.unknown.doubt());
     let message = [
-        impact.describe_kills() + ".",
+        impact.describe_kills() + &phrase("; ", doubt, "") + ".",
         describe_left_orphaned(orphans),
         unknowns,
     ]
     .into_iter()
     .filter(|part| !part.is_empty())
     .joined(" ");
-    let is_harmless = killed.killed_jobs.is_empty() && orphans == 0;
+    let is_harmless = killed.killed_jobs.is_empty() && orphans == 0 && doubt.is_none();
     let message = message.trim_end_matches(['.', ' ']).to_owned();
     killed.kills_text = message.clone();
     KillsAtStart {
@@ -251,6 +281,7 @@ fn kills_in_own_framework(impact: &RestoreImpact, orphans: u64) -> KillsAtStart 
         spares: Some(text_if(is_harmless, format!("{message}."))),
         costs: (!is_harmless).then_some(message),
         when_text: None,
+        doubt: doubt.map(str::to_owned),
     }
 }
 

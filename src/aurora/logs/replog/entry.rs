@@ -11,7 +11,7 @@ use super::leveldb::ValueReader;
 use super::loader::StoredAction;
 use super::scheduler_state::ReplayedState;
 use aurora::log_entry::{INFLATED_BYTES_MAX, LogEntry, LogEntryError, LogFrame, Transaction};
-use aurora::snapshot::{SnapshotEntryInfo, WalkError, walk_entry_from};
+use aurora::snapshot::{SnapshotEntryInfo, StoreName, WalkError, walk_entry_from};
 
 /// Maximum size of an entry that is decoded as a whole: a transaction. Aurora splits entries of more than 512
 /// KB.
@@ -159,13 +159,16 @@ fn decode_snapshot(reader: &mut dyn Read) -> Result<EntryBody, EntryError> {
     if let Some(id) = entry.missing_config() {
         return Err(LogEntryError::NoSuchConfig(id).into());
     }
-    // Releases 0.13 to 0.18 store part of the state as SQL statements, which only a scheduler can run.
-    state.is_partial |= entry.info.db_statements > 0;
     state.framework_id = entry
         .info
         .metadata
         .as_ref()
         .and_then(|metadata| metadata.framework_id.clone());
+    state.unknown = entry.info.unknown_stores();
+    // If the framework's id is only in the statements, nobody can say whose tasks these are.
+    if entry.info.db_statements > 0 && state.framework_id.is_none() {
+        state.unknown.add(StoreName::Tasks);
+    }
     Ok(EntryBody::Snapshot(Box::new(DecodedSnapshot {
         entry,
         state,

@@ -14,7 +14,7 @@ use super::{digest::digest, task_index::TaskIndex};
 use aurora::brief::TaskBrief;
 use aurora::log_entry::{Op, Transaction};
 use aurora::schema::{SetOf, Thrift};
-use aurora::snapshot::{BriefOp, SnapshotSink};
+use aurora::snapshot::{BriefOp, SnapshotSink, StoreName, UnknownStores};
 use aurora::types::{
     HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, JobUpdateEvent,
     JobUpdateKey, QuotaConfiguration, ResourceAggregate, ScheduleStatus, StoredCronJob,
@@ -87,6 +87,16 @@ pub struct StateSummary {
     pub newest_event_ms: Option<i64>,
     /// Whether all of it was understood and counted.
     pub complete: bool,
+    /// The stores that are not complete.
+    #[serde(default, skip_serializing_if = "UnknownStores::is_empty")]
+    pub unknown: UnknownStores,
+}
+
+impl StateSummary {
+    pub fn knows_tasks(&self) -> bool {
+        // The journals of earlier releases do not say what is missing.
+        self.complete || !self.unknown.is_empty() && !self.unknown.has(StoreName::Tasks)
+    }
 }
 
 // `StateSummary` contains floating-point numbers, which are only compared as they are.
@@ -110,6 +120,7 @@ pub(super) struct ReplayedState {
     name_bytes: usize,
     /// Something was not counted.
     pub is_partial: bool,
+    pub unknown: UnknownStores,
     pub loader: aurora::snapshot::LoaderCheck,
 }
 
@@ -288,7 +299,11 @@ impl ReplayedState {
             // Locks, pruning and rewriting, which current releases do not apply. Operation 11 also accepted
             // cron jobs up to 0.7.
             11 | 12 | 13 | 17 => {}
-            2 => self.is_partial = true,
+            // Up to 0.7, field 1 names the job's manager.
+            2 => {
+                let job = fields.get_struct(2).ok_or(BadOp::Unreadable)?;
+                self.add_cron(&JobConfiguration::from_struct(job.clone()));
+            }
             known if Op::name_for_id(known).is_some() => return Err(BadOp::Unreadable),
             unknown => return Err(BadOp::Unknown(unknown)),
         }
@@ -307,6 +322,11 @@ impl ReplayedState {
             *by_status.entry(status.to_string()).or_default() += 1;
         }
         let updates = self.updates.iter().take(LISTED_MAX);
+        let unknown = if self.is_partial {
+            UnknownStores::all()
+        } else {
+            self.unknown.clone()
+        };
         StateSummary {
             tasks: self.tasks.len() as u64,
             by_status,
@@ -326,7 +346,8 @@ impl ReplayedState {
             maintenance: self.maintenance.len() as u64,
             framework_id: self.framework_id.clone(),
             newest_event_ms: self.newest_event_ms,
-            complete: !self.is_partial,
+            complete: unknown.is_empty(),
+            unknown,
         }
     }
 }

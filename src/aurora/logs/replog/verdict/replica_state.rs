@@ -188,7 +188,7 @@ fn sign_of_empty_start(summary: &ReplicaSummary, evidence: &VerdictInput) -> Opt
         .framework_id
         .as_ref()
         .is_some_and(|id| !known.is_empty() && !known.contains(id));
-    if content.held.complete && content.held.tasks == 0 {
+    if content.held.knows_tasks() && content.held.tasks == 0 {
         Some("no task")
     } else {
         (is_new && !content.snapshots.iter().any(|one| one.restored))
