@@ -104,14 +104,14 @@ steps:
 
 - id: gc-later
   title: Leave the unknown tasks to the GC executor
-  why: Up to 0.8, each agent kills them at a time of its own. Firstlight does not wait, and so cannot count the loss.
+  why: Up to 0.8, each agent kills them at a time of its own. Firstlight does not wait for that.
   expect: The last page lists the predicted kills, and says when they come.
   by_hand: In an hour, compare the master's running tasks with the list from before the commit.
   on: { host: "{{ outputs.last_leader.name }}" }
   when: { all: [runs_to_the_end, waits_for_gc] }
   danger: reads
   may_skip: true
-  reminder: "Check later that the unknown tasks are gone: {{ outputs.sweep.why_unknown }}."
+  reminder: "Later, run `firstlight doctor {{ cluster.name }}`: it names the tasks that Aurora has yet to kill or restart. The time is unknown: {{ outputs.sweep.why_unknown }}."
   do:
     - { sweep: {}, register: sweep }
 

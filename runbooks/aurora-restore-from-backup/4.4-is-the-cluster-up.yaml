@@ -79,6 +79,7 @@ steps:
       - has_leader
   danger: reads
   may_skip: true
+  reminder: "Later, run `firstlight doctor {{ cluster.name }}`: it names the tasks that Aurora has yet to kill or restart. The time is unknown: {{ outputs.sweep.why_unknown }}."
   gates:
     - sweep: {}
       register: sweep
@@ -96,6 +97,31 @@ steps:
     - master: { frameworks: frameworks }
       say: tasks
       within: 30s
+
+- id: lost-tasks
+  title: Compare the tasks with those from before
+  why: The same number of tasks can hide a loss, and a prediction can be wrong.
+  expect: The last page names each job that has lost a task so far.
+  by_hand: Compare the master's running tasks with the list from the first step.
+  when:
+    all:
+      - has_stopped
+      - { say: the tasks were counted before, text: "{{ outputs.before.tasks }}", known: true }
+      - { say: the master has listed its tasks before, not: { text: "{{ outputs.before.tasks }}", is: [unknown] } }
+  danger: reads
+  may_skip: true
+  timeout: 40s
+  do:
+    - lost_tasks:
+        since: before
+        master: "{{ cluster.master_url }}"
+        schedulers: "{{ hosts.schedulers.api_url }}"
+        prediction: doomed
+        counted: happened
+        backups: early
+        frameworks: frameworks
+      may_fail: true
+      register: gone
 
 - id: still-run
   title: Check that every scheduler still runs

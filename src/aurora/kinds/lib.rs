@@ -81,6 +81,7 @@ actions::kinds! {
     "initialize_log" = InitializeLog in log::initialize_log: "Create a new log for one replica.",
     "impact" = Impact in tasks::impact: "Predict what a restore does to the running tasks.",
     "outcome" = Outcome in tasks::outcome: "Compare the prediction with the tasks that run now.",
+    "lost_tasks" = LostTasks in tasks::lost_tasks: "Name the tasks that have ended since the session began.",
     "sweep" = Sweep in tasks::sweep: "Calculate when Aurora kills unknown tasks.",
     "unknown_tasks" = UnknownTasks in tasks::unknown_tasks: "Find running tasks that the log does not have.",
     "newest_backup" = NewestBackup in backup_files::newest_backup: "Compare the age of the newest usable backup with a limit.",

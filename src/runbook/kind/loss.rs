@@ -85,6 +85,8 @@ pub struct LossTimes<'a> {
     pub no_way_back: Option<&'a str>,
     /// A sentence that says when the loss comes, if that is still ahead.
     pub coming: Option<&'a str>,
+    /// True if the report has said what was gone at the end of the session.
+    pub has_looked: bool,
     /// When it came, in milliseconds since 1970.
     pub came_ms: Option<i64>,
     /// Writes a time as the rest of the report does.

@@ -4,7 +4,10 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use serde_json::Value;
 
-use crate::{State, StepState, values::shared_outputs::Lost};
+use crate::{
+    State, StepState,
+    values::shared_outputs::{GoneSoFar, Lost},
+};
 use runbook::{
     kind::{
         ReportRole,
@@ -111,6 +114,11 @@ impl State {
         })
     }
 
+    pub fn gone_so_far(&self) -> GoneSoFar {
+        let mut all = self.all_results::<GoneSoFar>();
+        all.find(|found| found.so_far.is_some()).unwrap_or_default()
+    }
+
     /// By the last count, or else by the prediction that the summaries show.
     pub fn loss_extent(&self) -> LossExtent {
         if let Some(counted) = self.last_loss(ReportRole::LossCounted) {
@@ -162,6 +170,11 @@ impl State {
                 loss.say(Topic::Amount)
             ));
         }
+        let GoneSoFar {
+            so_far,
+            so_far_jobs,
+        } = self.gone_so_far();
+        texts.extend(so_far_jobs.and(so_far).map(|text| format!("gone: {text}")));
         if let Some(loss) = self.committed_prediction() {
             let has_taken_offer = self.has_taken_offer;
             texts.extend([

@@ -165,6 +165,14 @@ outputs! {
         at_ms: Option<i64> as OrUnknown,
     }
 
+    /// What is gone at the end of a session, beyond what a count has found.
+    pub struct GoneSoFar {
+        /// Completes “lost: …”.
+        so_far: Option<String>,
+        /// Each loser in a line. Missing if nothing is gone.
+        so_far_jobs: Option<Vec<String>>,
+    }
+
     pub struct Enforcement {
         /// False if only a file says that the service must not start.
         enforced: Option<bool> as Flag,

@@ -102,7 +102,15 @@ pub fn list(
         same(Subject::Restored, restored),
         same(Subject::Guessed, losses.say_committed(Topic::Guessed)),
     ];
-    all.extend(counted_loss(state, summary, losses, now));
+    match &losses.so_far {
+        Some(gone) if losses.happened().is_none() && losses.by_step.is_empty() => {
+            all.push(loss_so_far(gone, summary, losses))
+        }
+        more => {
+            all.extend(counted_loss(state, summary, losses, now));
+            all.extend(more.clone().map(|gone| same(Subject::Lost, gone)));
+        }
+    }
     let mut besides = same(Subject::Besides, losses.say_committed(Topic::Besides));
     let mut watch = same(Subject::Watch, summary.watch.clone().unwrap_or_default());
     if has_short_words {
@@ -125,6 +133,31 @@ pub fn list(
     all.extend(work(summary, losses));
     all.retain(|one| !one.headline.is_empty() || !one.details.is_empty());
     all
+}
+
+/// More may come, so the prediction stays.
+fn loss_so_far(gone: &str, summary: &SessionSummary, losses: &Losses) -> OutcomeFinding {
+    let clock = summary
+        .coming
+        .iter()
+        .find(|clock| clock.consequences.is_some());
+    let details = match clock {
+        Some(clock) => format!(
+            "{gone}. Prediction for the {} at {}{}",
+            clock.title,
+            utc_time(clock.at_ms),
+            prefixed(": ", clock.consequences.as_ref())
+        ),
+        None => {
+            gone.to_owned() + &prefixed(". Prediction: ", non_empty(&losses.say(Topic::Amount)))
+        }
+    };
+    // The last page has the clock in a row of its own.
+    finding(
+        Subject::Lost,
+        clock.map_or(details.as_str(), |_| gone).to_owned(),
+        details.clone(),
+    )
 }
 
 fn counted_loss(

@@ -288,7 +288,7 @@ fn write_losses(report: &SessionReport, page: &mut ReportPage) {
         }
         page.list(lines);
     }
-    if report.lost.is_empty() && reported_step.is_none() {
+    if report.lost.is_empty() && reported_step.is_none() && report.losses.so_far_jobs.is_none() {
         let spared = report
             .losses
             .predicted()

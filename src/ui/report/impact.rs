@@ -115,6 +115,17 @@ pub fn write_lost<'s>(report: &'s SessionReport, page: &mut ReportPage) -> Optio
         .coming
         .first()
         .map(|clock| format!(" The {} comes at {}.", clock.title, utc_time(clock.at_ms)));
+    if let Some(gone) = &losses.so_far {
+        page.text(strong(format!("Gone at the end: {gone}.")));
+        // The sentence names only the first ones.
+        if let Some(jobs) = losses
+            .so_far_jobs
+            .as_ref()
+            .filter(|jobs| jobs.iter().any(|job| !gone.contains(job)))
+        {
+            page.list(jobs.iter().map(plain).collect());
+        }
+    }
     let Some(source) = losses.to_tell() else {
         // Nothing was committed, but services were started with the data that they had.
         page.text(strong(format!("{}.", summary.means.as_ref()?)).plain(coming?));
@@ -123,6 +134,7 @@ pub fn write_lost<'s>(report: &'s SessionReport, page: &mut ReportPage) -> Optio
     let times = LossTimes {
         no_way_back: summary.no_way_back.as_deref(),
         coming: coming.as_deref(),
+        has_looked: losses.so_far.is_some(),
         came_ms: report.remains.swept.as_ref().map(|at| at.utc_ms),
         clock: &|ms| report.clock_ms(ms),
     };

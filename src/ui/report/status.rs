@@ -541,6 +541,11 @@ pub struct Losses {
     /// What Firstlight added to the restored backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub amended: Option<Amendment>,
+    /// What was gone at the end of the session, beyond what `radius` has counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub so_far: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub so_far_jobs: Option<Vec<String>>,
     /// The losses that the steps have found, with their titles.
     #[serde(skip)]
     pub by_step: Vec<(String, StepLoss)>,
@@ -554,7 +559,10 @@ pub struct Losses {
 impl Losses {
     pub fn new(state: &State) -> Self {
         let is_committed = state.passed_point_of_no_return().is_some();
+        let gone = state.gone_so_far();
         let mut losses = Self {
+            so_far: gone.so_far,
+            so_far_jobs: gone.so_far_jobs,
             radius: impact::gather(state),
             at_start: None,
             is_committed,

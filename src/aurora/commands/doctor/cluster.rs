@@ -71,7 +71,7 @@ pub(super) async fn check(
         },
     );
     rows.push(master);
-    rows.extend(tasks::row(doctor, schedulers, &live).await);
+    rows.extend(tasks::rows(doctor, schedulers, &live).await);
     (
         readiness::readiness(doctor, schedulers, newest, impact).await,
         live,

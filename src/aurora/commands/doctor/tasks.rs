@@ -1,4 +1,7 @@
-//! Checks that the leader's tasks and updates agree. After lost entries, it runs with a wrong state and fails later.
+//! Checks that the leader's tasks agree with each other, with its updates, and with the master's tasks. After lost
+//! entries, it runs with a wrong state and fails later.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Schedulers;
 use crate::doctor::{
@@ -9,15 +12,18 @@ use aurora::{
     brief::TaskBrief,
     consistency::{ConsistencyCheck, Inconsistency},
     impact::{LiveSide, MasterAnswer},
-    types::{JobKey, JobUpdateQuery, ScheduledTask, TaskQuery},
+    mesos::state::FrameworkStatus,
+    types::{JobKey, JobUpdateQuery, ScheduleStatus, ScheduledTask, TaskQuery},
     vars::SchedulerLifecycle,
 };
 use aurora_kinds::client::{ClientOptions, Credentials, SchedulerClient};
-use text::{clean, words::count};
+use text::{clean, compose::JoinExt as _, words::count};
 
 /// With more running tasks, the whole list would burden the leader. It is then asked only about suspicious jobs.
 const LISTED_TASKS_MAX: usize = 20_000;
 const NAMED_MAX: usize = 3;
+/// Longer than the time between the answers of the master and of the leader.
+const SETTLED_MS: i64 = 20_000;
 
 fn advice(doctor: &Doctor) -> String {
     let words = aurora::releases::ReleaseWords::of(
@@ -65,11 +71,11 @@ pub(super) async fn ask(
 }
 
 /// Returns no row if no leader lists its tasks: the rows of the leader and of the login say why.
-pub(super) async fn row(
+pub(super) async fn rows(
     doctor: &Doctor,
     schedulers: &Schedulers,
     live: &LiveSide,
-) -> Option<CheckRow> {
+) -> Vec<CheckRow> {
     let mut query = TaskQuery::active();
     if let MasterAnswer::Answered(master) = &live.master
         && master
@@ -84,7 +90,12 @@ pub(super) async fn row(
         // A query without a job would list everything.
         query.job_keys = Some(jobs.chain([JobKey::new("-", "-", "-")]).collect());
     }
-    let (client, tasks) = ask(doctor, &leader_url(doctor, schedulers)?, &query).await?;
+    let Some(url) = leader_url(doctor, schedulers) else {
+        return Vec::new();
+    };
+    let Some((client, tasks)) = ask(doctor, &url, &query).await else {
+        return Vec::new();
+    };
     let mut check = ConsistencyCheck::default();
     tasks
         .iter()
@@ -110,7 +121,76 @@ pub(super) async fn row(
             count(tasks.len() as u64, "active task")
         ),
     };
-    Some(judge(&check.finish(false), checked).with_advice(advice(doctor)))
+    let mut rows = vec![judge(&check.finish(false), checked).with_advice(advice(doctor))];
+    if query.job_keys.is_none() {
+        rows.extend(compare_with_master(doctor, &url, &tasks, live).await);
+    }
+    rows
+}
+
+/// A difference is only a note: it is normal between a restore and the next reconciliation.
+async fn compare_with_master(
+    doctor: &Doctor,
+    url: &str,
+    active: &[ScheduledTask],
+    live: &LiveSide,
+) -> Option<CheckRow> {
+    let master = live
+        .master
+        .state()
+        .filter(|master| master.unlisted_tasks_reason().is_none())?;
+    let mut registered = master
+        .aurora_frameworks()
+        .filter(|one| one.status == FrameworkStatus::Active);
+    let (Some(framework), None) = (registered.next(), registered.next()) else {
+        return None;
+    };
+    // The master was read first. A task that has changed since is no difference.
+    let settled_ms = jiff::Timestamp::now().as_millisecond() - SETTLED_MS;
+    let is_settled = |task: &ScheduledTask| task.last_event_ms() < Some(settled_ms);
+    let known: BTreeSet<&str> = active.iter().map(ScheduledTask::id).collect();
+    let mut unknown: BTreeMap<&str, &str> = (framework.tasks.alive())
+        .filter(|task| !known.contains(task.id))
+        .map(|task| (task.id, task.name))
+        .collect();
+    if !unknown.is_empty() {
+        let (_, ended) = ask(doctor, url, &TaskQuery::ids(unknown.keys().copied())).await?;
+        for task in ended.iter().filter(|task| !is_settled(task)) {
+            unknown.remove(task.id());
+        }
+    }
+    let dead = active.iter().filter(|task| {
+        task.status == ScheduleStatus::Running
+            && is_settled(task)
+            && framework.tasks.find(task.id()).is_none()
+    });
+    let dead = dead.map(|task| task.job_key().unwrap_or_default().to_string());
+    let parts = [
+        describe_jobs(
+            "the leader does not know",
+            unknown.into_values().map(str::to_owned),
+        ),
+        describe_jobs("the master does not have", dead),
+    ];
+    let parts: Vec<String> = parts.into_iter().flatten().collect();
+    (!parts.is_empty())
+        .then(|| CheckKind::Tasks.good(clean::line(format!("note: {}", parts.join("; ")))))
+}
+
+/// Takes the job of each task.
+fn describe_jobs(lead: &str, jobs: impl Iterator<Item = String>) -> Option<String> {
+    let jobs: Vec<String> = jobs.collect();
+    let names = jobs
+        .iter()
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .first_few(NAMED_MAX);
+    (!jobs.is_empty()).then(|| {
+        format!(
+            "{lead} {} of {names}",
+            count(jobs.len() as u64, "running task")
+        )
+    })
 }
 
 fn judge(found: &[Inconsistency], checked: String) -> CheckRow {

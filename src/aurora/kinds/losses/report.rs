@@ -39,6 +39,10 @@ pub(super) fn section(loss: &TaskLoss, times: &LossTimes<'_>) -> Vec<LossBlock> 
             ),
             "Will be killed",
         ),
+        (Source::Backup | Source::Log { .. }, None) if times.has_looked => (
+            warning("More may be lost since", &format!(". Prediction: {amount}")),
+            "Predicted to be killed",
+        ),
         (Source::Backup, None) => (
             warning(
                 "The losses are unknown",

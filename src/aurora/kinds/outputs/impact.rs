@@ -4,7 +4,10 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::KillCount;
 use actions::prelude::*;
-use aurora::impact::{ImpactVerdict, Reverted, TaskFate};
+use aurora::{
+    author::Author,
+    impact::{ImpactVerdict, Reverted, TaskFate},
+};
 use session::shared_outputs::Message;
 
 output_words! {
@@ -222,6 +225,15 @@ impl PredictedKills {
 }
 
 impl ImpactOutputs {
+    /// True if the restored state may have had such work, which nobody could see or announce.
+    pub fn may_hide(&self, author: &Author) -> bool {
+        match author {
+            Author::Update => self.reverted.updates.in_backup.is_none(),
+            Author::Drain => self.reverted.maintenance.in_backup.is_none(),
+            _ => false,
+        }
+    }
+
     pub fn killed_later(&self) -> u64 {
         self.counts
             .get(TaskFate::PendingRuns.name())

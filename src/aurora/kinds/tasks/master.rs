@@ -487,7 +487,7 @@ fn first_ids(ids: &BTreeSet<String>) -> Vec<String> {
 }
 
 /// Returns the ids of an earlier check: from its evidence file, or from its outputs if they are complete.
-async fn earlier_task_ids(
+pub(super) async fn earlier_task_ids(
     context: &Context<'_>,
     register: &str,
 ) -> Result<BTreeSet<String>, String> {

@@ -11,13 +11,15 @@ use crate::{
     inventory_values::MASTER_URLS,
     losses::TaskLoss,
     outputs::{CountedJob, CountedTasks, ImpactOutputs, LossTotals, OutcomeOutputs, Restarts},
-    tasks::impact::{fetch_live_side, join_owners},
+    tasks::{
+        authors::ask_who_ended,
+        impact::{fetch_live_side, join_owners},
+    },
 };
 use actions::prelude::*;
 use aurora::impact::{
     ImpactPrediction, LostJob, RestoreImpact, RestoreOutcome as Observed, outcome,
 };
-use aurora::{author::Author, types::TaskQuery};
 use runbook::kind::loss::Loss;
 
 fields! {
@@ -42,7 +44,7 @@ fields! {
         /// True if the check also passes when the master cannot say what runs.
         pub may_be_unknown: bool = default,
         /// Base URLs of the schedulers, with commas. A task counts as `ended`, and not as lost, if the leader says that cron,
-        /// an update, a drain, a failure or a person has ended it.
+        /// an update, a drain, a failure or a person has ended it. An update or a drain does not count if the backup's own are unknown.
         pub schedulers: Option<Text> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
@@ -126,9 +128,9 @@ impl Probe for Outcome {
         let prediction: ImpactPrediction =
             serde_json::from_slice(&bytes).map_err(|error| format!("the prediction: {error}"))?;
         let live = fetch_live_side(context, self.master.as_str()).await;
-        let authors = self
-            .authors(context, &outcome::ends_to_explain(&prediction, &live))
-            .await;
+        let ended = outcome::ends_to_explain(&prediction, &live);
+        let mut authors = ask_who_ended(context, self.schedulers.as_ref(), &ended).await;
+        authors.retain(|_, author| !predicted.may_hide(author));
         let mut observed = outcome::compare_with_authors(&prediction, &live, &authors);
         // The session records the time of each check; without it, equal results stay equal.
         observed.at_ms = None;
@@ -166,41 +168,6 @@ impl Probe for Outcome {
         )
         .with_details(details)
         .with_outputs(outputs.into()))
-    }
-}
-
-impl Outcome {
-    /// Asks who has ended these tasks. Without an answer, they stay a loss.
-    async fn authors(&self, context: &Context<'_>, ids: &[String]) -> BTreeMap<String, Author> {
-        const IDS_PER_CALL: usize = 1000;
-        let ask = async |url: &str| {
-            let (client, mut authors) = (
-                crate::schedulers::api::scheduler_client(context, &url.trim().into())?,
-                BTreeMap::new(),
-            );
-            for ids in ids.chunks(IDS_PER_CALL) {
-                let tasks = client
-                    .get_tasks_status(&TaskQuery::ids(ids.iter().map(String::as_str)))
-                    .await?
-                    .value;
-                authors.extend(
-                    tasks
-                        .iter()
-                        .filter_map(|task| Some((task.id().to_owned(), Author::of_end(task)?.0))),
-                );
-            }
-            Ok::<_, crate::client::ClientError>(authors)
-        };
-        let Some(urls) = &self.schedulers else {
-            return BTreeMap::new();
-        };
-        // A dead host must not delay the leader's answer.
-        let first =
-            futures_util::future::select_ok(urls.as_str().split(',').map(|url| Box::pin(ask(url))));
-        match tokio::time::timeout(context.time_left() / 2, first).await {
-            Ok(Ok((authors, _))) => authors,
-            Ok(Err(_)) | Err(_) => BTreeMap::new(),
-        }
     }
 }
 
