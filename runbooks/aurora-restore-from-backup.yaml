@@ -328,6 +328,7 @@ defaults:
     frameworks: frameworks
   outcome: { frameworks: frameworks, schedulers: "{{ hosts.schedulers.api_url }}" }
   port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
+  process: { running: { service: scheduler, locks: "{{ host.log_dir }}" } }
   rebuilt_log: { backups: early, frameworks: frameworks }
   recovery_plans:
     { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks, deleted: true, unattended: "{{ session.unattended }}" }

@@ -18,7 +18,7 @@ steps:
   danger: reads
   may_skip: true
   gates:
-    - process: { present: scheduler }
+    - process: { running: {} }
       say: the scheduler runs
       stable_for: 2s
       within: 30s
@@ -135,7 +135,7 @@ steps:
   danger: reads
   may_skip: true
   gates:
-    - process: { present: scheduler }
+    - process: { running: {} }
       say: the scheduler still runs
       within: 1s
     - port: { open: "{{ host.http_at }}" }

@@ -189,6 +189,7 @@ fn find_unidentifiable_process(
 ) -> Option<InvalidValue> {
     let Some(
         Process::Present(name)
+        | Process::Running { service: name, .. }
         | Process::Absent(name)
         | Process::AbsentEverywhere { service: name, .. },
     ) = kind.get()

@@ -120,7 +120,7 @@ steps:
       say: its flags isolate it from Mesos
       every: 500ms
       within: 120s
-    - process: { present: scheduler }
+    - process: { running: {} }
       say: the scheduler runs
     - vars:
         has: { framework_registered: "0" }
@@ -140,4 +140,4 @@ steps:
       within: 120s
   checks: [uses_the_right_log]
   # Behind the block, nothing restarts a scheduler that has ended.
-  watch: { process: { present: scheduler }, when: stays_blocked, then: recheck, until: commit }
+  watch: { process: { running: {} }, when: stays_blocked, then: recheck, until: commit }

@@ -274,13 +274,13 @@
     - { service: { start: scheduler }, when: { not: stays_blocked } }
     - { service: { start_held: {} }, when: stays_blocked }
   gates:
-    - process: { present: scheduler }
+    - process: { running: {} }
       say: the scheduler runs
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port accepts connections
       every: 250ms
       within: 120s
-  watch: { process: { present: scheduler }, when: stays_blocked, then: recheck, until: verify-tasks }
+  watch: { process: { running: {} }, when: stays_blocked, then: recheck, until: verify-tasks }
 
 - id: new-leader
   title: Wait for the new leader

@@ -2,19 +2,35 @@
 //!
 //! It is found by its pid file, by a text in its command line, or by both, depending on the inventory. If the
 //! pid now belongs to another program, it does not count.
+//!
+//! Kernels before 4.2 show only 4,096 bytes of a command line. Such a process counts if the service manager names it, or
+//! if it has the lock of the service's directory. Neither can show that it is another program.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::service::{
+    managers::main_pid,
+    run_command,
+    signs::{is_descendant, lock_file_path},
+};
 use crate::{context::worse_finding, prelude::*};
-use hosts::{Host, HostError, PID_FILE_BYTES_MAX, Precondition, ProcessInfo};
+use hosts::{DiscardOutput, Host, HostError, PID_FILE_BYTES_MAX, Precondition, ProcessInfo};
+use runbook::inventory::ServiceTemplates;
 
 fields! {
     /// Checks whether a service's process runs.
     pub enum Process {
         /// At least one.
         Present(Text),
+        /// As `present`. A process whose command line is cut also counts if it has locked the directory.
+        Running {
+            /// The service.
+            service: Text,
+            /// The directory with its file `LOCK`.
+            locks: Text,
+        },
         /// None.
         Absent(Text),
         /// None on any host of a group, all checked at the same moment. If a host cannot be reached, the result is unknown.
@@ -30,7 +46,9 @@ fields! {
 impl Spec for Process {
     fn role(&self) -> Option<Role<'_>> {
         match self {
-            Self::Present(service) => Some(Role::ExpectsRunning(service)),
+            Self::Present(service) | Self::Running { service, .. } => {
+                Some(Role::ExpectsRunning(service))
+            }
             Self::Absent(_) => None,
             Self::AbsentEverywhere { .. } => Some(Role::ExpectsAllStopped),
         }
@@ -38,7 +56,9 @@ impl Spec for Process {
 
     fn describe(&self) -> String {
         match self {
-            Self::Present(service) => format!("a process of {service} runs"),
+            Self::Present(service) | Self::Running { service, .. } => {
+                format!("a process of {service} runs")
+            }
             Self::Absent(service) => format!("no process of {service} runs"),
             Self::AbsentEverywhere { service, group } => {
                 format!("no process of {service} runs on any host of {group}")
@@ -50,6 +70,9 @@ impl Spec for Process {
         match self {
             Self::Present(service) | Self::Absent(service) => {
                 visit(&[], Reference::Service(service));
+            }
+            Self::Running { service, .. } => {
+                visit(&["running", "service"], Reference::Service(service))
             }
             Self::AbsentEverywhere { service, group } => {
                 visit(
@@ -83,6 +106,12 @@ impl Probe for Process {
                         .report(false, name)
                         .with_cause(runs(context.host_name, name)),
                 })
+            }
+            Process::Running { service, locks } => {
+                let processes =
+                    find_processes_or_lock_holder(context, context.host_name, service, Some(locks))
+                        .await?;
+                Ok(processes.report(true, service))
             }
             Process::AbsentEverywhere { service, group } => {
                 check_absent_everywhere(context, service, group).await
@@ -246,6 +275,16 @@ pub async fn find_processes(
     name: &HostName,
     service: &Text,
 ) -> Result<ServiceProcesses, String> {
+    find_processes_or_lock_holder(context, name, service, None).await
+}
+
+/// Any program can take a lock, so this result must never lead to a kill.
+pub(crate) async fn find_processes_or_lock_holder(
+    context: &Context<'_>,
+    name: &HostName,
+    service: &Text,
+    locks: Option<&Text>,
+) -> Result<ServiceProcesses, String> {
     let templates = context.env.service(service)?;
     let host = context.env.host(name)?;
     let [pid_file, matches] = [&templates.pid_file, &templates.matches].map(|text| {
@@ -255,14 +294,14 @@ pub async fn find_processes(
     });
     let (pid_file, matches) = (pid_file?, matches?);
     let all = host.processes().await?;
-    let (mut alive, mut undecided) = (Vec::new(), None);
+    let (mut alive, mut undecided) = (Vec::new(), Vec::new());
     if let Some(text) = &matches {
         for process in all.iter().filter(|process| !process.is_zombie) {
             match process.command_line_contains(text) {
                 Some(true) => alive.push(process.clone()),
                 Some(false) => {}
                 // The host shows only a part of the command line.
-                None => undecided = undecided.or(Some(process)),
+                None => undecided.push(process),
             }
         }
     }
@@ -284,8 +323,28 @@ pub async fn find_processes(
             ));
         }
     };
+    if alive.is_empty() && !undecided.is_empty() {
+        let main = managers_process(&context.for_host(name, host.clone()), templates).await;
+        let holder = match locks {
+            Some(directory) => host
+                .lock_holder(&lock_file_path(directory.as_str()))
+                .await
+                .ok()
+                .flatten(),
+            None => None,
+        };
+        let is_known =
+            |pid| holder == Some(pid) || main.is_some_and(|main| is_descendant(&all, pid, main));
+        alive.extend(
+            undecided
+                .iter()
+                .copied()
+                .filter(|process| is_known(process.pid))
+                .cloned(),
+        );
+    }
     if alive.is_empty()
-        && let Some(other) = undecided
+        && let Some(other) = undecided.first()
     {
         return Err(format!(
             "process {} may be {service}: the host shows only the beginning of its command line, as kernels before \
@@ -294,6 +353,14 @@ pub async fn find_processes(
         ));
     }
     Ok(ServiceProcesses { alive, note })
+}
+
+async fn managers_process(context: &Context<'_>, templates: &ServiceTemplates) -> Option<i32> {
+    let managed = templates.managed.as_ref()?;
+    let (_, ran) = run_command(context, &managed.pid_command()?, &DiscardOutput)
+        .await
+        .ok()?;
+    main_pid(managed.manager, &String::from_utf8_lossy(&ran.stdout))
 }
 
 /// Returns the ids at the beginning of a pid file, one per line. Some servers write more lines after the id.

@@ -171,6 +171,17 @@ impl ManagedService {
         }
     }
 
+    /// Returns the command whose answer names the service's main process, if the manager knows it.
+    pub fn pid_command(&self) -> Option<Vec<Text>> {
+        match self.manager {
+            ServiceManager::Systemd => {
+                Some(self.command(&["show", "-p", "MainPID", self.unit.as_str()]))
+            }
+            ServiceManager::Sysv => None,
+            _ => Some(self.control_command("status")),
+        }
+    }
+
     /// Returns the command that makes the manager forget earlier crashes, if it refuses starts after too many.
     pub fn reset_command(&self) -> Option<Vec<Text>> {
         (self.manager == ServiceManager::Systemd)

@@ -536,7 +536,7 @@ fn run_check_on_host(
         Typed::Isolation(isolation) => is_isolated(machine, isolation, at, known),
         Typed::LogFits(fits) => log_fits(cluster, fits, at, known),
         Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
-        Typed::Process(Process::Present(_)) => {
+        Typed::Process(Process::Present(_) | Process::Running { .. }) => {
             is(machine.process.is_some(), "whether its process is there")
         }
         Typed::Process(Process::Absent(_)) if machine.process.is_none() => {

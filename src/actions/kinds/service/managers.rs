@@ -47,6 +47,25 @@ pub fn shows_coming_restart(manager: Option<ServiceManager>) -> bool {
     )
 }
 
+/// Reads the answer to a manager's `pid_command`.
+pub fn main_pid(manager: ServiceManager, answer: &str) -> Option<i32> {
+    let label = match manager {
+        ServiceManager::Systemd => "MainPID=",
+        ServiceManager::Upstart => ", process ",
+        ServiceManager::Runit => "(pid ",
+        ServiceManager::Supervisor => " pid ",
+        ServiceManager::Sysv => return None,
+    };
+    // runit names its logger after a semicolon.
+    let own = answer.split(['\n', ';']).next()?;
+    let number = own
+        .split_once(label)?
+        .1
+        .split(|c: char| !c.is_ascii_digit())
+        .next()?;
+    number.parse().ok().filter(|pid| *pid > 1)
+}
+
 fn state_from_exit_code(code: i32) -> ServiceState {
     match code {
         EXIT_RUNNING => ServiceState::Running,
@@ -178,6 +197,30 @@ fn parse_supervisor(text: &str, code: i32) -> ServiceState {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_running_service_has_a_main_process() {
+        use ServiceManager::{Runit, Supervisor, Systemd, Upstart};
+        for (manager, answer, pid) in [
+            (Systemd, "MainPID=812\n", Some(812)),
+            (Systemd, "MainPID=0\n", None),
+            (Upstart, "aurora start/running, process 812\n", Some(812)),
+            (Upstart, "aurora stop/waiting\n", None),
+            (
+                Runit,
+                "run: aurora: (pid 812) 5s; run: log: (pid 7) 9s\n",
+                Some(812),
+            ),
+            (Runit, "down: aurora: 5s; run: log: (pid 7) 9s\n", None),
+            (
+                Supervisor,
+                "aurora   RUNNING   pid 812, uptime 0:00:05\n",
+                Some(812),
+            ),
+        ] {
+            assert_eq!(main_pid(manager, answer), pid, "{answer}");
+        }
+    }
 
     fn ran(code: i32, stdout: &str) -> RunResult {
         let stdout = stdout.as_bytes().to_vec();

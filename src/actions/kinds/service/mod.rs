@@ -9,7 +9,7 @@
 pub mod block_start;
 mod commands;
 mod held_start;
-mod managers;
+pub mod managers;
 pub mod signs;
 mod stopping;
 

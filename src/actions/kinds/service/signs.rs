@@ -13,7 +13,7 @@ use super::{current_state, managers::ServiceState};
 use crate::{
     kinds::{
         Port, Process, Service,
-        process::{describe_process, find_processes},
+        process::{describe_process, find_processes_or_lock_holder},
     },
     prelude::*,
     restarts::retry_on_restart,
@@ -119,8 +119,12 @@ async fn read_processes_and_locks(
     service: &Text,
     kinds: &[&Kind],
 ) -> ServiceSigns {
+    let directory = kinds.iter().find_map(|kind| match kind.role() {
+        Some(Role::ExpectsUnlocked(path)) => Some(path),
+        _ => None,
+    });
     let (search, all) = tokio::join!(
-        find_processes(context, context.host_name, service),
+        find_processes_or_lock_holder(context, context.host_name, service, directory),
         context.host.processes()
     );
     let all = all.unwrap_or_default();
@@ -190,7 +194,7 @@ async fn find_open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> 
     open
 }
 
-fn is_descendant(all: &[ProcessInfo], mut pid: i32, ancestor: i32) -> bool {
+pub fn is_descendant(all: &[ProcessInfo], mut pid: i32, ancestor: i32) -> bool {
     // The limit prevents an endless loop, because the list may change while it is read.
     for _ in 0..64 {
         if pid == ancestor {

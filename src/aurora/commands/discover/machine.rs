@@ -206,6 +206,11 @@ pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> Machine
         ));
         match machine.read_scheduler(None, notes).await {
             Ok(mut scheduler) => {
+                scheduler.pid = super::cut_line::find(host, &processes, &scheduler).await;
+                if scheduler.pid.is_some() {
+                    result.none_running_note = None;
+                    notes.push(format!("the scheduler on {name} runs, but the host cuts its command line: its values are from files"));
+                }
                 scheduler.other_clusters.extend(others);
                 result.schedulers.push(scheduler);
             }

@@ -5,6 +5,7 @@ mod candidate;
 mod cluster;
 mod cold_start;
 mod containers;
+mod cut_line;
 mod facts_script;
 mod flags_file;
 mod gather;
