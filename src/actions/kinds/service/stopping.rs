@@ -188,7 +188,13 @@ pub async fn kill(context: &Context<'_>, name: &Text) -> Result<String, ActionEr
         context
             .sink
             .note(&format!("kill -KILL {}", describe_process(process)));
-        if let Err(code) = run_script(context, KILL, &[&pid, &started, &matches]).await?
+        // A cut command line lacks the text. A pid file or the manager has named that process.
+        let text = if process.may_be_truncated() {
+            ""
+        } else {
+            &matches
+        };
+        if let Err(code) = run_script(context, KILL, &[&pid, &started, text]).await?
             && stopping
                 .remaining(context)
                 .await
