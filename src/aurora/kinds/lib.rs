@@ -22,7 +22,7 @@ pub use backup_files::backups::{
 pub use cluster_watch::ClusterWatch;
 pub use flags::{
     RequestedFlags,
-    environment::{ServiceEnvironment, ServiceOnHost},
+    environment::{ServiceEnvironment, ServiceOnHost, read_override},
     handed::FlagsEvaluation,
     supervisor::supervisor_programs,
 };

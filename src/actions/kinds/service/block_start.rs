@@ -361,21 +361,38 @@ pub async fn block_service(
     }
     let after = read_block_state(context, templates, path).await;
     match after.map_err(ActionError::InDoubt)?.manager_blocks {
-        Some(true) => Ok(Report::passes(format!(
-            "the start of {name} is blocked; {path} says why"
-        ))),
         Some(false) => failed(format!(
             "{path} is written, but the service manager would still start {name}"
         )),
-        None if templates.hold.is_empty() => Ok(Report::passes(format!(
-            "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it" )).with_outputs(Enforcement { enforced: Some(false) }.into())),
+        is_told if !context.env.inventory.blocks_every_start(name.as_str()) => {
+            let limit = if is_told.is_some() {
+                "only holds back its own starts"
+            } else {
+                "cannot block a start"
+            };
+            Ok(unenforced(format!(
+                "wrote {path}, but the service manager of {name} {limit}: tell everyone who could start it"
+            )))
+        }
+        Some(true) => Ok(Report::passes(format!(
+            "the start of {name} is blocked; {path} says why"
+        ))),
         None => Ok(Report::passes(format!(
             "told the service manager to block the start of {name}; {path} says why"
         ))),
     }
 }
 
-/// Adds Upstart's line that blocks the start.
+fn unenforced(seen: String) -> Report {
+    Report::passes(seen).with_outputs(
+        Enforcement {
+            enforced: Some(false),
+        }
+        .into(),
+    )
+}
+
+/// Adds Upstart's line that prevents automatic starts. `start` still works.
 fn with_manual(before: Option<&str>) -> String {
     let before = before.unwrap_or_default();
     if before.lines().any(|line| line == MANUAL) {
@@ -661,17 +678,11 @@ pub async fn check_blocked(
         (Some(_), Some(false)) => Report::fails(format!(
             "{lock_path} exists, but the service manager would start {name}"
         )),
-        (Some(block), None) if context.env.service(name)?.hold.is_empty() => {
-            Report::passes(format!(
+        (Some(block), _) if !context.env.inventory.blocks_every_start(name.as_str()) => {
+            unenforced(format!(
                 "{lock_path} of session {} says not to start {name}; nothing enforces that",
                 block.session
             ))
-            .with_outputs(
-                Enforcement {
-                    enforced: Some(false),
-                }
-                .into(),
-            )
         }
         (Some(block), _) => Report::passes(format!(
             "the start of {name} is blocked: {}",

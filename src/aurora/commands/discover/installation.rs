@@ -8,7 +8,8 @@ use crate::{
     aurora_commands::survey::{DiscoveredService, SERVICE_FILE_PATTERNS, files_of_unit},
     discover::{connect::command_stdout, is_made_of, machine_facts::MachineFacts},
 };
-use aurora_kinds::{ServiceOnHost, supervisor_programs};
+use aurora::flags_file::with_override;
+use aurora_kinds::{ServiceOnHost, read_override, supervisor_programs};
 use hosts::Host;
 use runbook::inventory::ServiceManager;
 
@@ -53,6 +54,9 @@ impl Installation {
             ServiceManager::Supervisor => return Self::of_supervisor(host, program, unit).await,
         };
         let mut files = follow(host, &paths, "").await;
+        if manager == ServiceManager::Upstart {
+            files = with_its_override(host, files).await;
+        }
         let own = files
             .iter()
             .filter(|file| !file.is_followed)
@@ -89,6 +93,23 @@ impl Installation {
             ..Self::default()
         }
     }
+}
+
+/// Follows the job as Upstart runs it. The first file is its `.conf`.
+async fn with_its_override(host: &dyn Host, files: Vec<StartFile>) -> Vec<StartFile> {
+    let Some(job) = files.first() else {
+        return files;
+    };
+    let changes = read_override(host, &job.path).await.unwrap_or_default();
+    if changes.is_empty() {
+        return files;
+    }
+    let job = StartFile {
+        bytes: with_override(&String::from_utf8_lossy(&job.bytes), &changes).into_bytes(),
+        ..job.clone()
+    };
+    let followed = follow(host, &[], &job.code()).await;
+    [vec![job], followed].concat()
 }
 
 /// Returns the last value of `key=value` or `key value`.

@@ -39,6 +39,7 @@ use crate::flags::{Flag, Flags};
 
 pub use self::{
     environment_file::environment_variables, form::FlagsFileForm, start_script::StartScript,
+    upstart::with_override,
 };
 
 /// Variables of the Debian package that contain one flag each.
@@ -306,6 +307,17 @@ impl FlagsFile {
         Flags {
             flags: written.chain(from_variables).collect(),
         }
+    }
+
+    /// Returns the job with the stanzas of its `.override`. It can be evaluated, but is no file to write.
+    ///
+    /// # Errors
+    /// The result cannot be read.
+    pub fn overridden_by(&self, changes: &str) -> Result<Self, FlagsFileError> {
+        Self::parse_as(
+            with_override(&self.text, changes).as_bytes(),
+            Some(FlagsFileForm::Job),
+        )
     }
 
     /// Returns the flags that a start script writes once, with a plain value. `None` if the master's address is not

@@ -79,10 +79,42 @@ pub(super) fn regions(text: &str) -> Vec<Region> {
     without_idle_commands(text, regions)
 }
 
+/// Returns the job that Upstart runs: a variable or a command in the `.override` replaces that of the `.conf`.
+pub fn with_override(job: &str, changes: &str) -> String {
+    let subject = |text: &str, stanza: &Stanza| match stanza {
+        Stanza::Env(statement) => slice(text, statement.clone())
+            .split('=')
+            .next()
+            .map(str::to_owned),
+        Stanza::Script(_) | Stanza::Exec { .. } => None,
+    };
+    let replaced: Vec<_> = parse_stanzas(changes)
+        .iter()
+        .map(|stanza| subject(changes, stanza))
+        .collect();
+    let mut kept = job.to_owned();
+    for stanza in parse_stanzas(job)
+        .iter()
+        .rev()
+        .filter(|stanza| replaced.contains(&subject(job, stanza)))
+    {
+        let line_of = |at: usize| slice(job, 0..at).rfind('\n').map_or(0, |end| end + 1);
+        let lines = match stanza {
+            Stanza::Script(body) => line_of(body.start - 1)..next_line(job, body.end),
+            Stanza::Exec { lines, .. } => lines.clone(),
+            Stanza::Env(statement) => line_of(statement.start)..next_line(job, statement.end),
+        };
+        kept.replace_range(lines, "");
+    }
+    format!("{kept}\n{changes}")
+}
+
 /// Converts a job to a start script that does the same.
 pub(super) fn as_script(text: &str) -> String {
-    let mut script = String::new();
-    for stanza in parse_stanzas(text) {
+    let (mut script, mut stanzas) = (String::new(), parse_stanzas(text));
+    // A variable counts wherever it stands.
+    stanzas.sort_by_key(|stanza| !matches!(stanza, Stanza::Env(_)));
+    for stanza in stanzas {
         match stanza {
             Stanza::Script(lines) | Stanza::Exec { lines, .. } => {
                 script.push_str(slice(text, lines));

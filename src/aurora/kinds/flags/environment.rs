@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::supervisor::supervisor_programs;
 use actions::kinds::files::CONFIG_BYTES_MAX;
-use aurora::flags_file::environment_variables;
+use aurora::flags_file::{environment_variables, with_override};
 use hosts::{DiscardOutput, Host, HostError, ProgramEnd, Run, StopSignal};
 use runbook::inventory::ServiceManager;
 
@@ -59,10 +59,15 @@ impl ServiceEnvironment {
                     .read_file(&job, CONFIG_BYTES_MAX)
                     .await
                     .unwrap_or_default();
-                for line in String::from_utf8_lossy(&bytes).lines() {
+                let changes = read_override(host, &job).await;
+                let text = with_override(
+                    &String::from_utf8_lossy(&bytes),
+                    changes.as_deref().unwrap_or_default(),
+                );
+                for line in text.lines() {
                     found.add_words(line.strip_prefix("env ").unwrap_or_default());
                 }
-                found.complete_for.push(job);
+                found.complete_for.extend(changes.is_ok().then_some(job));
             }
             ServiceManager::Supervisor => {
                 let programs = supervisor_programs(host, program).await;
@@ -165,6 +170,21 @@ impl ServiceEnvironment {
                 }
             }
         }
+    }
+}
+
+/// Reads the `.override` beside a job of Upstart. Empty if there is none.
+pub async fn read_override(host: &dyn Host, job: &str) -> Result<String, String> {
+    let Some(name) = job.strip_suffix(".conf") else {
+        return Ok(String::new());
+    };
+    match host
+        .read_file(&format!("{name}.override"), CONFIG_BYTES_MAX)
+        .await
+    {
+        Ok(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        Err(HostError::NotFound(_)) => Ok(String::new()),
+        Err(error) => Err(error.to_string()),
     }
 }
 

@@ -43,6 +43,15 @@ pub struct FlagsEvaluation<'a> {
 impl FlagsEvaluation<'_> {
     /// Returns the flags that a scheduler gets from the file, or why they are unknown.
     pub async fn of_file(&self, file: &FlagsFile) -> Result<EvaluatedFlags, String> {
+        let overridden = if file.form() == aurora::flags_file::FlagsFileForm::Job {
+            let changes = super::environment::read_override(self.host, self.path).await?;
+            let job = (!changes.is_empty()).then(|| file.overridden_by(&changes));
+            job.transpose()
+                .map_err(|error| format!("{}, with its .override: {error}", self.path))?
+        } else {
+            None
+        };
+        let file = overridden.as_ref().unwrap_or(file);
         let handed = match file.probe(self.path) {
             None => file.evaluate_text(),
             Some(probe) => {

@@ -484,3 +484,22 @@ fn a_script_is_refused_only_if_a_start_would_delete_the_log() {
         );
     }
 }
+
+#[test]
+fn an_override_replaces_the_variables_and_the_command_of_a_job() {
+    let start = "exec /opt/bin/aurora-scheduler -native_log_file_path=$LOG";
+    for command in [
+        format!("{start}\n"),
+        format!("script\n  {start}\nend script\n"),
+    ] {
+        let job = FlagsFile::parse(format!("respawn\nenv LOG=/old\n{command}").as_bytes()).unwrap();
+        for (changes, log) in [
+            ("manual\n".to_owned(), "/old"),
+            ("env LOG=/new\n".to_owned(), "/new"),
+            (format!("{start}/db\n"), "/old/db"),
+        ] {
+            let flags = handed(&job.overridden_by(&changes).unwrap()).unwrap().flags;
+            assert_eq!(flags.get("native_log_file_path"), Some(log), "{changes}");
+        }
+    }
+}
