@@ -45,6 +45,7 @@ steps:
     facts: [{ as: Backup, text: "{{ outputs.plans.backup_age }}" }]
     timeline: plans
     costs: |-
+      {{ outputs.verdict.start_error }}
       {{ outputs.verdict.orphans }}
       {{ outputs.routes.other_log }}
       {{ outputs.plans.beyond_reach }}

@@ -32,6 +32,7 @@ pub use leaders::serverset::Presence;
 pub use log::replica::{ReplicaStatus, replica_evidence};
 pub use remote_check::{read_replica_with_digests, serve_helper_request};
 pub use schedulers::live_scheduler;
+pub use schedulers::log_lines::start_error;
 pub use schedulers::reach::{admin_tool, client_options};
 pub use tasks::frameworks;
 pub use tasks::master::master_state;

@@ -125,6 +125,9 @@ async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts)
         .iter()
         .any(|row| row.check == CheckKind::Reach && row.state == CheckState::Well)
     {
+        if vars.is_none() {
+            rows.extend(scheduler_log::start_error(&target).await);
+        }
         let (of_inventory, login) = tokio::join!(
             scheduler::compare_with_inventory(&target),
             login::row(&target)

@@ -59,6 +59,19 @@ pub(super) async fn row(target: &CheckedHost, host: &dyn Host) -> Option<CheckRo
     Some(CheckKind::Inventory.bad(summary).with_advice(advice))
 }
 
+/// For a scheduler that does not answer.
+pub(super) async fn start_error(target: &CheckedHost) -> Option<CheckRow> {
+    let host = target.doctor.env.host(&target.name).ok()?;
+    let error = aurora_kinds::start_error(
+        &*host,
+        &target.var("log_file")?,
+        crate::doctor::CHECK_TIMEOUT,
+    )
+    .await?;
+    let row = CheckKind::Scheduler.bad(format!("it does not start: {error}"));
+    Some(row.with_advice("repair the cause of this error; that alone is no reason for a restore"))
+}
+
 /// Compares the last line's time with the file's. Returns a text if they differ by a difference between time zones.
 fn in_other_zone(end: &str, zone: TimeZone, written_ms: i64) -> Option<String> {
     let clock = LogClock {

@@ -52,6 +52,7 @@ pub fn after_help() -> String {
         (Exit::Survivor, Exit::Survivor.meaning()),
         (Exit::QuorumIntact, Exit::QuorumIntact.meaning()),
         (Exit::LogHealthy, Exit::LogHealthy.meaning()),
+        (Exit::Unhealthy, "`scan`: a scheduler ends at its start"),
     ];
     let lines = codes.map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()));
     format!("Exit codes:\n{}", lines.concat())

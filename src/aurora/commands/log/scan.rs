@@ -41,8 +41,9 @@ use text::{
 const PATTERNS_BYTES_MAX: u64 = 4 << 20;
 
 /// Exit codes from good to worst. The worst ones can lead to the loss of the last copy.
-const EXITS_BY_SEVERITY: [Exit; 6] = [
+const EXITS_BY_SEVERITY: [Exit; 7] = [
     Exit::Done,
+    Exit::Unhealthy,
     Exit::LogHealthy,
     Exit::QuorumIntact,
     Exit::BadReplica,
@@ -248,6 +249,7 @@ impl ScanReport {
             }
             "mesos-side" | "not-registering" | "loopback" if diagnosis.bad => Exit::LogHealthy,
             code if diagnosis.bad && is_open_error(code) => Exit::LogHealthy,
+            logs::logscan::START_FAILED if diagnosis.bad => Exit::Unhealthy,
             // Unread lines have their own exit code.
             "extract" => Exit::Done,
             _ if diagnosis.bad => Exit::BadReplica,

@@ -82,6 +82,9 @@ fn headline(report: &ScanReport) -> String {
         Exit::LogHealthy => {
             "Leaders do not register with Mesos. The replicated log is healthy in these logs."
         }
+        Exit::Unhealthy => {
+            "A scheduler does not start: see BAD. That alone is no reason for a restore."
+        }
         Exit::QuorumIntact => "Only one replica is damaged or behind. Do not change the others.",
         Exit::Reinitialize => "No replica is initialized.",
         Exit::Survivor => match report.across.iter().find_map(|diagnosis| diagnosis.voters) {

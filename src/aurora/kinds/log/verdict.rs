@@ -38,6 +38,7 @@ fields! {
     /// - `way`, `way_back`: `restore a backup` or `recover the log`, and what that does
     /// - `elsewhere`: a warning if a host that was not read may have more; otherwise empty
     /// - `orphans`: if orphaned tasks lead the diagnosis, that of the log, and what becomes of these tasks
+    /// - `start_error`: only if a scheduler's log ends with an error at its start
     /// - `copy_loses`: what is lost if the last good copy is written to the others
     /// - `if_left`: what happens to the cluster if nothing is done
     /// - `host`, `path`: the replica that the decision is about, and its log
@@ -196,7 +197,7 @@ impl Probe for Verdict {
         let reason = reasons
             .first()
             .map_or("no reason was found", String::as_str);
-        let details = describe_in_detail(&judged, is_survivor);
+        let mut details = describe_in_detail(&judged, is_survivor);
         let [flapping, messages, damaged] =
             [TriageQuestion::A1, TriageQuestion::A2, TriageQuestion::A3].map(|question| {
                 let answer = judged
@@ -211,6 +212,9 @@ impl Probe for Verdict {
         ));
         let unread = unread_hosts(context, self.earlier.as_ref());
         let elsewhere = logs_elsewhere(&judged, &evidence, &unread);
+        let start_error =
+            describe_start_errors(context, self.logs.as_deref()).filter(|_| !self.stopped);
+        details.extend(start_error.clone());
         let outputs = VerdictOutputs {
             decision: (&judged.decision).into(),
             contrary: Some(none_one_or_several(judged.conflicting_hosts().len())),
@@ -242,7 +246,8 @@ impl Probe for Verdict {
                 .to_owned(),
             replicas: judged.replicas.iter().map(row).collect(),
             orphans: None,
-            advice: Some(advice(&judged, &evidence)),
+            advice: Some(advice(&judged, &evidence, start_error.is_some())),
+            start_error,
             seen: describe_evidence(&judged.answers),
             flapping,
             messages,
@@ -264,13 +269,29 @@ impl Probe for Verdict {
     }
 }
 
-fn advice(judged: &verdict::LogVerdict, evidence: &VerdictInput) -> String {
+fn advice(judged: &verdict::LogVerdict, evidence: &VerdictInput, has_start_error: bool) -> String {
     let none_runs = evidence.replicas.iter().all(|replica| !replica.is_running);
-    judged.headline()
-        + &text_if(
-            judged.decision == LogDecision::Healthy && none_runs,
-            ". If the schedulers are stopped, start them",
-        )
+    let next = match judged.decision {
+        LogDecision::Healthy if has_start_error => {
+            ". Repair what keeps the scheduler from starting"
+        }
+        LogDecision::Healthy if none_runs => ". If the schedulers are stopped, start them",
+        _ => "",
+    };
+    judged.headline() + next
+}
+
+/// Shows the first host's error.
+fn describe_start_errors(context: &Context<'_>, logs: Option<&str>) -> Option<String> {
+    let (hosts, errors): (Vec<_>, Vec<_>) = context
+        .results::<LogLinesOutputs>(logs?)
+        .filter_map(|(host, log)| Some((host, log.start_error?)))
+        .unzip();
+    Some(format!(
+        "The scheduler on {} does not start: {}",
+        hosts.iter().joined(", "),
+        errors.first()?
+    ))
 }
 
 fn describe_in_detail(judged: &verdict::LogVerdict, is_survivor: bool) -> Vec<String> {

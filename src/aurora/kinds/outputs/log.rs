@@ -98,6 +98,7 @@ outputs! {
         elections: Vec<LeaderTerm> as Serde,
         from_ms: Option<i64> as OrNull,
         bad_lines: u64,
+        start_error: Option<String>,
         /// As in the JSON of `log scan`.
         diagnoses: Value,
         page: Vec<String>,
@@ -126,6 +127,7 @@ outputs! {
         seen: String,
         orphans: Option<String>,
         advice: Option<String>,
+        start_error: Option<String>,
         flapping: Option<TriageAnswer> as AnswerWord,
         messages: Option<TriageAnswer> as AnswerWord,
         damaged: Option<TriageAnswer> as AnswerWord,

@@ -2,7 +2,7 @@
 //! of the journal.
 //!
 //! Outputs: `count`, `lines`, `counts`, `samples`, `elections`, `from_ms` (from when leadership is judged),
-//! `bad_lines`, `diagnoses`, `page`.
+//! `bad_lines`, `start_error`, `diagnoses`, `page`.
 //!
 //! A time without a year belongs to the year in which the file was last written, a time without a zone to the
 //! zone of the host. The result says which parts were not read.
@@ -179,6 +179,12 @@ pub(crate) async fn scan_tail(
     let mut scanner = Scanner::new(current_clock(zone));
     scanner.feed(&tail);
     Ok(scanner.finish())
+}
+
+/// Returns the error with which the scheduler ends at its start, if the end of its log shows one.
+pub async fn start_error(host: &dyn Host, log_name: &str, timeout: Duration) -> Option<String> {
+    let scan = scan_tail(host, log_name, jiff::tz::TimeZone::UTC, 256 << 10, timeout).await;
+    scan.ok()?.start_error
 }
 
 /// Searches for a text and for the last applied snapshot.
@@ -407,6 +413,7 @@ fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> LogLinesOutputs {
         elections: last_items(&scan.elections, ELECTIONS_MAX).to_vec(),
         from_ms,
         bad_lines: scan.count_bad_lines(),
+        start_error: scan.start_error.clone(),
         diagnoses: serde_json::json!(scan.diagnoses()),
         page: page_lines(scan),
     }

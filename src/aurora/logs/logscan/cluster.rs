@@ -115,7 +115,10 @@ fn newest_leader(hosts: &HostScans) -> Option<HostElection<'_>> {
 /// Explains why these logs do not prove that the cluster is healthy, although they have no bad line.
 fn explain_uncertainty(hosts: &HostScans) -> Option<Diagnosis> {
     // The reason why a scheduler does not start is more important.
-    if hosts.values().any(|scan| scan.blocked.is_some()) {
+    if hosts
+        .values()
+        .any(|scan| scan.blocked.is_some() || scan.start_error.is_some())
+    {
         return None;
     }
     let (message, ended_at) = if let Some((message, leader)) = explain_leader(hosts) {

@@ -5,11 +5,15 @@ use super::{
     lifecycle::LifecycleTracker,
     open_errors::is_open_error,
     patterns::CRASHED,
-    summary::{LastPositions, LeaderEnd, LeaderTerm, LogScan, STATUS_KINDS, SampleLine},
+    summary::{
+        LastPositions, LeaderEnd, LeaderTerm, LogScan, START_FAILED, STATUS_KINDS, SampleLine,
+    },
 };
 
 /// The largest number of elections. Older ones are deleted and counted.
 const ELECTIONS_MAX: usize = 2000;
+
+const ERROR_COLUMNS: usize = 300;
 
 /// The thread that ends a scheduler after a signal.
 const SHUTDOWN_HOOK: &str = "[ShutdownHook";
@@ -42,6 +46,7 @@ const LEADERSHIP_KINDS: &[&str] = &[
     "storage-prepared",
     "awaiting-registration",
     "lifecycle",
+    START_FAILED,
 ];
 
 /// Returns whether a kind of line matters here.
@@ -99,7 +104,22 @@ impl LeadershipTracker {
         {
             scan.mixed.get_or_insert_with(|| sample.clone());
         }
+        if matches!(
+            kind,
+            "storage-prepared" | "elected" | "registered" | "active"
+        ) {
+            scan.start_error = None;
+        }
         match kind {
+            START_FAILED => {
+                self.end_leadership(scan, LeaderEnd::Died, sample);
+                self.has_logged_end = true;
+                scan.start_error = Some(text::truncate(
+                    &text::clean::line(message),
+                    ERROR_COLUMNS,
+                    '…',
+                ));
+            }
             "process-start" => {
                 self.end_leadership(scan, LeaderEnd::Died, sample);
                 (self.cause, self.stopping) = (None, None);

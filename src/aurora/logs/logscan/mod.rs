@@ -49,7 +49,9 @@ pub use rotation::{
     strip_compression_suffix,
 };
 pub use scanner::{MatchedLine, Scanner};
-pub use summary::{Diagnosis, KnownVoters, LeaderEnd, LeaderTerm, LogScan, SampleLine};
+pub use summary::{
+    Diagnosis, KnownVoters, LeaderEnd, LeaderTerm, LogScan, START_FAILED, SampleLine,
+};
 pub use time::LogClock;
 
 pub use unpack::{ExternalUnpacker, LogUnpacker};

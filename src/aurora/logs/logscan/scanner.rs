@@ -352,6 +352,7 @@ impl Scanner {
             // It is unknown to whom they belong.
             self.scan.elections.clear();
             (self.scan.died, self.scan.last_status) = (None, None);
+            self.scan.start_error = None;
         }
         self.scan
     }

@@ -331,6 +331,9 @@ pub struct LogScan {
     /// The line where the process crashed or was killed, if it did not start again.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub died: Option<SampleLine>,
+    /// The error of Java or of the flags with which the process ended, if no start has worked since.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub start_error: Option<String>,
     /// A line that proves that the logs of several schedulers are mixed. The leader is then unknown.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub mixed: Option<SampleLine>,
@@ -377,6 +380,8 @@ pub struct LogScan {
     pub only_notes: bool,
 }
 
+/// The kind of such an error's line, and the code of its diagnosis.
+pub const START_FAILED: &str = "start-failed";
 /// Kinds of lines of other programs; the first has a replicated log.
 const MESOS_KINDS: [&str; 2] = ["mesos-master", "mesos-agent"];
 /// Kinds of lines about the start and end of a process.
@@ -442,6 +447,7 @@ impl LogScan {
         self.elections.clear();
         (self.last_status, self.last_positions) = (None, None);
         (self.died, self.unopened, self.blocked) = (None, None, None);
+        self.start_error = None;
     }
 
     /// Handles a log with the lines of one thread. The start and end of a process are logged by other threads, and
@@ -614,6 +620,23 @@ impl LogScan {
         }
     }
 
+    fn diagnose_start(&self) -> Option<Diagnosis> {
+        let message = match &self.start_error {
+            Some(error) => {
+                format!("the scheduler ends with an error, and no start has worked since: {error}")
+            }
+            None => "an earlier process ended with an error".to_owned(),
+        };
+        self.has_kind(START_FAILED).then(|| {
+            self.diagnosis(
+                START_FAILED,
+                self.start_error.is_some(),
+                &[START_FAILED],
+                &message,
+            )
+        })
+    }
+
     /// Returns the diagnosis of a replica that does not vote.
     fn diagnose_not_voting(&self) -> Option<Diagnosis> {
         let status = self.status_if_not_voting()?;
@@ -665,6 +688,7 @@ impl LogScan {
             diagnosis.evidence.insert(0, died.clone());
             diagnoses.push(diagnosis);
         }
+        diagnoses.extend(self.diagnose_start());
         diagnoses.extend(self.diagnose_not_voting());
         if self.has_recover_requests_until_end() {
             let message =
