@@ -29,6 +29,7 @@ pub use diagnosis::DiagnosisOutputs;
 pub use files::serve_helper_request;
 pub use member_host::FIND_SETTINGS;
 pub use observe::{facts_output, observe_all, read_membership, recorded as recorded_members};
+pub use own_settings::differences_from_start;
 pub use plan::Choice;
 pub use readiness::SnapshotReadiness;
 pub use sources::{SourceEntry, SourcesOutputs, report as compare_sources};

@@ -53,7 +53,7 @@ pub async fn doubts(host: &MemberHost<'_>, facts: &Printed) -> Vec<String> {
         return Vec::new();
     };
     let line = log.get("start").unwrap_or_default();
-    differences(
+    differences_from_start(
         line,
         &host.listed().name,
         &host.var("client"),
@@ -61,7 +61,8 @@ pub async fn doubts(host: &MemberHost<'_>, facts: &Printed) -> Vec<String> {
     )
 }
 
-fn differences(line: &str, name: &str, client: &str, wal_dir: &str) -> Vec<String> {
+/// Returns a note for each variable of the inventory that differs from the logged start in `line`.
+pub fn differences_from_start(line: &str, name: &str, client: &str, wal_dir: &str) -> Vec<String> {
     let json = line.find('{').and_then(|from| line.get(from..));
     let Some(start) = json.and_then(|json| serde_json::from_str::<LoggedStart>(json).ok()) else {
         return Vec::new();
@@ -91,22 +92,4 @@ fn differences(line: &str, name: &str, client: &str, wal_dir: &str) -> Vec<Strin
 
 fn port(url: &str) -> Option<u16> {
     Some(host::of_url(url)?.port)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// From etcd 3.4.23, without the members that do not matter.
-    const LINE: &str = r#"{"level":"info","msg":"starting an etcd server","name":"m2","data-dir":"/srv/data","wal-dir":"","advertise-client-urls":["http://127.0.0.1:22360"],"listen-client-urls":["http://127.0.0.1:22360"]}"#;
-
-    #[test]
-    fn only_a_difference_from_the_last_start_gets_a_note() {
-        assert!(differences(LINE, "m2", "http://localhost:22360", "").is_empty());
-        assert!(differences("", "other", "http://localhost:9", "/wal").is_empty());
-        let notes = differences(LINE, "other", "http://127.0.0.1:9", "/wal").join("; ");
-        for var in ["`member`", "`client`", "`wal_dir`"] {
-            assert!(notes.contains(var), "{notes}");
-        }
-    }
 }

@@ -356,3 +356,16 @@ fn a_data_directory_on_a_small_disk_of_its_own_is_found_before_the_stop() {
         "{said}"
     );
 }
+
+#[test]
+fn only_a_difference_from_the_last_start_gets_a_note() {
+    use etcd_kinds::differences_from_start as differences;
+    // From etcd 3.4.23, without the members that do not matter.
+    const LINE: &str = r#"{"level":"info","msg":"starting an etcd server","name":"m2","data-dir":"/srv/data","wal-dir":"","advertise-client-urls":["http://127.0.0.1:22360"],"listen-client-urls":["http://127.0.0.1:22360"]}"#;
+    assert!(differences(LINE, "m2", "http://localhost:22360", "").is_empty());
+    assert!(differences("", "other", "http://localhost:9", "/wal").is_empty());
+    let notes = differences(LINE, "other", "http://127.0.0.1:9", "/wal").join("; ");
+    for var in ["`member`", "`client`", "`wal_dir`"] {
+        assert!(notes.contains(var), "{notes}");
+    }
+}

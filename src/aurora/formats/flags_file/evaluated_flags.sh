@@ -244,7 +244,7 @@ _fl_step() {
   if declare -F "$_fl_program" > /dev/null || [[ $_fl_builtins == *" $_fl_program "* ]]; then ! _fl_writes; return; fi
   _fl_program=${_fl_program##*/}
   if [[ $_fl_program = rm && $_fl_words != *['`(']* ]]; then
-    (eval "_fl_first=($_fl_words)" && _fl_tell removes ${#_fl_first[@]} "${_fl_first[@]}") 2> /dev/null
+    eval "_fl_first=($_fl_words)" && _fl_tell removes ${#_fl_first[@]} "${_fl_first[@]}"
   fi
   if [[ $_fl_tidies == *[[:space:]]"$_fl_program"[[:space:]]* ]]; then return 1; fi
   if [[ $_fl_looks != *[[:space:]]"$_fl_program"[[:space:]]* ]]; then _fl_hand_over "$@"; fi

@@ -396,6 +396,7 @@ impl FlagsFile {
             let (name, after_name) = braced.unwrap_or_else(|| split_name(after));
             let value = self
                 .assignment(name)
+                .filter(|_| !name.is_empty())
                 .and_then(|region| self.text.get(region.inner.clone()));
             match value.filter(|_| out.len() <= EXPANDED_BYTES_MAX) {
                 Some(value) => {

@@ -27,6 +27,8 @@ use aurora::{
 use hosts::{Attributes, DiscardOutput, HostError, ProgramEnd, Replacement, Run, lock, parent_dir};
 use runbook::inventory::{FlagCommands, ManagedService, NEEDS_RELOAD};
 
+const LOG_PATH_FLAG: &str = "native_log_file_path";
+
 /// Mode of the saved copy if the flags are not in a file: it may contain credentials.
 const SAVED_COPY_MODE: u32 = 0o600;
 /// Host variable with the format, if the kind does not name it.
@@ -222,7 +224,7 @@ impl<'a> FlagsStore<'a> {
         let mut flags = evaluation.of_file(&file).await?;
         if flags.is_by_text {
             let code = without_comments(&String::from_utf8_lossy(bytes));
-            let log = flags.flags.get("native_log_file_path").map(str::to_owned);
+            let log = flags.flags.get(LOG_PATH_FLAG).map(str::to_owned);
             let log =
                 log.or_else(|| string_var(self.context.env, self.context.host_name, "log_dir"));
             let resets = lines_that_reset(&[(self.path, code)], BTreeMap::new(), log.as_deref());

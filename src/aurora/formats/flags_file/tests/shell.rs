@@ -345,7 +345,7 @@ fn the_probe_starts_and_writes_nothing() {
         match result {
             Ok(result) => assert_eq!(result.flags.get("a"), Some("1"), "{line}"),
             Err(error) => assert!(
-                matches!(error, FlagsFileError::FlagsUnknown(_)),
+                matches!(error, FlagsFileError::NotFollowed(_)),
                 "{line}: {error}"
             ),
         }
