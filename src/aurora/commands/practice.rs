@@ -14,7 +14,7 @@ use futures_util::future::poll_immediate;
 use crate::practice_clusters::life_cycle::close_replaced;
 use driver::{exit::Exit, locate, run::wait_for_signal};
 use practice::{
-    Cluster, ControlReply, ControlVerb, Options, PracticeService, Scenario, default_dir,
+    Cluster, ControlReply, ControlVerb, Options, PracticeService, Release, Scenario, default_dir,
     exec_bound, run_master, run_mesos_log, run_scheduler, run_supervisor,
 };
 use text::shell::shell_quote;
@@ -59,6 +59,9 @@ pub struct ClusterArgs {
     /// The damage; `firstlight practice --list` shows all. Without it, corrupt-log.
     #[arg(long, value_parser = Scenario::parse)]
     pub scenario: Option<Scenario>,
+    /// The release of Aurora that it plays: 0.8 or 0.22. Without it, 0.22.
+    #[arg(long, value_name = "RELEASE", value_parser = Release::parse)]
+    pub aurora: Option<Release>,
     /// The number of schedulers, 1 to 7. Without it, 3.
     #[arg(long)]
     pub schedulers: Option<usize>,
@@ -97,6 +100,7 @@ impl ClusterArgs {
             busy: self.busy,
             blocks_starts: !self.no_start_block,
             scenario: self.scenario.unwrap_or(defaults.scenario),
+            release: self.aurora.unwrap_or(defaults.release),
             schedulers: self.schedulers.unwrap_or(defaults.schedulers),
             seed: self.seed.unwrap_or(defaults.seed),
             speed: self.speed.unwrap_or(defaults.speed),
@@ -111,6 +115,7 @@ impl ClusterArgs {
     fn merge(self, before: Self) -> Result<Self> {
         Ok(Self {
             scenario: merge_option("--scenario", before.scenario, self.scenario)?,
+            aurora: merge_option("--aurora", before.aurora, self.aurora)?,
             schedulers: merge_option("--schedulers", before.schedulers, self.schedulers)?,
             seed: merge_option("--seed", before.seed, self.seed)?,
             tasks: merge_option("--tasks", before.tasks, self.tasks)?,
@@ -134,7 +139,8 @@ fn merge_option<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Opti
 /// Options that select a cluster.
 const LOCATION_OPTIONS: [&str; 2] = ["--scenario", "--dir"];
 /// Options that create a cluster.
-const CLUSTER_OPTIONS: [&str; 9] = [
+const CLUSTER_OPTIONS: [&str; 10] = [
+    "--aurora",
     "--no-start-block",
     "--busy",
     "--tasks",
@@ -168,6 +174,7 @@ impl PracticeArgs {
             (self.verbose, "--verbose"),
             (self.fresh, "--fresh"),
             (cluster.scenario.is_some(), "--scenario"),
+            (cluster.aurora.is_some(), "--aurora"),
             (cluster.dir.is_some(), "--dir"),
             (cluster.schedulers.is_some(), "--schedulers"),
             (cluster.seed.is_some(), "--seed"),

@@ -307,6 +307,7 @@ fn make_plan(options: &Options) -> Result<ClusterPlan> {
         format: FORMAT,
         cluster: "practice".to_owned(),
         scenario: Some(options.scenario).filter(|_| !options.hide_scenario),
+        release: options.release,
         seed: options.seed,
         tasks: options.tasks,
         busy: options.busy,

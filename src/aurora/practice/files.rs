@@ -8,7 +8,7 @@ use super::{
     error::{IoContext as _, PracticeError, Result},
     layout::{Layout, SchedulerHome},
     plan::{ClusterPlan, LOOPBACK, OUTSIDE, PlannedScheduler, write_file, write_json},
-    scheduler::{CLASS, VERSION},
+    scheduler::CLASS,
 };
 
 /// The server set's path in ZooKeeper.
@@ -75,7 +75,7 @@ fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &Scheduler
          LIBPROCESS_PORT=\"{libprocess}\"\n\
          \n\
          # Flags that have no variable of their own.\n\
-         EXTRA_SCHEDULER_ARGS=\"-dlog_max_entry_size={frame}KB\"\n",
+         EXTRA_SCHEDULER_ARGS=\"-dlog_max_entry_size={frame}KB{gc}\"\n",
         cluster = plan.cluster,
         http = scheduler.http_port,
         quorum = plan.quorum,
@@ -84,6 +84,11 @@ fn flags_file(plan: &ClusterPlan, scheduler: &PlannedScheduler, home: &Scheduler
         db = quoted(&home.log_dir()),
         backups = quoted(&home.backup_dir()),
         libprocess = scheduler.libprocess_port,
+        gc = if plan.release.is_old() {
+            " -gc_executor_path=/usr/local/bin/gc_executor"
+        } else {
+            ""
+        },
         frame = plan.frame_bytes() >> 10,
     )
 }
@@ -102,7 +107,7 @@ fn startup_script(
          exec {program} practice __scheduler {home} {CLASS} \\\n\
          \x20 -cluster_name=\"$CLUSTER_NAME\" \\\n\
          \x20 -hostname={address} \\\n\
-         \x20 -ip={address} \\\n\
+         \x20 {own_flag} \\\n\
          \x20 -http_port=\"$HTTP_PORT\" \\\n\
          \x20 -native_log_quorum_size=\"$QUORUM_SIZE\" \\\n\
          \x20 -zk_endpoints=\"$ZK_ENDPOINTS\" \\\n\
@@ -113,6 +118,11 @@ fn startup_script(
          \x20 -backup_dir=\"$BACKUP_DIR\" \\\n\
          \x20 $EXTRA_SCHEDULER_ARGS\n",
         address = scheduler.address,
+        own_flag = if plan.release.is_old() {
+            "-logtostderr".to_owned()
+        } else {
+            format!("-ip={}", scheduler.address)
+        },
         flags = quoted(&home.flags_file()),
         program = quoted(&plan.program),
         home = quoted(home.dir()),
@@ -171,7 +181,7 @@ fn inventory(layout: &Layout, plan: &ClusterPlan) -> String {
                 "mesos_master_address": plan.mesos_master(),
                 "prepared_master_address": prepared_address,
                 "scheduler_user": plan.user,
-                "version": VERSION,
+                "version": plan.release.version(),
                 "speed": plan.speed,
             },
         },

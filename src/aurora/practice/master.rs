@@ -30,8 +30,8 @@ use super::{
     zookeeper,
 };
 
-/// The version that it reports. Aurora 0.22 uses this version of libmesos.
-pub const VERSION: &str = "1.6.1";
+/// How long the master lists a run of the GC executor after a scheduler of 0.8 has registered.
+const GC_RUN_SECONDS: f64 = 15.0;
 /// Ended tasks that are remembered, as the real master's default for one framework.
 const COMPLETED_MAX: usize = 1000;
 /// Time between attempts to reach a `ZooKeeper` that is down.
@@ -262,7 +262,7 @@ async fn announce(plan: &ClusterPlan) -> Result<Option<zookeeper_client::Client>
         "ip": 16_777_343,
         "pid": format!("master@{}:{}", plan.address(), plan.master_port),
         "port": plan.master_port,
-        "version": VERSION,
+        "version": plan.release.mesos_version(),
     });
     zookeeper::announce(&client, "/mesos/json.info_", info.to_string().as_bytes()).await?;
     Ok(Some(client))
@@ -316,13 +316,16 @@ impl PracticeMaster {
             .trim_end_matches('/');
         if request.method == Method::GET {
             return match path {
+                "/state" | "/version" if self.plan.release.is_old() => {
+                    web::empty(StatusCode::NOT_FOUND)
+                }
                 "/state" | "/state.json" => {
                     web::plain(StatusCode::OK, "application/json", self.state_page())
                 }
                 "/health" => web::empty(StatusCode::OK),
                 "/redirect" => web::redirect(&format!("//localhost:{}", self.plan.master_port)),
                 "/metrics/snapshot" => web::json(&self.metrics_json()),
-                "/version" => web::json(&json!({ "version": VERSION })),
+                "/version" => web::json(&json!({ "version": self.plan.release.mesos_version() })),
                 _ => web::empty(StatusCode::NOT_FOUND),
             };
         }
@@ -571,8 +574,8 @@ impl PracticeMaster {
             }
         }
         let pid = format!("master@{}:{}", self.plan.address(), self.plan.master_port);
-        json!({
-            "version": VERSION,
+        self.in_own_release(json!({
+            "version": self.plan.release.mesos_version(),
             "start_time": self.started,
             "elected_time": self.started,
             "id": state.id,
@@ -591,7 +594,27 @@ impl PracticeMaster {
             "recovered_slaves": recovered,
             "orphan_tasks": [],
             "unregistered_frameworks": [],
-        })
+        }))
+    }
+
+    /// Removes the members that an old master does not have.
+    fn in_own_release(&self, mut object: Value) -> Value {
+        const LATER: [&str; 7] = [
+            "leader_info",
+            "unreachable_slaves",
+            "recovered_slaves",
+            "connected",
+            "recovered",
+            "capabilities",
+            "unreachable_tasks",
+        ];
+        if let Some(members) = object
+            .as_object_mut()
+            .filter(|_| self.plan.release.is_old())
+        {
+            members.retain(|name, _| !LATER.contains(&name.as_str()));
+        }
+        object
     }
 
     fn agent_json(&self, tasks: &[&MasterTask], id: &str, host: &str) -> Value {
@@ -610,7 +633,7 @@ impl PracticeMaster {
             "used_resources": { "cpus": cpus, "mem": mem, "disk": disk, "gpus": 0.0 },
             "attributes": { "host": host },
             "active": true,
-            "version": VERSION,
+            "version": self.plan.release.mesos_version(),
             "capabilities": [],
         })
     }
@@ -623,14 +646,27 @@ impl PracticeMaster {
         are_agents_back: bool,
     ) -> Value {
         let linked = self.is_connected(id);
-        let tasks = Vec::from_iter(are_agents_back.then(|| tasks_placeholder(id)));
+        let mut tasks = Vec::from_iter(are_agents_back.then(|| tasks_placeholder(id)));
+        let is_collecting = self.plan.release.is_old()
+            && linked
+            && now_seconds() < framework.reregistered_time + GC_RUN_SECONDS;
+        if let Some(task) = state.tasks_of(id).next().filter(|_| is_collecting) {
+            tasks.push(json!({
+                "id": format!("system-gc-{}", state.id),
+                "name": "system-gc",
+                "framework_id": id,
+                "executor_id": "aurora.gc",
+                "slave_id": task.slave_id,
+                "state": "TASK_RUNNING",
+            }));
+        }
         let ended: Vec<Value> = state
             .ended
             .iter()
             .filter(|task| task.framework_id == id)
             .map(task_json)
             .collect();
-        json!({
+        self.in_own_release(json!({
             "id": id,
             "name": framework.name,
             "hostname": framework.hostname,
@@ -652,7 +688,7 @@ impl PracticeMaster {
             "tasks": tasks,
             "completed_tasks": ended,
             "unreachable_tasks": [],
-        })
+        }))
     }
 }
 

@@ -4,7 +4,10 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::error::{PracticeError, Result};
+use super::{
+    Release,
+    error::{PracticeError, Result},
+};
 
 /// No real cluster has more than seven replicas: quorum 4 already waits for four disks on every write.
 pub const SCHEDULERS_MAX: usize = 7;
@@ -180,6 +183,7 @@ pub struct Options {
     /// Its directory. `None` means [`super::layout::default_dir`] of its scenario.
     pub dir: Option<PathBuf>,
     pub scenario: Scenario,
+    pub release: Release,
     /// How many schedulers, 1 to [`SCHEDULERS_MAX`].
     pub schedulers: usize,
     /// Seeds names, ids and counts.
@@ -210,6 +214,7 @@ impl Options {
         Self {
             dir: None,
             scenario: Scenario::CorruptLog,
+            release: Release::default(),
             schedulers: 3,
             seed: 1,
             tasks: None,

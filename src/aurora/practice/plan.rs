@@ -15,6 +15,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
+    Release,
     error::{IoContext as _, PracticeError, Result},
     layout::{Layout, SchedulerHome},
     options::{Machines, Scenario},
@@ -36,6 +37,8 @@ pub struct ClusterPlan {
     /// Its damage; `None` if it is secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Scenario>,
+    #[serde(default)]
+    pub release: Release,
     /// The seed of its content.
     pub seed: u64,
     /// The number of tasks of a large cluster.

@@ -28,8 +28,6 @@ use super::{
 
 /// The proposal under which the history was written.
 const PROPOSAL: u64 = 3;
-/// The framework's name.
-const FRAMEWORK: &str = "Aurora";
 /// `-framework_failover_timeout`, 21 days.
 const FAILOVER_SECONDS: f64 = 1_814_400.0;
 
@@ -83,6 +81,11 @@ fn last_line(position: usize) -> String {
 }
 
 fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &mut ClusterHistory) -> Result<()> {
+    for backup in &mut history.backups {
+        backup.snapshot = plan
+            .release
+            .own_snapshot(std::mem::take(&mut backup.snapshot));
+    }
     for backup in &history.backups {
         let Some(scheduler) = plan.schedulers.get(backup.leader) else {
             continue;
@@ -110,7 +113,7 @@ fn master_state(
     let id = history.framework_id.trim_end_matches("-0000").to_owned();
     let registered = plan.created_ms as f64 / 1000.0 - 9.0 * 86_400.0;
     let framework = PracticeFramework {
-        name: FRAMEWORK.to_owned(),
+        name: plan.release.framework_name().to_owned(),
         webui_url: plan
             .schedulers
             .first()

@@ -18,6 +18,7 @@ pub mod logs;
 pub mod master_unknown;
 pub mod mesos_client;
 pub mod own_stops;
+mod releases;
 pub mod replay;
 pub mod tls;
 pub mod zk;

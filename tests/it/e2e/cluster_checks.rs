@@ -179,7 +179,7 @@ fn state(rig: &Rig) -> Option<serde_json::Value> {
     let plan = rig.cluster().plan();
     let (_, body) = get(
         &format!("{}:{}", plan.address(), plan.master_port),
-        "/state",
+        "/master/state.json",
     )?;
     serde_json::from_slice(&body).ok()
 }
@@ -193,6 +193,7 @@ pub fn running(rig: &Rig) -> Option<BTreeSet<String>> {
         .flat_map(|one| one["tasks"].as_array().into_iter().flatten());
     Some(
         tasks
+            .filter(|task| task["name"] != "system-gc")
             .filter_map(|task| task["id"].as_str())
             .map(str::to_owned)
             .collect(),
@@ -215,7 +216,13 @@ pub fn leads(rig: &Rig) -> Option<String> {
         .collect::<Vec<_>>();
     let mut leaders = schedulers
         .into_iter()
-        .filter(|at| get(at, "/leaderhealth").is_some_and(|(code, _)| code == 200));
+        .filter(|at| match get(at, "/leaderhealth") {
+            // Aurora 0.8 has no such page.
+            Some((404, _)) => get(at, "/vars").is_some_and(|(_, vars)| {
+                String::from_utf8_lossy(&vars).contains("scheduler_lifecycle_ACTIVE 1")
+            }),
+            answer => answer.is_some_and(|(code, _)| code == 200),
+        });
     leaders.next().filter(|_| leaders.next().is_none())
 }
 
@@ -233,7 +240,7 @@ fn is_registered(rig: &Rig, leader: &str) {
         .filter(|one| one["active"] == true)
         .collect();
     assert_eq!(active.len(), 1, "{state}");
-    assert_eq!(active[0]["connected"], true);
+    assert_ne!(active[0]["connected"], false);
     let page = active[0]["webui_url"].as_str().unwrap();
     assert!(
         page.ends_with(&format!("/{leader}")),
@@ -254,7 +261,10 @@ fn assert_none_isolated(rig: &Rig) {
         let vars = String::from_utf8(vars).unwrap();
         let line = vars
             .lines()
-            .find(|line| line.starts_with("jvm_prop_sun.java.command "))
+            .find(|line| {
+                line.replace('.', "_")
+                    .starts_with("jvm_prop_sun_java_command ")
+            })
             .unwrap();
         assert!(line.split(' ').any(|flag| flag == master), "{line}");
         assert!(

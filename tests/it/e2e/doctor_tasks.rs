@@ -70,3 +70,27 @@ fn doctor_names_an_instance_with_two_active_tasks() {
         "{row}"
     );
 }
+
+#[test]
+#[ignore = "long"]
+fn the_error_of_a_start_is_in_doctor_and_in_the_diagnosis() {
+    let rig = Rig::created(Scenario::Healthy, 1);
+    super::rig::add_flags(rig.cluster(), "-no_such_flag=1");
+    // The start of the cluster may report the same failure.
+    _ = rig.cluster().start();
+    let log = rig.cluster().layout().home("s1").log_file();
+    wait_for("it has failed", RECOVERY_TIMEOUT, || {
+        fs::read_to_string(&log)
+            .ok()
+            .filter(|text| text.contains("no_such_flag"))
+    });
+    let error = "does not start: Was passed main parameter '-no_such_flag=1'";
+    let checked = rig.run(&["doctor", &rig.inventory(), "--json"]).expect(22);
+    assert!(checked.out.contains(error), "{}", checked.out);
+    let answers = super::rig::answers_text(Scenario::WipedLog)
+        .replace("course: restore", "course: do not restore");
+    rig.start_recovery(&rig.file("answers.yaml", &answers))
+        .wait(RECOVERY_TIMEOUT);
+    let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
+    assert!(journal.contains(&format!("The scheduler on s1 {error}")));
+}

@@ -15,6 +15,7 @@ mod kills;
 mod large_sites;
 mod layouts;
 mod log_places;
+mod old_aurora;
 mod on_paper;
 mod one_session;
 mod phrases;

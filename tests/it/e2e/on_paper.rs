@@ -61,8 +61,18 @@ aurora_admin() {{ {binary} practice __aurora-admin "$@"; }}
 #[test]
 #[ignore = "long"]
 fn the_printed_plan_recovers_a_lost_log() {
-    let rig = Rig::up(Scenario::WipedLog, 3);
-    let (before, schedulers) = (Before::of(&rig), &rig.cluster().plan().schedulers);
+    follow_the_plan(&Rig::up(Scenario::WipedLog, 3));
+}
+
+#[test]
+#[ignore = "long"]
+fn the_printed_plan_recovers_the_old_release() {
+    follow_the_plan(&Rig::old(Scenario::WipedLog, false));
+}
+
+fn follow_the_plan(rig: &Rig) {
+    let (before, schedulers) = (Before::of(rig), &rig.cluster().plan().schedulers);
+    let is_old = rig.cluster().plan().release.is_old();
     let home = |name: &str| rig.cluster().layout().home(name);
     let showing = |metric: &str| {
         wait_for(metric, RECOVERY_TIMEOUT, || {
@@ -84,10 +94,24 @@ fn the_printed_plan_recovers_a_lost_log() {
         assert!(!plan.contains(own_file), "{own_file}");
     }
     let mut reader = Reader {
-        rig: &rig,
+        rig,
         plan: &plan,
         looked_up: Vec::new(),
     };
+    let master = format!(
+        "{}:{}",
+        rig.cluster().plan().address(),
+        rig.cluster().plan().master_port
+    );
+    let page = plan
+        .split("curl -sL MASTER")
+        .nth(1)
+        .unwrap()
+        .split(' ')
+        .next()
+        .unwrap();
+    assert_eq!(get(&master, page).unwrap().0, 200, "{page}");
+    assert_eq!(plan.contains("--bypass-leader-redirect"), !is_old);
     reader.follow("Stop every scheduler");
     reader.follow("Forbid starts");
     let (flags, _) = reader.follow("Isolate the schedulers from Mesos");
@@ -97,13 +121,20 @@ fn the_printed_plan_recovers_a_lost_log() {
             .find_map(|word| word.strip_prefix(name))
             .unwrap()
     };
+    let delay = if is_old {
+        String::new()
+    } else {
+        format!(
+            "-reconciliation_initial_delay={}",
+            flag("reconciliation_initial_delay=")
+        )
+    };
     for file in schedulers.iter().map(|one| home(&one.name).flags_file()) {
         let edited = format!(
-            "{}MESOS_MASTER={}\nEXTRA_SCHEDULER_ARGS='-max_registration_delay={} -reconciliation_initial_delay={}'\n",
+            "{}MESOS_MASTER={}\nEXTRA_SCHEDULER_ARGS='-max_registration_delay={} {delay}'\n",
             fs::read_to_string(&file).unwrap(),
             flag("mesos_master_address="),
             flag("max_registration_delay="),
-            flag("reconciliation_initial_delay=")
         );
         fs::write(file, edited).unwrap();
     }
@@ -117,8 +148,12 @@ fn the_printed_plan_recovers_a_lost_log() {
         reader.follow(title);
     }
     let leader = showing("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1");
-    // A leader refuses the commit until it has read its log. Only then does it show the sizes of its stores.
-    showing("mem_storage_quota_size ");
+    // A leader refuses the commit until it has read its log.
+    wait_for("its storage is ready", RECOVERY_TIMEOUT, || {
+        let log = fs::read_to_string(home(&leader.name).log_file()).unwrap();
+        let (_, term) = log.rsplit_once("-> LEADER_AWAITING_REGISTRATION")?;
+        term.contains("PREPARED -> READY").then_some(())
+    });
     let backup = fs::read_dir(home("s1").backup_dir())
         .unwrap()
         .map(|file| file.unwrap().path())
@@ -165,6 +200,10 @@ fn the_printed_plan_recovers_a_lost_log() {
     ] {
         reader.follow(title);
     }
-    showing("reconciliation_implicit_runs 1");
-    before.assert_has_the_backup(&rig);
+    showing(if is_old {
+        "scheduler_gc_tasks_created "
+    } else {
+        "reconciliation_implicit_runs 1"
+    });
+    before.assert_has_the_backup(rig);
 }

@@ -212,6 +212,15 @@ impl Rig {
         .started()
     }
 
+    /// With a running cluster of Aurora 0.8.
+    pub fn old(scenario: Scenario, zookeeper: bool) -> Self {
+        let options = Options {
+            release: practice::Release::V0_8,
+            ..quiet_options()
+        };
+        Self::create_from(options, scenario, 3, zookeeper && needs::zookeeper()).started()
+    }
+
     fn create(scenario: Scenario, schedulers: usize, zookeeper: bool) -> Self {
         Self::create_from(quiet_options(), scenario, schedulers, zookeeper)
     }

@@ -96,14 +96,19 @@ async fn reply_to(core: &Core, message: &ThriftMessage) -> Result<ThriftMessage,
     let name = message.name.as_str();
     let is_known =
         METHODS.contains(&name) || REFUSED.contains(&name) || JOB_METHODS.contains(&name);
-    if message.kind != MessageKind::Call || !is_known {
+    let is_old = core.plan.release.is_old();
+    if message.kind != MessageKind::Call || !is_known || is_old && NEWER_THAN_OLD.contains(&name) {
         let exception = ApplicationException {
             message: format!("Invalid method name: '{name}'"),
             code: ApplicationException::UNKNOWN_METHOD,
         };
         return Ok(ThriftMessage::exception(name, message.seqid, &exception));
     }
-    let call_text = format!("{name}({})", format_arguments(name, &message.body));
+    let mut arguments = vec![format_arguments(name, &message.body)];
+    arguments
+        .extend((is_old && has_session(&message.body)).then(|| "SessionKey(UNSECURE)".to_owned()));
+    arguments.retain(|argument| !argument.is_empty());
+    let call_text = format!("{name}({})", arguments.join(", "));
     log_info("qtp-api", "LoggingInterceptor", &call_text);
     let outcome = perform(core, name, &message.body).await;
     let (code, result, details) = match outcome {
@@ -138,7 +143,12 @@ async fn reply_to(core: &Core, message: &ThriftMessage) -> Result<ThriftMessage,
     if let Some(result) = result {
         response = response.with(3, result);
     }
-    let server = field(1, core.flags.text("cluster_name")).with(3, "");
+    let mut server = field(1, core.flags.text("cluster_name"));
+    if is_old {
+        // The version of its API.
+        server = server.with(2, 3);
+    }
+    let server = server.with(3, "");
     Ok(ThriftMessage::reply(
         name,
         message.seqid,
@@ -146,6 +156,21 @@ async fn reply_to(core: &Core, message: &ThriftMessage) -> Result<ThriftMessage,
     ))
 }
 
+/// The last argument of an administrator's call in 0.8. A call without it works, too.
+fn has_session(args: &Struct) -> bool {
+    let last = args.fields.last().and_then(|(_, value)| value.as_struct());
+    last.is_some_and(|session| session.str(4).is_some())
+}
+
+/// Calls that 0.8 does not have.
+const NEWER_THAN_OLD: [&str; 6] = [
+    "triggerExplicitTaskReconciliation",
+    "triggerImplicitTaskReconciliation",
+    "getTierConfigs",
+    "getJobUpdateDiff",
+    "pruneTasks",
+    "slaDrainHosts",
+];
 /// Calls that this scheduler answers.
 const METHODS: [&str; 25] = [
     "pauseJobUpdate",

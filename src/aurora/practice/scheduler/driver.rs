@@ -155,10 +155,15 @@ impl Driver {
     }
 
     async fn register(&self, master: &str) -> Option<RegisterResponse> {
-        let flags = &self.core.flags;
+        let (flags, release) = (&self.core.flags, self.core.plan.release);
         let request = RegisterRequest {
             framework_id: self.core.state.borrow().framework_id.clone(),
-            name: flags.text("framework_name").to_owned(),
+            name: if release.is_old() {
+                release.framework_name()
+            } else {
+                flags.text("framework_name")
+            }
+            .to_owned(),
             hostname: self.core.own.address.clone(),
             webui_url: format!("http://{}", self.core.own.http_address()),
             failover_timeout: flags.time("framework_failover_timeout").as_secs_f64(),

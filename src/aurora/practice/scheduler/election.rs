@@ -39,6 +39,7 @@ enum ElectionBackend {
     ZooKeeper {
         client: zk::Client,
         dir: String,
+        release: crate::Release,
         /// This scheduler's ballot, then its member node.
         nodes: RefCell<Vec<String>>,
     },
@@ -74,11 +75,13 @@ impl LeaderElection {
         client: zk::Client,
         dir: &str,
         own: PlannedScheduler,
+        release: crate::Release,
     ) -> Result<Self> {
         zookeeper::make_path(&client, dir).await?;
         let source = ElectionBackend::ZooKeeper {
             client,
             dir: dir.to_owned(),
+            release,
             nodes: RefCell::default(),
         };
         Ok(Self {
@@ -121,8 +124,17 @@ impl LeaderElection {
                 *held.borrow_mut() = Some(file);
                 Ok(())
             }
-            ElectionBackend::ZooKeeper { client, dir, nodes } => {
-                let prefix = format!("{dir}/_c_{}-lock-", uuid());
+            ElectionBackend::ZooKeeper {
+                client,
+                dir,
+                release,
+                nodes,
+            } => {
+                let prefix = if release.is_old() {
+                    format!("{dir}/singleton_candidate_")
+                } else {
+                    format!("{dir}/_c_{}-lock-", uuid())
+                };
                 let node =
                     zookeeper::announce(client, &prefix, self.own.address.as_bytes()).await?;
                 let own_sequence = sequence(&node);
@@ -134,7 +146,7 @@ impl LeaderElection {
                         .map_err(zookeeper::call_error("watching the election"))?;
                     let lowest = names
                         .iter()
-                        .filter(|name| name.contains("-lock-"))
+                        .filter(|name| !name.starts_with("member_"))
                         .map(|name| sequence(name))
                         .min();
                     if lowest == Some(own_sequence) {
@@ -166,7 +178,9 @@ impl LeaderElection {
                         .context("writing", path)?;
                 }
             }
-            ElectionBackend::ZooKeeper { client, dir, nodes } => {
+            ElectionBackend::ZooKeeper {
+                client, dir, nodes, ..
+            } => {
                 let node =
                     zookeeper::announce(client, &format!("{dir}/member_"), data.as_bytes()).await?;
                 nodes.borrow_mut().push(node);

@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
+use super::old_flags;
 use FlagKind::{Bool, Data, Endpoints, Int, Required, Text, Time};
 
 /// The form of a flag's value.
@@ -219,6 +220,37 @@ impl CheckedFlags {
                 missing.join(", ")
             )),
         }
+    }
+
+    /// The same for 0.8. The flags that both releases have keep their defaults and their checks.
+    pub fn parse_old(args: &[String]) -> Result<Self, String> {
+        let given = old_flags::read(args)?;
+        let shared = given.iter().filter(|(name, _)| find_flag(name).is_some());
+        let mut flags = Self::parse(
+            &shared
+                .map(|(name, value)| format!("-{name}={value}"))
+                .collect::<Vec<_>>(),
+        )?;
+        flags
+            .values
+            .insert("executor_gc_interval", "1hrs".to_owned());
+        flags.values.extend(
+            given
+                .into_iter()
+                .map(|(name, value)| (name, value.to_owned())),
+        );
+        Ok(flags)
+    }
+
+    pub fn printed_old(&self) -> Vec<String> {
+        old_flags::printed(|name| {
+            let value = self.values.get(name)?;
+            Some(match split_amount(value) {
+                _ if name == "zk_endpoints" => format!("[{}]", value.replace(',', ", ")),
+                Some(_) => format_amount(value),
+                None => value.clone(),
+            })
+        })
     }
 
     /// A flag's value as it was written, or its default; empty for one that is not set.

@@ -56,7 +56,9 @@ pub async fn handle(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse
         .next()
         .unwrap_or_default();
     let HttpRequest { method, path, .. } = &request;
-    let response = if LEADER_PAGES.contains(&segment) {
+    let response = if core.plan.release.is_old() {
+        old_page(&core, &request, segment).await?
+    } else if LEADER_PAGES.contains(&segment) {
         leader_page(&core, &request, segment).await
     } else {
         common_page(&core, &request, segment).await?
@@ -75,6 +77,40 @@ pub async fn handle(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse
         log_info("qtp-api", "RequestLog", &text);
     }
     Some(response)
+}
+
+/// 0.8 never redirects a call, and every scheduler shows its own pages while nobody is advertised.
+async fn old_page(core: &Core, request: &HttpRequest, segment: &str) -> Option<HttpResponse> {
+    if ["agents", "leaderhealth", "state", "tiers"].contains(&segment) {
+        return Some(web::empty(StatusCode::NOT_FOUND));
+    }
+    if segment == "api" {
+        let json = ThriftProtocol::Json;
+        let answer = api::call(
+            core,
+            &auth::authenticate(core, request),
+            &request.body,
+            json,
+            json,
+        )
+        .await;
+        // A commit ends the process before it has answered.
+        let has_committed = core.lifecycle.get() == SchedulerLifecycle::Dead;
+        return (!has_committed).then(|| thrift_response(answer, "application/x-thrift"));
+    }
+    if !LEADER_PAGES.contains(&segment) {
+        return common_page(core, request, segment).await;
+    }
+    Some(match current_leader(core).await {
+        CurrentLeader::Other(leader) => with_header(
+            web::empty(StatusCode::FOUND),
+            "location",
+            &format!("http://{leader}{}", request.path),
+        ),
+        CurrentLeader::Me | CurrentLeader::Nobody { .. } => {
+            pages::leader_only(core, segment, &request.path)
+        }
+    })
 }
 
 /// Completes the answer like Jetty: with its name, and compressed if the client accepts that.
@@ -278,7 +314,14 @@ async fn thrift_call(core: &Core, caller: &ClientIdentity, request: &HttpRequest
         Some(BINARY) => (ThriftProtocol::Binary, BINARY),
         _ => (ThriftProtocol::Json, JSON),
     };
-    match api::call(core, caller, &request.body, protocol, response_protocol).await {
+    thrift_response(
+        api::call(core, caller, &request.body, protocol, response_protocol).await,
+        content_type,
+    )
+}
+
+fn thrift_response(answer: Result<Vec<u8>, ApiHttpError>, content_type: &str) -> HttpResponse {
+    match answer {
         Ok(bytes) => web::plain(StatusCode::OK, content_type, bytes),
         Err(ApiHttpError::Status(status)) => web::empty(status),
         Err(ApiHttpError::Challenge) => with_header(challenge(), "content-type", content_type),

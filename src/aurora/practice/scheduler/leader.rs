@@ -65,6 +65,11 @@ impl RegisteredLeader<'_> {
         let now = Instant::now();
         let mut explicit = ticker(now, initial, explicit);
         let mut implicit = ticker(now, initial + spread, implicit);
+        let is_old = plan.release.is_old();
+        // A real GC executor comes at a random time in its interval.
+        let gc_interval = plan.compress_time(flags.time("executor_gc_interval"));
+        let mut gc = ticker(now, gc_interval / 2, gc_interval);
+        let has_gc = !flags.text("gc_executor_path").is_empty();
         let (transient, updates) = (self.transient_tasks(), self.rolling_updates());
         let (mut timeouts_done, mut updates_done) = (transient.is_empty(), updates.is_empty());
         for (key, _) in &updates {
@@ -85,16 +90,17 @@ impl RegisteredLeader<'_> {
         let mut rounds = ticker(now, Duration::ZERO, pause);
         let transient_timeout = plan.compress_time(TRANSIENT_TIMEOUT);
         // On a slow machine, several timers are due at once. They must still act in their real order.
-        let mut awaits_explicit = initial < transient_timeout;
+        let mut awaits_explicit = !is_old && initial < transient_timeout;
         loop {
             let awaits_timeouts = !timeouts_done && transient_timeout < initial + spread;
             tokio::select! {
                 _ = rounds.tick(), if plan.busy => self.do_routine().await,
-                _ = explicit.tick() => {
+                _ = gc.tick(), if has_gc => self.collect_garbage().await,
+                _ = explicit.tick(), if !is_old => {
                     awaits_explicit = false;
                     self.reconcile_explicitly().await
                 }
-                _ = implicit.tick(), if !awaits_explicit && !awaits_timeouts => self.reconcile_implicitly().await,
+                _ = implicit.tick(), if !is_old && !awaits_explicit && !awaits_timeouts => self.reconcile_implicitly().await,
                 Some(request) = requests.recv() => match request {
                     DriverRequest::ReconcileExplicitly => self.reconcile_explicitly().await,
                     DriverRequest::ReconcileImplicitly => self.reconcile_implicitly().await,
@@ -246,17 +252,27 @@ impl RegisteredLeader<'_> {
         Some(())
     }
 
-    /// Asks for every task that the storage believes to be on an agent.
-    async fn reconcile_explicitly(&self) -> Option<()> {
-        let task_ids: Vec<_> = self
-            .core
-            .state
-            .borrow()
+    fn ids_on_agents(&self) -> Vec<String> {
+        let state = self.core.state.borrow();
+        state
             .tasks
             .values()
             .filter(|task| is_on_agent(task))
             .map(task_id)
-            .collect();
+            .collect()
+    }
+
+    /// The GC executors of 0.8 have the same effect as both reconciliations.
+    async fn collect_garbage(&self) -> Option<()> {
+        self.reconcile(Some(self.ids_on_agents())).await?;
+        self.reconcile(None).await?;
+        self.core.count("scheduler_gc_tasks_created", 1);
+        Some(())
+    }
+
+    /// Asks for every task that the storage believes to be on an agent.
+    async fn reconcile_explicitly(&self) -> Option<()> {
+        let task_ids = self.ids_on_agents();
         log_info(
             "TaskReconciler",
             "TaskReconciler",

@@ -22,7 +22,9 @@ use super::{
     entry::{self, ReadNotice, ReplayEntry},
     flags::CheckedFlags,
     http,
-    log_output::{log_error, log_info, log_raw, log_warn, mesos_error, mesos_info},
+    log_output::{
+        RELEASE, log_early, log_error, log_info, log_raw, log_warn, mesos_error, mesos_info,
+    },
     members::Members,
     native_log::{LogError, NativeLog},
     recovery,
@@ -50,8 +52,20 @@ const FLUSH_DELAY: Duration = Duration::from_millis(150);
 pub fn run(home: &str, args: &[String]) -> Result<i32> {
     let home = SchedulerHome::new(home);
     let cluster = ClusterPlan::for_home(&home)?;
-    let flags = match CheckedFlags::parse(args) {
+    let is_old = RELEASE.get_or_init(|| cluster.1.release).is_old();
+    let parse = if is_old {
+        CheckedFlags::parse_old
+    } else {
+        CheckedFlags::parse
+    };
+    let flags = match parse(args) {
         Ok(flags) => flags,
+        Err(why) if is_old => {
+            log_raw(&format!(
+                "Exception in thread \"main\" java.lang.IllegalArgumentException: {why}"
+            ));
+            return Ok(1);
+        }
         Err(why) => {
             log_raw(&format!("Usage: {CLASS} [options]"));
             log_error("main", "CommandLine", &why);
@@ -118,9 +132,15 @@ fn log_failure(error: &PracticeError) {
     }
 }
 
-/// Opens the HTTP port, for this machine and for others.
-async fn open_ports(core: &Rc<Core>) -> Result<[AbortOnDrop; 2]> {
+fn log_flags(core: &Core) {
     let rule = "-".repeat(71);
+    if core.plan.release.is_old() {
+        let head = vec![rule.clone(), "Command line argument values".to_owned()];
+        for line in [head, core.flags.printed_old(), vec![rule]].concat() {
+            log_early("com.twitter.common.args.ArgScanner process", &line);
+        }
+        return;
+    }
     let head = vec![rule.clone(), "Parameters:".to_owned()];
     for line in [head, core.flags.printed(), vec![rule]].concat() {
         log_info("main", "CommandLine", &line);
@@ -133,8 +153,16 @@ async fn open_ports(core: &Rc<Core>) -> Result<[AbortOnDrop; 2]> {
     log_info(
         "TimeSeriesRepositoryImpl STARTING",
         "TimeSeriesRepositoryImpl",
-        &format!("Build Info key: build.version has value {}", super::VERSION),
+        &format!(
+            "Build Info key: build.version has value {}",
+            core.plan.release.version()
+        ),
     );
+}
+
+/// Opens the HTTP port, for this machine and for others.
+async fn open_ports(core: &Rc<Core>) -> Result<[AbortOnDrop; 2]> {
+    log_flags(core);
     if core.plan.zookeeper().is_some() {
         log_warn(
             "main",
@@ -227,7 +255,13 @@ async fn start_and_lead(core: &Rc<Core>, log_server: &mut Option<AbortOnDrop>) -
     let own = core.own.clone();
     let election = match client {
         Some(client) => {
-            LeaderElection::with_zookeeper(client, core.flags.text("serverset_path"), own).await?
+            LeaderElection::with_zookeeper(
+                client,
+                core.flags.text("serverset_path"),
+                own,
+                core.plan.release,
+            )
+            .await?
         }
         None => LeaderElection::with_lock_file(core.layout.dir().join("election.lock"), own),
     };
@@ -465,7 +499,7 @@ async fn shut_down(
     );
     drop(ports);
     log_info("main", "SchedulerMain", "Application run() exited.");
-    if stays {
+    if stays && !core.plan.release.is_old() {
         // A thread of the task-SLA client keeps the process alive, and its replica continues to vote.
         term.recv().await;
     }

@@ -1,7 +1,12 @@
 //! The scheduler's own log, in the formats of the real one: logback's and glog's lines interleaved
 //! on standard error, which the supervisor appends to the log file.
 
-use std::io::Write as _;
+use std::{io::Write as _, sync::OnceLock};
+
+use crate::Release;
+
+/// The release of this process.
+pub static RELEASE: OnceLock<Release> = OnceLock::new();
 
 pub fn log_info(thread: &str, logger: &str, text: &str) {
     logback('I', thread, logger, text);
@@ -39,8 +44,21 @@ pub fn log_state_change(thread: &str, machine: &str, from: &str, to: &str) {
 /// Writes a line of the Java part: `I1122 16:27:23.719 [thread, Logger] text `.
 fn logback(level: char, thread: &str, logger: &str, text: &str) {
     let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.3f");
+    if RELEASE.get().is_some_and(|release| release.is_old()) {
+        let origin = match logger {
+            "StateMachine" => "com.twitter.common.util.StateMachine$Builder$1.execute".to_owned(),
+            _ => format!("org.apache.aurora.scheduler.{logger}.execute"),
+        };
+        return log_raw(&format!("{level}{now} THREAD1 {origin}: {text}"));
+    }
     // The pattern of the real scheduler ends each message with a blank.
     log_raw(&format!("{level}{now} [{thread}, {logger}] {text} "));
+}
+
+/// Writes as 0.8 does before it has set up its log.
+pub fn log_early(origin: &str, text: &str) {
+    let now = jiff::Zoned::now().strftime("%b %d, %Y %-I:%M:%S %p");
+    log_raw(&format!("{now} {origin}\nINFO: {text}"));
 }
 
 /// Writes a line of libmesos: `I1122 16:27:23.719123 48658 replica.cpp:656] text`.

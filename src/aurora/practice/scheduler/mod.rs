@@ -19,6 +19,7 @@ mod lifecycle;
 mod log_output;
 mod members;
 mod native_log;
+mod old_flags;
 #[cfg(test)]
 mod old_replica_tests;
 mod pages;
@@ -35,7 +36,5 @@ pub use entry::{noop, snapshot, transaction};
 pub use lifecycle::{CLASS, run};
 pub use recovery::file_name;
 
-/// The release that it reports.
-pub const VERSION: &str = "0.22.0";
 /// The name in the events of its history.
 pub const HOSTNAME: &str = "127.0.0.1";

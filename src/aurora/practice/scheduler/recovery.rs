@@ -169,6 +169,7 @@ pub fn staged(core: &Core) -> Result<RefMut<'_, SchedulerStore>, CallError> {
 pub async fn commit(core: &Core) -> Result<(), CallError> {
     let snapshot =
         staged(core).map(|state| state.to_snapshot(state.timestamp, BuildInfo::Restored))?;
+    let snapshot = core.plan.release.own_snapshot(snapshot);
     let _writing = core.write_lock.lock().await;
     core.check_ready()?;
     log_deduplication(&snapshot);
@@ -255,7 +256,10 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
     let _writing = core.write_lock.lock().await;
     core.check_ready()?;
     log_info("SnapshotService", "SnapshotService", "Creating snapshot");
-    let snapshot = core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own);
+    let snapshot = core
+        .plan
+        .release
+        .own_snapshot(core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own));
     log_deduplication(&snapshot);
     core.write_snapshot(&snapshot).await?;
     {
@@ -280,7 +284,10 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
 /// Makes a backup of the state at once. A failure is only logged, as in the real one.
 pub fn backup_now(core: &Core) -> Result<(), CallError> {
     core.check_ready()?;
-    let snapshot = core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own);
+    let snapshot = core
+        .plan
+        .release
+        .own_snapshot(core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own));
     save(core, &snapshot);
     Ok(())
 }

@@ -148,7 +148,7 @@ impl SchedulerStore {
     pub fn to_snapshot(&self, timestamp: i64, build: BuildInfo) -> Struct {
         let details: &[(&str, &str)] = match build {
             BuildInfo::Own => &[
-                ("build.version", super::VERSION),
+                ("build.version", crate::Release::V0_22.version()),
                 ("build.git.revision", "practice"),
                 ("build.user.name", "firstlight"),
             ],

@@ -63,7 +63,7 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
     }
     let zone = jiff::tz::TimeZone::system();
     for (name, text) in [
-        ("build.build.version", super::VERSION),
+        ("build.build.version", core.plan.release.version()),
         ("build.build.date", "Fri, 18 Oct 2019 00:00:00 +0000"),
         ("build.build.git.revision", "practice"),
         ("build.build.path", "/practice"),
@@ -96,6 +96,9 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
             );
         }
     }
+    if core.plan.release.is_old() {
+        vars.make_old();
+    }
     vars.0
 }
 
@@ -103,6 +106,27 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
 struct ExportedVars(BTreeMap<String, Value>);
 
 impl ExportedVars {
+    /// 0.8 has fewer names, and no dot in them.
+    fn make_old(&mut self) {
+        const LATER: [&str; 6] = [
+            "build.",
+            "reconciliation_",
+            "zk_connection_",
+            "mem_storage_",
+            "scheduler_thrift_response_",
+            "task_store_PARTITIONED",
+        ];
+        let all = std::mem::take(&mut self.0).into_iter();
+        let kept = all.filter(|(name, _)| !LATER.iter().any(|later| name.starts_with(later)));
+        self.0 = kept
+            .map(|(name, value)| (name.replace('.', "_"), value))
+            .collect();
+        self.set(
+            "jvm_prop_java_class_path",
+            "/usr/local/aurora-scheduler/lib/aurora-0.8.0.jar",
+        );
+    }
+
     fn set(&mut self, name: &str, value: impl Into<Value>) {
         self.0.insert(name.to_owned(), value.into());
     }

@@ -1062,3 +1062,33 @@ fn values_are_compared_in_a_log_with_more_than_a_million_positions() {
         "{verdict}"
     );
 }
+
+#[test]
+fn scan_shows_the_error_of_a_start_until_another_start_works() {
+    let step = |minute: u32, change: &str| {
+        format!(
+            "I0102 10:{minute:02}:00.100 [main, StateMachine] SchedulerLifecycle state machine transition {change} \n"
+        )
+    };
+    let start = |minute| {
+        step(minute, "IDLE -> PREPARING_STORAGE")
+            + &step(minute, "PREPARING_STORAGE -> STORAGE_PREPARED")
+    };
+    let error = "Exception in thread \"main\" java.lang.UnsatisfiedLinkError: no mesos in java.library.path\n";
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("s1.log");
+    for (text, expected) in [
+        (error.repeat(3), 22),
+        (start(1) + error, 22),
+        (start(1) + error + &start(5), 0),
+    ] {
+        fs::write(&path, &text).unwrap();
+        let output = log(&["scan", path.to_str().unwrap()]);
+        assert_eq!(code(&output), expected, "{text}{}", stdout(&output));
+        assert!(
+            stdout(&output).contains("UnsatisfiedLinkError"),
+            "{}",
+            stdout(&output)
+        );
+    }
+}
