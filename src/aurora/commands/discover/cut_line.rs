@@ -15,18 +15,21 @@ pub(super) async fn find(
     all: &[ProcessInfo],
     files: &FoundScheduler,
 ) -> Option<i32> {
-    let mut cut = all
+    let cut: Vec<i32> = all
         .iter()
         .filter(|process| process.may_be_truncated())
         .map(|process| process.pid)
-        .peekable();
-    cut.peek()?;
+        .collect();
+    if cut.is_empty() {
+        return None;
+    }
     let main = managers_process(host, files).await;
     let holder = match files.facts.text("log_dir") {
         Some(log) => host.lock_holder(&lock_file_path(&log)).await.ok().flatten(),
         None => None,
     };
-    cut.find(|pid| holder == Some(*pid) || main.is_some_and(|main| is_descendant(all, *pid, main)))
+    cut.into_iter()
+        .find(|pid| holder == Some(*pid) || main.is_some_and(|main| is_descendant(all, *pid, main)))
 }
 
 async fn managers_process(host: &dyn Host, files: &FoundScheduler) -> Option<i32> {
