@@ -111,12 +111,12 @@ conditions:
   chose_direct_route: { say: you chose the direct route, text: "{{ inputs.route }}", is: [direct] }
   has_zookeeper: { say: the cluster uses ZooKeeper, not: { text: "{{ cluster.zookeeper }}", is: [none] } }
   has_firewall: { say: the inventory has a firewall, not: { text: "{{ cluster.firewall }}", is: [none] } }
-  has_old_mesos:
-    any: [never_reconciles, { text: "{{ cluster.version }}", is: ["0.9.0", "0.9.1", "0.10.0", "0.11.0", "0.12.0"] }]
   never_reconciles:
     say: Aurora is older than 0.9
     text: "{{ cluster.version }}"
     is: ["0.5.0", "0.5.1", "0.6.0", "0.6.1", "0.7.0", "0.7.1", "0.8.0", "0.8.1"]
+  has_old_mesos:
+    any: [never_reconciles, { text: "{{ cluster.version }}", is: ["0.9.0", "0.9.1", "0.10.0", "0.11.0", "0.12.0"] }]
   blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
   has_good_quorum: { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
   seems_recoverable: { say: the log can be recovered, text: "{{ outputs.verdict.decision }}", is: [survivor] }

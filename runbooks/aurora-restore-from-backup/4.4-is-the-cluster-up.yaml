@@ -110,8 +110,8 @@ steps:
       - { say: the master has listed its tasks before, not: { text: "{{ outputs.before.tasks }}", is: [unknown] } }
   danger: reads
   may_skip: true
-  timeout: 40s
-  do:
+  degrades: true
+  gates:
     - lost_tasks:
         since: before
         master: "{{ cluster.master_url }}"
@@ -120,8 +120,9 @@ steps:
         counted: happened
         backups: early
         frameworks: frameworks
-      may_fail: true
       register: gone
+      say: the tasks are compared, as far as the master says
+      within: 60s
 
 - id: still-run
   title: Check that every scheduler still runs

@@ -75,14 +75,16 @@ fn a_training_on_the_old_release_loses_nothing() {
     leader(&rig);
     let before = Before::of(&rig);
     rig.run(&["doctor", &rig.inventory()]).expect(0);
-    recover(
-        &rig,
-        Scenario::Healthy,
-        "keep_log: \"yes\"",
-        "keep_log: \"no\"",
-    );
-    before.assert_flags_restored();
-    assert_eq!(before.lost(&rig), Vec::<String>::new());
+    let answers = answers_text(Scenario::Healthy)
+        .replace(
+            "keep_log: \"yes\"",
+            "keep_log: \"no\"\n  new_backup: \"yes\"",
+        )
+        .replace("kill 6", "kill 0");
+    rig.start_recovery(&rig.file("new.yaml", &answers))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+    before.assert_nothing_lost(&rig);
 }
 
 /// A command line of exactly 4,096 bytes looks like a cut one. Other tests must not see that process.
@@ -90,14 +92,18 @@ fn a_training_on_the_old_release_loses_nothing() {
 #[ignore = "long"]
 fn a_scheduler_with_a_cut_command_line_is_found_by_its_lock() {
     const SCRIPT: &str = r#"set -e
-"$0" practice up --aurora 0.8 --scenario wiped-log --schedulers 1 --speed 300 --no-zookeeper --dir cluster > up.log 2>&1 &
-for _ in $(seq 600); do "$0" practice service status s1 --dir cluster > /dev/null 2>&1 && break; sleep 0.1; done
-sed -i -e '1s,/bin/sh,/bin/bash,' -e 's,^exec ,cut_line ,' \
-    -e '2i cut_line() { exec -a "$(printf "%$((4095 - $(printf "%s\\0" "${@:2}" | wc -c)))s" java)" "$@"; }' cluster/s1/usr/bin/aurora-scheduler-startup
+"$1" practice up --aurora 0.8 --scenario wiped-log --schedulers 1 --speed 300 --no-zookeeper --dir cluster > up.log 2>&1 &
+for _ in $(seq 600); do "$1" practice service status s1 --dir cluster > /dev/null 2>&1 && break; sleep 0.1; done
+cat > java <<'END'
+#!/bin/bash
+exec -a "$(printf "%$((4095 - $(printf '%s\0' "${@:2}" | wc -c)))s" java)" "$@"
+END
+chmod +x java
+sed -i "s,^exec ,exec $PWD/java ," cluster/s1/usr/bin/aurora-scheduler-startup
 sed -i 's,^\( *\)pid_file: .*,\1matches: beyond-the-cut,' cluster/inventory.yaml
-"$0" practice service stop s1 --dir cluster || true
-"$0" practice service start s1 --dir cluster
-"$0" run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml
+"$1" practice service stop s1 --dir cluster || true
+"$1" practice service start s1 --dir cluster
+"$1" run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml
 wc -c < "/proc/$(cat cluster/s1/run/aurora-scheduler.pid)/cmdline"
 "#;
     if !needs::mounts() {
@@ -105,6 +111,7 @@ wc -c < "/proc/$(cat cluster/s1/run/aurora-scheduler.pid)/cmdline"
     }
     let rig = Rig::bare();
     fs::write(rig.path("answers.yaml"), answers_text(Scenario::WipedLog)).unwrap();
+    rig.file("trial.sh", SCRIPT);
     let ran = Command::new("unshare")
         .args([
             "--pid",
@@ -112,8 +119,7 @@ wc -c < "/proc/$(cat cluster/s1/run/aurora-scheduler.pid)/cmdline"
             "--kill-child",
             "--mount-proc",
             "bash",
-            "-c",
-            SCRIPT,
+            "trial.sh",
             crate::binary(),
         ])
         .current_dir(rig.path(""))

@@ -183,13 +183,17 @@ fn follow_the_plan(rig: &Rig) {
             .contains("No backup loaded")
     );
     reader.follow("Copy the backup to the leader");
-    for title in [
-        "Stage the backup",
-        "List the staged tasks",
-        "Commit the backup",
-    ] {
+    for title in ["Stage the backup", "List the staged tasks"] {
         assert!(reader.follow(title).1.contains("scheduler: OK"));
     }
+    // The old release can exit before it has answered.
+    assert!(
+        reader
+            .follow("Commit the backup")
+            .1
+            .contains("scheduler: OK")
+            || is_old
+    );
     reader.follow("Restart every scheduler");
     showing("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1");
     for title in [

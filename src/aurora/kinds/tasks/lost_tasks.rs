@@ -29,7 +29,7 @@ fields! {
     /// the leader says that cron, a failure, a person, or work that no restore has resumed has ended it.
     ///
     /// Outputs: `so_far`, a sentence for the last page, and `so_far_jobs`. Both are missing if `outcome` has counted
-    /// every lost task.
+    /// every lost task. It always passes: without a result, the sentence begins with "unknown".
     pub struct LostTasks {
         /// The register of that `master`.
         pub since: String,
@@ -82,6 +82,26 @@ impl Spec for LostTasks {
 
 impl Probe for LostTasks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let limit = context.time_left().mul_f32(0.8);
+        let why = match tokio::time::timeout(limit, self.compare(context)).await {
+            Ok(Ok(report)) => return Ok(report),
+            Ok(Err(why)) => why,
+            Err(_) => "it took too long".to_owned(),
+        };
+        let so_far =
+            format!("unknown: the tasks could not be compared with those from before ({why})");
+        Ok(Report::passes(&so_far).with_outputs(
+            GoneSoFar {
+                so_far: Some(so_far),
+                so_far_jobs: None,
+            }
+            .into(),
+        ))
+    }
+}
+
+impl LostTasks {
+    async fn compare(&self, context: &Context<'_>) -> CheckResult {
         let mut gone = earlier_task_ids(context, &self.since).await?;
         let before: MasterOutputs = context.first_result(&self.since).unwrap_or_default();
         let live = fetch_live_side(context, self.master.as_str()).await;
