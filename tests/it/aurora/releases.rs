@@ -184,3 +184,34 @@ async fn a_job_that_an_older_log_lacks_is_named_before_and_after() {
         "2 tasks so far: web/prod/late (2; web@example.com)"
     );
 }
+
+#[tokio::test]
+async fn nobody_is_told_to_resume_an_update_that_its_owner_has_paused() {
+    let restore = Site::of("paused").predict_restore("paused").await;
+    assert!(
+        restore["reverted"]["updates"]
+            .to_string()
+            .contains("stays paused")
+    );
+    assert_eq!(restore["rows"]["pauses"], "");
+    for list in ["to_act", "messages", "goes_on"] {
+        assert!(
+            !restore[list].to_string().contains("paused until")
+                && !restore[list].to_string().contains("resume the update"),
+            "{}",
+            restore[list]
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_backup_that_no_log_was_compared_with_keeps_its_doubt_and_its_to_do() {
+    let restore = Site::of("paused").predict_restore("paused").await;
+    for (text, words) in [
+        (&restore["rows"]["loses"], "any other change since"),
+        (&restore["setbacks_text"], "Any other change since"),
+        (&restore["to_act"], "all owners: check their changes since"),
+    ] {
+        assert!(text.to_string().contains(words), "{text}");
+    }
+}

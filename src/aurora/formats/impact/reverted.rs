@@ -56,6 +56,9 @@ pub struct RevertedItem {
     pub name: String,
     /// Differences or details.
     pub words: String,
+    /// True for an update that Firstlight has paused.
+    #[serde(skip)]
+    pub is_own_pause: bool,
 }
 
 /// Items of one kind.
@@ -102,6 +105,7 @@ impl RevertedSection {
             change,
             name: name.to_owned(),
             words: description,
+            is_own_pause: false,
         });
     }
 
@@ -453,7 +457,12 @@ fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
             }
             _ => {}
         }
-        section.add(change, &name, description);
+        section.items.push(RevertedItem {
+            change,
+            name: name.clone(),
+            words: description,
+            is_own_pause: change == RevertedChange::Stays && crate::replay::is_own_status(update),
+        });
         old.insert(name);
     }
     for (name, status) in &current {

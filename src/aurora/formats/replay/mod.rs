@@ -23,6 +23,7 @@ pub use history::Until;
 pub use kills::MassKill;
 pub use moments::{Deed, Moment, Moments};
 pub use place::HistoryAge;
+pub(crate) use repair::is_own_status;
 pub use series::{Series, UndoEffects};
 pub use setbacks::{Differences, Setback, Wanted};
 

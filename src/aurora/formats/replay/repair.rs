@@ -244,6 +244,16 @@ pub(super) fn pause_updates(store: &mut Store<'_>, report: &mut ReplayReport, wh
     }
 }
 
+/// Begins the message of each event that Firstlight adds to an update.
+const OWN_EVENT: &str = "Firstlight: ";
+
+/// True if Firstlight has given an update its present status.
+pub(crate) fn is_own_status(update: &crate::types::StoredJobUpdateDetails) -> bool {
+    let events = (update.details.as_ref()).and_then(|details| details.update_events.as_ref());
+    let message = events.and_then(|events| events.last()?.message.as_deref());
+    message.is_some_and(|message| message.starts_with(OWN_EVENT))
+}
+
 fn set_update_status(store: &mut Store<'_>, name: &str, status: JobUpdateStatus, why: &str) {
     let last = store
         .updates
@@ -252,7 +262,7 @@ fn set_update_status(store: &mut Store<'_>, name: &str, status: JobUpdateStatus,
     let timestamp_ms = last
         .map_or(0, |event| event.timestamp_ms.saturating_add(1))
         .max(store.timestamp_ms);
-    let message = Some(format!("Firstlight: {why}"));
+    let message = Some(format!("{OWN_EVENT}{why}"));
     store.add_update_event(
         name,
         JobUpdateEvent {

@@ -47,6 +47,8 @@ outputs! {
         state: String,
         guesses: String,
         gap: String,
+        /// The time after which it may lack changes that nobody knows.
+        doubt_since: Option<String>,
     }
 
     pub struct ComparedCounts {

@@ -60,6 +60,8 @@ outputs! {
     pub struct PlanFacts {
         way: Way,
         row: Option<PlanRow>,
+        /// What it does, after the words “Plan 1”.
+        does: Option<String>,
         details: String,
         kills: Option<u64> as OrNull,
         /// Those of the first implicit reconciliation.

@@ -192,7 +192,7 @@ impl Comparison {
                 .offers
                 .iter()
                 .find_map(|offer| offer.base.as_ref())
-                .map(super::offer::BaseBackup::age),
+                .map(super::offer::BaseBackup::age_and_time),
             no_recommendation: self.why_none_is_best(),
             first: first.map_or(none, Offer::shown),
             adopt: other(Way::Adopt),

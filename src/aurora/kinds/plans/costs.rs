@@ -50,6 +50,16 @@ impl Costs {
             source: what,
             kills,
             kills_later: impact.counts.get(TaskFate::PendingRuns),
+            restarts: Some(
+                jobs_with_kills(&impact)
+                    .iter()
+                    .map(|(job, tasks)| {
+                        (job.counts.sum(TaskFate::starts_new_task)
+                            + job.counts.get(TaskFate::PendingRuns))
+                        .min(*tasks)
+                    })
+                    .sum(),
+            ),
             killed_jobs: jobs_with_kills(&impact)
                 .into_iter()
                 .map(|(job, tasks)| (job.job.clone(), (tasks, job.owners.first().cloned())))

@@ -20,11 +20,17 @@ pub struct BaseBackup {
     /// Its name and its host.
     pub file: String,
     pub age_ms: Option<i64>,
+    pub taken_ms: Option<i64>,
     /// True if the plan adds changes from the log.
     pub is_amended: bool,
 }
 
 impl BaseBackup {
+    /// An age alone would differ between two pages.
+    pub(super) fn age_and_time(&self) -> String {
+        self.age() + &phrase(", of ", self.taken_ms.map(short_time), "")
+    }
+
     pub(super) fn age(&self) -> String {
         text::words::how_old(
             self.age_ms
@@ -45,6 +51,8 @@ pub struct Offer {
     /// At the first implicit reconciliation.
     pub kills: KillCount,
     pub kills_later: u64,
+    /// The killed tasks that a new one of their job replaces.
+    pub restarts: Option<u64>,
     /// The number of killed tasks of each job, with its first owner.
     pub killed_jobs: BTreeMap<String, (u64, Option<String>)>,
     /// Their ids; `None` if the master cannot name them all.
@@ -175,6 +183,7 @@ impl Offer {
             facts: Some(PlanFacts {
                 way: self.way,
                 row: self.row(),
+                does: Some(self.does()),
                 details: self.details(),
                 kills: self.all_kills(),
                 first_kills: self.kills.exact(),
@@ -207,6 +216,31 @@ impl Offer {
         .to_owned()
     }
 
+    fn does(&self) -> String {
+        let work = match self.way {
+            Way::Log => "gives every host the log that is left, and needs no backup",
+            Way::Replay => "restores the backup, and adds the later changes from the old log",
+            Way::Adopt => {
+                "restores the backup, and keeps running tasks that it lacks, with their job's last known config"
+            }
+            Way::Backup | Way::OtherBackup => "restores the backup without later changes",
+            Way::Moment => "takes the cluster back to before that change, and loses all later ones",
+        };
+        let tasks = match (self.all_kills(), self.restarts) {
+            (None, _) => "It is unknown how many tasks are killed.".to_owned(),
+            (Some(0), _) => "No task is killed.".to_owned(),
+            (Some(_), None) => String::new(),
+            (Some(_), Some(0)) => "No killed task starts again.".to_owned(),
+            (Some(kills), Some(restarts)) if restarts >= kills => {
+                "The killed tasks start again.".to_owned()
+            }
+            (Some(kills), Some(restarts)) => {
+                format!("Of the {kills} killed tasks, only {restarts} will start again.")
+            }
+        };
+        format!("{work}. {tasks}")
+    }
+
     /// The reason to recommend it, if it is the best plan.
     pub(super) fn merit(&self) -> &'static str {
         match self.way {
@@ -236,16 +270,19 @@ impl Offer {
                 phrase("; ", self.describe_doubts(), "")
             ),
         );
+        let since = self
+            .holes_from_ms
+            .or(backup_ms)
+            .map_or_else(|| "the backup".to_owned(), short_time);
         let gap = match self.holes_from_ms {
-            Some(ms) => format!("any change in the log's gap after {}", short_time(ms)),
-            None if self.way == Way::Adopt && self.is_uncompared => {
-                "any other change since the backup".to_owned()
-            }
+            Some(_) => format!("any change in the log's gap after {since}"),
+            None if self.is_uncompared => format!("any other change since {since}"),
             None => text_if(self.has_holes, "any change in the log's gap"),
         };
         PlanWords {
             state,
             guesses,
+            doubt_since: (!gap.is_empty()).then_some(since),
             gap,
         }
     }

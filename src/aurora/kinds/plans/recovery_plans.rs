@@ -511,6 +511,7 @@ impl RecoveryPlans {
                 .map(|(entry, _)| super::offer::BaseBackup {
                     file: BaseFile::of(entry).what,
                     age_ms: entry.timestamp_ms.map(|then| now_ms - then),
+                    taken_ms: entry.timestamp_ms,
                     is_amended: has_changes && own.is_none(),
                 });
         }

@@ -223,7 +223,14 @@ impl ActionImpl for Isolation {
                 let found = wait_for_flags(context, service, url, log, logged_before).await;
                 let (isolated, seen) = match found {
                     Ok(started) => (Some(started.is(master)), started.describe()),
-                    Err(why) => (None, format!("it did not show its flags: {why}")),
+                    Err(why) => {
+                        match crate::start_error(&*context.host, log.as_str(), context.time_left())
+                            .await
+                        {
+                            Some(error) => (None, format!("the scheduler does not start: {error}")),
+                            None => (None, format!("it did not show its flags: {why}")),
+                        }
+                    }
                 };
                 let other_log = match Evidence::of_process(context, path, service, url).await {
                     Ok(Evidence::Other(both)) => Some(both),

@@ -23,6 +23,11 @@ pub(crate) fn resumed(section: &RevertedSection) -> Vec<String> {
     items.map(|item| clean::line(&item.name)).collect()
 }
 
+/// Its owner has reasons for that, so nobody is told to resume it.
+pub(crate) fn is_paused_by_owner(update: &aurora::impact::RevertedItem) -> bool {
+    update.change == RevertedChange::Stays && !update.is_own_pause
+}
+
 /// Names the jobs whose updates stay paused, in a sentence. Empty if there are none.
 pub(crate) fn describe_paused(
     words: ReleaseWords,
@@ -32,7 +37,7 @@ pub(crate) fn describe_paused(
     let paused = updates
         .items
         .iter()
-        .filter(|item| which.contains(&item.change));
+        .filter(|item| which.contains(&item.change) && !is_paused_by_owner(item));
     let jobs: Vec<&str> = paused
         .filter_map(|item| item.name.split(' ').next())
         .collect();

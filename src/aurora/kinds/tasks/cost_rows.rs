@@ -83,7 +83,7 @@ fn updates(impact: &RestoreImpact, change: RevertedChange) -> String {
         .updates
         .items
         .iter()
-        .filter(|item| item.change == change);
+        .filter(|item| item.change == change && !super::aftermath::is_paused_by_owner(item));
     // The name of an update is its job and its id.
     let jobs: Vec<_> = all.filter_map(|item| item.name.split(' ').next()).collect();
     match jobs.as_slice() {

@@ -11,6 +11,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use crate::outputs::{Completeness, Way};
 use crate::{
     backup_files::backup_cache::{self, Proof},
     frameworks::FrameworksOutputs,
@@ -95,6 +96,8 @@ fields! {
         pub schedulers: Option<Text> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
+        /// True if nothing will be restored. The messages then say that they are an exercise.
+        pub exercise: bool = default,
     }
 }
 
@@ -221,23 +224,25 @@ impl Probe for Impact {
         let plans: PlansOutputs = context
             .optional_result(self.plans.as_ref())
             .unwrap_or_default();
-        let setbacks = self.setbacks(context, &plans).await.unwrap_or_default();
+        let setbacks = self.setbacks(context, &plans).await;
+        let plain = plain_backup(&plans, setbacks.is_some());
+        let setbacks = setbacks.unwrap_or_default();
         let made = plans
             .backups
             .into_iter()
             .find(|entry| entry.sha256.as_deref() == self.sha256.as_ref().map(Text::as_str));
         let made = made.unwrap_or_default();
         let amended = made.amended.unwrap_or_default();
-        let plan = made
-            .plan
-            .unwrap_or_else(|| crate::plans::Offer::default().words(taken_ms));
+        let plan = made.plan.unwrap_or_else(|| plain.words(taken_ms));
         let mut gone = lost_jobs(&impact);
         gone.retain(|job| !amended.undone.contains(job));
         outputs.gone_text = describe_lost_jobs(&gone);
         outputs.gone = gone.iter().take(GROUPS_MAX).cloned().collect();
-        outputs.setbacks_text = describe_setbacks(&setbacks, amended.log_has_gap);
-        let messages =
+        let (doubt, since) = (plan.gap.clone(), plan.doubt_since.clone());
+        outputs.setbacks_text = describe_setbacks(&setbacks, amended.log_has_gap, &doubt);
+        let mut messages =
             OwnerMessages::new(&context.env.inventory.cluster, &impact, &amended, &setbacks);
+        messages.is_exercise = self.exercise;
         outputs.rows = Some(super::cost_rows::cost_rows(
             &impact,
             plan,
@@ -247,6 +252,9 @@ impl Probe for Impact {
             &messages.owners(),
         ));
         (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
+        outputs.to_act.extend(since.map(|since| {
+            format!("all owners: check their changes since {since}, and repeat the lost ones")
+        }));
         // A staged backup no longer needs the host that it came from.
         outputs.file_on = self.staged.as_ref().map(|_| Vec::new());
         // A check that only compares with the confirmed number keeps no evidence.
@@ -275,6 +283,23 @@ impl Impact {
                 .find(|(sha256, _)| Some(sha256) == self.sha256.as_ref())?
                 .1,
         )
+    }
+}
+
+/// The plan of a backup that no plan has changed. Only a comparison with a log shows all that it lacks.
+fn plain_backup(plans: &PlansOutputs, is_compared: bool) -> crate::plans::Offer {
+    let shown = plans.backup.iter().chain([&plans.first]);
+    let facts = shown
+        .filter_map(|plan| plan.facts.as_ref())
+        .find(|facts| matches!(facts.way, Way::Backup | Way::OtherBackup));
+    let may_lack_more = facts.is_some_and(|facts| {
+        facts
+            .completeness
+            .is_some_and(|is| is != Completeness::Whole)
+    });
+    crate::plans::Offer {
+        is_uncompared: may_lack_more || !is_compared,
+        ..crate::plans::Offer::default()
     }
 }
 
@@ -500,7 +525,7 @@ pub(crate) fn lost_jobs(impact: &Assessment) -> Vec<String> {
 }
 
 /// Empty if there are none. Jobs that are lost or come back have their own sentences.
-fn describe_setbacks(setbacks: &[Setback], log_has_gap: bool) -> String {
+fn describe_setbacks(setbacks: &[Setback], log_has_gap: bool, doubt: &str) -> String {
     let mut all = setbacks
         .iter()
         .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
@@ -511,8 +536,12 @@ fn describe_setbacks(setbacks: &[Setback], log_has_gap: bool) -> String {
         " more",
     );
     let lost = (!names.is_empty()).then(|| format!("Also lost: {names}{more}."));
-    let gap = log_has_gap.then_some("The old log has a gap: changes in it may be lost.");
-    lost.as_deref().into_iter().chain(gap).joined(" ")
+    let gap = if log_has_gap {
+        Some("The old log has a gap: changes in it may be lost.".to_owned())
+    } else {
+        (!doubt.is_empty()).then(|| format!("{} may be lost.", text::words::capitalized(doubt)))
+    };
+    lost.into_iter().chain(gap).joined(" ")
 }
 
 /// Describes these jobs in a sentence; empty if there are none.

@@ -43,6 +43,19 @@ impl Duty {
         }
     }
 
+    /// The same for an exercise.
+    fn supposed(self) -> String {
+        match (self, self.verb()) {
+            (Self::Create { kills }, _) => format!(
+                "{} would be killed, and the job would be lost",
+                count(kills, "task")
+            ),
+            (Self::Check { kills }, _) => format!("{} would be killed", count(kills, "task")),
+            (_, Some(verb)) => format!("you would have to {verb} it"),
+            (_, None) => "its latest change would be undone".to_owned(),
+        }
+    }
+
     /// `None` if Aurora needs no help.
     fn verb(self) -> Option<&'static str> {
         Some(match self {
@@ -62,6 +75,7 @@ pub(crate) struct OwnerMessages<'a> {
     cluster: &'a str,
     words: ReleaseWords,
     by_owner: BTreeMap<String, Vec<(String, Duty)>>,
+    pub is_exercise: bool,
 }
 
 impl<'a> OwnerMessages<'a> {
@@ -107,7 +121,7 @@ impl<'a> OwnerMessages<'a> {
         }));
         duties.extend(impact.reverted.updates.items.iter().filter_map(|update| {
             let duty = match update.change {
-                RevertedChange::Stays => Duty::ResumeUpdate,
+                RevertedChange::Stays if update.is_own_pause => Duty::ResumeUpdate,
                 RevertedChange::Resumes => Duty::CheckUpdate,
                 _ => return None,
             };
@@ -154,17 +168,30 @@ impl<'a> OwnerMessages<'a> {
             cluster,
             words: impact.words(),
             by_owner,
+            is_exercise: false,
         }
     }
 
     fn text(&self, duties: &[(String, Duty)], lines_max: usize) -> String {
         let cluster = self.cluster;
-        let lines = duties
-            .iter()
-            .map(|(job, duty)| format!("- {job}: {}.", duty.sentence(self.words, cluster, job)));
+        let lines = duties.iter().map(|(job, duty)| {
+            let text = if self.is_exercise {
+                duty.supposed()
+            } else {
+                duty.sentence(self.words, cluster, job)
+            };
+            format!("- {job}: {text}.")
+        });
         let more = duties.len().saturating_sub(lines_max);
+        let opening = if self.is_exercise {
+            format!(
+                "Exercise: nothing has happened. A restore of Aurora on {cluster} from a backup would mean"
+            )
+        } else {
+            format!("The restore of Aurora on {cluster} from a backup means")
+        };
         format!(
-            "The restore of Aurora on {cluster} from a backup means this for your jobs:\n{}{}",
+            "{opening} this for your jobs:\n{}{}",
             lines.take(lines_max).joined("\n"),
             text_if(more > 0, format!("\n- and {more} more"))
         )
@@ -262,6 +289,22 @@ mod tests {
         let text = messages.file();
         assert!(
             text.contains("media/test/thumbs: Aurora restarts 2 tasks"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn an_exercise_says_so_and_asks_for_nothing() {
+        let impact = assess(
+            &BackupSide::default(),
+            &LiveSide::without_answers(String::new()),
+        );
+        let lost = [Setback::Job("www/prod/shop".to_owned())];
+        let mut messages = OwnerMessages::new("west", &impact, &Amendment::default(), &lost);
+        messages.is_exercise = true;
+        let text = messages.listed().remove(0).text;
+        assert!(
+            text.starts_with("Exercise: nothing has happened.") && text.ends_with("would be lost."),
             "{text}"
         );
     }
