@@ -397,6 +397,12 @@ outline:
         main: [replicas-stopped]
         why: Only a stopped log stays as it was read. One good replica is enough to recover without a backup.
         without: You could throw away the last good copy of the log.
+      - title: Build one log
+        from: rebuild-log
+        when: can_recover_log
+        main: [rebuild-log]
+        why: Together, the replicas may have entries that none of them has alone.
+        without: The hosts would get a log with holes.
       - title: Give up the log
         from: copies-fail
         when: { say: you prefer a backup to the recovered log, text: "{{ inputs.survivor }}", is: [restore] }
@@ -431,7 +437,7 @@ outline:
       - title: Prepare the backup
         from: list-backups
         unless: plans_with_log
-        main: [list-backups, replay, owners]
+        main: [list-backups, replay, choose-backup, owners]
         why: >-
           The backup becomes all that Aurora knows. Each later change that Firstlight adds from the old log can save a
           task.
@@ -452,7 +458,7 @@ outline:
       - title: Write the new log
         from: direct-kills
         when: plans_whole_log
-        main: [stage-log, set-lost-aside, set-old-aside, copy-log]
+        main: [build-log, stage-log, set-lost-aside, set-old-aside, copy-log]
         why: Every host gets the same finished log, so no scheduler has to run with an empty one.
         without: Replicas with different logs could overrule the good one.
       - title: Check the copies

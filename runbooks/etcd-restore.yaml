@@ -485,6 +485,7 @@ phases:
     steps:
       - id: stop
         title: Stop every member
+        leaves: Every member is stopped. No data is changed yet.
         why: >-
           Members without data can elect a leader among themselves and serve an empty cluster. And the last writes of a member can only
           be read when it is stopped.
@@ -704,6 +705,7 @@ phases:
 
       - id: aside
         title: Rename the old data
+        leaves: The old data is renamed, and kept. The new data does not exist yet.
         why: You may still need it, for example to look up a lost key. Firstlight deletes none of it.
         expect: The old directory has a new name, and an empty one is in its place. Snapshots next to `member` stay where they are.
         by_hand: mv {{ host.data_dir }}/member {{ host.data_dir }}/member.old; also the directory of --wal-dir, if there is one
@@ -736,6 +738,7 @@ phases:
 
       - id: restore
         title: Restore the data of every member
+        leaves: Every member has the restored data, and is stopped. The old data is kept.
         why: >-
           The members form a new cluster, so that no old member can join it. If the tool supports it, the revision is raised far above the
           old ones. Clients that watch for changes, such as Kubernetes, then read everything again instead of missing changes.
@@ -836,6 +839,7 @@ phases:
 
       - id: start
         title: Start every member
+        leaves: The members were started with the restored data.
         why: >-
           A member is ready only when more than half of them are running, so Firstlight starts all at once. Clients then write to the
           restored data.

@@ -131,8 +131,8 @@ steps:
     One line for each replica, with its status, its positions and any damage. Healthy replicas are VOTING, and end
     at about the same position.
   by_hand: |-
-    sudo cp -a {{ host.log_dir }} /tmp/log-copy   # work on a copy
-    sudo mesos-log read --path=/tmp/log-copy
+    # Work on a copy.
+    copy=$(mktemp -d) && sudo cp -a {{ host.log_dir }}/. "$copy" && sudo mesos-log read --path="$copy"
   on: schedulers
   danger: reads
   timeout: 300s
@@ -189,6 +189,7 @@ steps:
   by_hand: >-
     Answer the three questions. After one “yes” or “unsure”, the log has to be reinitialized, unless a replica has
     the only good copy.
+  warning: "{{ outputs.verdict.start_error }}"
   danger: reads
   confirm: key
   with: begin

@@ -25,7 +25,7 @@ steps:
   title: Choose what to do
   why: "Verdict: {{ outputs.verdict.headline }}. {{ outputs.verdict.reason }}. Seen: {{ outputs.verdict.seen }}."
   expect: >-
-    “stop here” ends the session and changes nothing. For each plan, Firstlight stops the schedulers, and
+    “end without changes” leaves the cluster as it is. For each plan, Firstlight stops the schedulers, and
     nobody can change a job until Aurora is up again. It then compares the plans again, and asks if yours costs more or is no longer the best.
     A replica can only copy the log from a good one. If none is good, copying never ends.
   # One bad replica needs no restore: its scheduler copies the log from the others.
@@ -83,6 +83,7 @@ steps:
           because: "{{ outputs.plans.why_best }}"
           means: "{{ outputs.plans.first.what }}: {{ outputs.plans.first.costs }}"
           cells: ["{{ outputs.plans.first.row.kills }}", "{{ outputs.plans.first.row.also }}"]
+          does: "{{ outputs.plans.first.does }}"
           details: "{{ outputs.plans.first.details }}"
           # A dead host may still have what the others lost: only the engineer can weigh that.
           advised:
@@ -100,12 +101,14 @@ steps:
           shown: "{{ outputs.plans.adopt.title }}"
           means: "{{ outputs.plans.adopt.costs }}; risk: guesses the config of new tasks"
           cells: ["{{ outputs.plans.adopt.row.kills }}", "{{ outputs.plans.adopt.row.also }}"]
+          does: "{{ outputs.plans.adopt.does }}"
           details: "{{ outputs.plans.adopt.details }}"
           when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
         - choice: log
           shown: the log as it is
           means: "{{ outputs.plans.log.costs }}"
           cells: ["{{ outputs.plans.log.row.kills }}", "{{ outputs.plans.log.row.also }}"]
+          does: "{{ outputs.plans.log.does }}"
           details: "{{ outputs.plans.log.details }}"
           when: { any: [{ text: "{{ outputs.plans.log.costs }}", known: true }, log_is_first] }
           hidden: log_is_first
@@ -113,25 +116,28 @@ steps:
           shown: the backup alone
           means: "{{ outputs.plans.backup.costs }}"
           cells: ["{{ outputs.plans.backup.row.kills }}", "{{ outputs.plans.backup.row.also }}"]
+          does: "{{ outputs.plans.backup.does }}"
           details: "{{ outputs.plans.backup.details }}"
           when: { any: [{ text: "{{ outputs.plans.backup.costs }}", known: true }, backup_is_first] }
           hidden: backup_is_first
         - choice: undo a mistake
           means: "{{ outputs.plans.offer }}"
           cells: ["{{ outputs.plans.undo.row.kills }}", "{{ outputs.plans.undo.row.also }}; undoes “{{ outputs.plans.mistake.change }}”"]
+          does: "{{ outputs.plans.undo.does }}"
           details: "{{ outputs.plans.undo.details }}"
           when: { text: "{{ outputs.plans.offer }}", known: true }
         - choice: before the kills
           means: "{{ outputs.plans.before_kills.what }}; no later changes"
           cells: ["{{ outputs.plans.earlier.row.kills }}", "{{ outputs.plans.earlier.row.also }}; {{ outputs.plans.before_kills.what }}"]
+          does: "{{ outputs.plans.earlier.does }}"
           details: "{{ outputs.plans.earlier.details }}"
           when: { text: "{{ outputs.plans.before_kills.path }}", known: true }
         - choice: another backup
           means: shows the list; no later changes
           when: { text: "{{ outputs.newest.usable }}", is: ["yes"] }
         - choice: do not restore
-          shown: stop here
-          means: changes nothing
+          shown: end without changes
+          means: leaves the cluster as it is
           because: "{{ outputs.verdict.advice }}"
           advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }, { not: most_were_killed }] }
         - choice: simulate

@@ -19,6 +19,7 @@ checks:
 steps:
 - id: stop-schedulers
   title: Stop every scheduler
+  leaves: The schedulers are stopped. No log is changed yet.
   why: >-
     A scheduler reads its flags only when it starts. While it runs it keeps its log open, and would corrupt a log
     that is replaced. From here on nobody can change a job.
@@ -28,14 +29,15 @@ steps:
     stopped. If files of the log were deleted under a running scheduler, Firstlight saves them next to the log
     first.
   by_hand: |-
-    # If this lists files, copy them first. They are lost when the process ends.
-    sudo ls -l /proc/*/fd /proc/*/map_files 2>/dev/null | grep '{{ host.log_dir }}.*(deleted)'
-    {{ service.scheduler.stop }}
+    # If this lists files, it stops nothing. Copy them first: they are lost when the process ends.
+    sudo ls -l /proc/*/fd /proc/*/map_files 2>/dev/null | grep "{{ host.log_dir }}.*(deleted)" || {{ service.scheduler.stop }}
   on: schedulers
   decision:
     headline: Stop every scheduler of {{ cluster.name }}
     means: "{{ outputs.before.continue_text }} Nobody can change a job until Aurora is up again."
-    facts: [{ as: First, text: "{{ outputs.management.hint }}" }]
+    facts:
+      - { as: First, text: "{{ outputs.management.hint }}" }
+      - { as: Backup, text: "{{ outputs.for_training.name }} has just written a new one, which the plan now uses." }
     proof:
       - { step: way-is-open, as: Ready for the later steps }
     costs: |-
@@ -98,6 +100,6 @@ steps:
     - service:
         hold:
           because: >-
-            Firstlight is replacing its replicated log to restore a backup. If it started now, it would vote with
-            an incomplete log.
+            A START NOW MAY KILL OR ORPHAN EVERY RUNNING TASK. Firstlight is replacing the replicated log, so it may be
+            empty or incomplete.
   checks: [start_is_blocked]

@@ -7,8 +7,8 @@
     on Firstlight relies on this check.
   expect: The same as before the stop, perhaps a few positions more.
   by_hand: |-
-    sudo cp -a {{ host.log_dir }} /tmp/log-stopped   # work on a copy
-    sudo mesos-log read --path=/tmp/log-stopped
+    # Work on a copy.
+    copy=$(mktemp -d) && sudo cp -a {{ host.log_dir }}/. "$copy" && sudo mesos-log read --path="$copy"
     # If any replica is complete, recover that log: a backup loses more.
   on: schedulers
   danger: reads
@@ -55,7 +55,7 @@
     The diagnosis of the stopped log is different. Before the stop: {{ outputs.verdict.headline }}. Now:
     {{ outputs.final.headline }}. {{ outputs.final.reason }}
   expect: >-
-    Trust the new diagnosis. No log has been changed yet. If you stop here, the cleanup starts the schedulers
+    Trust the new diagnosis. No log has been changed yet. If you end the session, the cleanup starts the schedulers
     again, provided that the log is healthy.
   by_hand: Compare both diagnoses with their reasons, and write down why you continue or stop.
   when: { not: { say: the diagnosis is unchanged, text: "{{ outputs.final.decision }}", is: ["{{ outputs.verdict.decision }}"] } }
@@ -72,7 +72,7 @@
       type: choice
       choices:
         - { choice: restore, shown: continue, means: "recovers the log if that is possible, or restores a backup" }
-        - { choice: do not restore, shown: stop here, means: "restores nothing, and changes no log" }
+        - { choice: do not restore, shown: end without a restore, means: "restores nothing, and changes no log" }
   ends:
     when: { text: "{{ inputs.course_at_rest }}", is: [do not restore] }
     outcome: stopped by you after the stopped log was diagnosed ({{ outputs.final.decision }}); no log was changed

@@ -16,8 +16,9 @@ steps:
     entry from any replica that still has it, even from a damaged one. No host is changed yet.
   expect: One log, what it lacks, and which running tasks Aurora would kill or start because of that. You decide next.
   by_hand: |-
-    # Stop every scheduler, and copy all log directories to one machine. Then there:
-    firstlight log rebuild DIRECTORY… --to NEW
+    # On your machine, with every scheduler stopped. HOSTS are their hosts, and LOG_DIR is the log's directory there.
+    (for host in $HOSTS; do mkdir -p logs/$host && ssh $host "sudo tar -C $LOG_DIR -cf - ." | tar -C logs/$host -xf - || exit; done) &&
+      firstlight log rebuild logs/* --to recovered
     # If a host is dead, add --begin POSITION, beyond the end of its log.
   danger: reads
   timeout: 30min

@@ -143,7 +143,9 @@ steps:
     It can be read to its last byte, has a framework id, and has about as many tasks as its neighbours. The
     scheduler would accept a file of one zero byte without a message, and the cluster would be empty; Firstlight
     refuses it.
-  by_hand: Compare sizes and times. The eight bytes after 0A 00 01 are the time in milliseconds.
+  by_hand: |-
+    # Aurora also accepts a damaged or empty file. This must end with 0:
+    firstlight backup verify {{ inputs.backup.path }}
   on: { host: "{{ inputs.backup.host }}" }
   decision:
     headline: The cluster goes back to the moment of a backup

@@ -5,6 +5,7 @@
 
 - id: stage-log
   title: Copy the new log to the hosts
+  leaves: The schedulers are stopped. Each host has the new log next to its old one.
   why: A copy takes time, and can fail. So it is made next to the old log, which stays as it is.
   expect: The same files on every host, each compared by its SHA-256. From now on, Firstlight stops any scheduler that starts.
   by_hand: Correct the cause, and run this step again. Firstlight compares the copy with the log that it has built.
@@ -34,6 +35,7 @@
 
 - id: set-lost-aside
   title: Rename the old logs
+  leaves: The old logs are renamed, and kept. The new ones are not in their place yet.
   why: The recovered log takes their place on every host. The old logs are kept.
   expect: An empty directory on every host. Each old log is kept under a new name.
   by_hand: |-
@@ -68,17 +70,15 @@
   do:
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
   checks: [no_old_data_is_left]
-  on_return: >-
+  on_return: |-
     Its scheduler must not run with a log from before the recovery. Stop it if it runs:
-
     {{ service.scheduler.stop }}
-
-    Only when its process is gone, rename that log. Do not initialize a new one: the scheduler copies it from the others.
-
-    sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
+    Rename that log. This does nothing while a process has it open. Do not initialize a new one: the scheduler copies it from the others.
+    sudo find /proc/[0-9]*/fd -lname "$(sudo realpath {{ host.log_dir }})/*" 2>/dev/null | grep . || sudo mv -T {{ host.log_dir }} {{ host.log_dir }}.old
 
 - id: set-old-aside
   title: Replace the logs with the backup
+  leaves: The old logs are renamed, and kept. The new ones are not in their place yet.
   why: >-
     {{ cluster.name }} goes back to {{ inputs.backup.name }}. {{ outputs.doomed.headline }} Owners:
     {{ outputs.doomed.owners_text }}. List to send: {{ outputs.doomed.list }}.
@@ -139,17 +139,15 @@
     - files: { move_aside: { path: "{{ host.log_dir }}" } }
       register: aside
   checks: [no_old_data_is_left]
-  on_return: >-
+  on_return: |-
     Its scheduler must not run with a log from before the recovery. Stop it if it runs:
-
     {{ service.scheduler.stop }}
-
-    Only when its process is gone, rename that log. Do not initialize a new one: the scheduler copies it from the others.
-
-    sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
+    Rename that log. This does nothing while a process has it open. Do not initialize a new one: the scheduler copies it from the others.
+    sudo find /proc/[0-9]*/fd -lname "$(sudo realpath {{ host.log_dir }})/*" 2>/dev/null | grep . || sudo mv -T {{ host.log_dir }} {{ host.log_dir }}.old
 
 - id: copy-log
   title: Put the new log in place
+  leaves: The new logs are in their place, and the old ones are kept.
   why: Every old log is renamed, so none can win an election. Each host now needs only a rename.
   expect: Every replica has the same log.
   by_hand: |-

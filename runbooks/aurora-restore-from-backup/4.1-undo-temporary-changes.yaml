@@ -4,6 +4,7 @@
 
 - id: stop-for-cleanup
   title: Stop every scheduler again
+  leaves: The schedulers are stopped for the clean-up.
   why: >-
     All schedulers change their flags together. If one is still isolated from Mesos, it could become leader, and
     stay unregistered for six hours.
@@ -24,6 +25,7 @@
 
 - id: put-back
   title: Remove temporary changes
+  leaves: The temporary changes are undone, and the schedulers are stopped.
   why: >-
     Firstlight restores the original flags and firewall, newest change first. One forgotten flag would keep the
     scheduler from ever reconciling. A committed backup stays. After an earlier abort, the old logs come back too.

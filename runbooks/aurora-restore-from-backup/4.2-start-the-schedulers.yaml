@@ -5,6 +5,7 @@
 
 - id: start-normal
   title: Start every scheduler normally
+  leaves: The schedulers were started normally.
   why: >-
     The schedulers now reach the Mesos master, and adopt the tasks in their log. Some time later,
     Aurora KILLS all others. After a restore, these are the tasks that are not in the backup. A
@@ -28,12 +29,9 @@
   idempotent: true
   holds_until: still-run
   undo: { unneeded: "a cluster needs its schedulers" }
-  on_return: >-
-    Restart its scheduler last, also if it runs already:
-
-    {{ service.scheduler.stop }} ;
-
-    {{ service.scheduler.start }}
+  on_return: |-
+    Only if all of the above has worked, restart its scheduler, also if it runs already:
+    {{ service.scheduler.stop }} ; {{ service.scheduler.start }}
   guard:
     - service: { free: {} }
       say: its start is not blocked

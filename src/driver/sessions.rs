@@ -138,6 +138,13 @@ fn has_same_inventory_file(state: &State) -> bool {
 
 /// Describes what a session has left on its cluster: changes that are not undone, a service that it stopped.
 pub fn remaining_changes(state: &State) -> Option<String> {
+    let down = state.describe_downtime().map(clean::line);
+    let parts: Vec<_> = down.into_iter().chain(changes_in_place(state)).collect();
+    (!parts.is_empty()).then(|| parts.join(", and "))
+}
+
+/// The same without the outage.
+pub fn changes_in_place(state: &State) -> Option<String> {
     let changes = match state.open_change_count() {
         0 => None,
         1 => Some("1 change is not undone".to_owned()),
@@ -157,11 +164,7 @@ pub fn remaining_changes(state: &State) -> Option<String> {
     let blocked = (count > 0 && !state.is_over()).then(|| {
         format!("{count} of its changes cannot be undone, because someone else put data there")
     });
-    let down = state.describe_downtime().map(clean::line);
-    let parts: Vec<_> = [down, changes, blocked, stopped]
-        .into_iter()
-        .flatten()
-        .collect();
+    let parts: Vec<_> = [changes, blocked, stopped].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join(", and "))
 }
 

@@ -53,6 +53,7 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
             Some(running.leave("the terminal is gone").await)
         }
         _ if state.is_over() => {
+            print_closing_lines(&state);
             tell!("{}", text::clean::line(ui::report::outcome(&state)));
             Some(final_exit(&state))
         }
@@ -74,12 +75,19 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
             Some(running.leave("the engineer left").await)
         }
         TuiExit::Over | TuiExit::Left => {
-            if let Some(changes) = crate::sessions::remaining_changes(&state) {
+            print_closing_lines(&state);
+            if let Some(changes) = crate::sessions::changes_in_place(&state) {
                 tell!("{changes}");
             }
             Some(Exit::Left)
         }
     })
+}
+
+fn print_closing_lines(state: &session::State) {
+    for line in ui::report::closing_lines(state) {
+        tell!("{line}");
+    }
 }
 
 /// Draws the wizard again each time someone has stopped and continued this process, as with `kill -STOP` and

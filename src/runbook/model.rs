@@ -350,6 +350,9 @@ pub struct Step {
     /// The result for the whole procedure, in a few words, such as `restored from SNAPSHOT`. It is shown with the end
     /// of the session.
     pub outcome: Option<Text>,
+    /// The state of the cluster after this step, as a sentence. A resume, the brief and `doctor` begin with that of the
+    /// last completed step that has one.
+    pub leaves: Option<Text>,
     /// A run with an answers file prints this once the step is done, unless one of its values is unknown.
     pub warning: Option<Text>,
     /// Work that is left after the session, once the step is done and all values are known. The last page, the report and
@@ -749,6 +752,8 @@ pub struct Choice {
     /// A text for each of the question's `columns`. They replace `means` if all are known, and the window is wide enough.
     #[serde(default)]
     pub cells: Vec<Text>,
+    /// What it does, in a sentence or two. They stand below a table of plans while it is selected.
+    pub does: Option<Text>,
     /// What it affects. The pane of details shows this while it is selected.
     pub details: Option<Text>,
     /// Not offered unless this is true.

@@ -21,9 +21,9 @@ const SHOWN_IN_RUNBOOK: &str = "title summary abandon clocks outline branches re
 /// The same for a step.
 const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_hand_when decision on_return abandon outcome ends/outcome \
                              checklist/*/text gates/*/say guard/*/say meanwhile offer/say undo/none undo/unneeded \
-                             watch/on_leave/risk warning reminder if_reverted";
+                             watch/on_leave/risk warning reminder if_reverted leaves";
 /// The same for a question.
-const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means choices/*/details columns choices/*/cells choices/*/because";
+const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means choices/*/details columns choices/*/cells choices/*/because choices/*/does";
 
 /// Returns the digest of a runbook, in lower-case hex. `runbook` was loaded from `source`.
 pub fn plan_digest(

@@ -134,6 +134,11 @@ fn commands(runbook: &Runbook, context: RowContext<'_>, step: &Step) -> Vec<Stri
             });
         match shared {
             Some(line) => lines.push(line),
+            // One line for each host would be pasted together, although only one of them applies.
+            None if matches!(step.on, Target::Host(_)) => {
+                let text = context.by_hand_commands(step, true).unwrap_or_default();
+                lines.extend(text.lines().nth(index).map(str::to_owned));
+            }
             None => lines.extend(own().map(|(host, line)| format!("{line}   # for {host}"))),
         }
     }

@@ -60,8 +60,10 @@ pub use changes::service_changes::ServiceChange;
 pub use hosts::inventory_change::inventory_differences;
 pub use hosts::shared_hosts::{PEERS_REGISTER, writers_register};
 pub use outcome::losses::{FoundLoss, LossExtent, StepLoss};
+pub use outcome::uptime::{Outage, OutageStatus};
 pub use problems::waiver::UnknownCheck;
 pub use progress::gate::{GateView, gate_view};
+pub use progress::interruption::SinceInterruption;
 pub use progress::output::{
     LINE_CHARS_MAX, LINES_MAX, OutputLine, OutputLineRef, OutputLines, OutputStore, Stream,
 };

@@ -81,8 +81,12 @@ pub struct State {
     pub saved_paths: Vec<(HostName, String)>,
     /// The hosts whose service was stopped before leaving, until the session starts it again.
     pub(crate) stopped_at_leave: BTreeSet<HostName>,
-    /// The step that starts what was stopped before leaving, from its confirmation to the next question.
-    pub(crate) restart_after_leave: Option<StepId>,
+    /// True from a resume until a person decides something.
+    pub(crate) is_just_resumed: bool,
+    /// From the confirmation of an outdated step after a resume, until the next question.
+    pub(crate) repetition: Option<crate::progress::interruption::Repetition>,
+    /// Since when the gates find the cluster serving, after the last start or stop of a service.
+    pub(crate) serving_since: Option<Stamp>,
     /// Whether any action has found the cluster serving; `None` until one has looked.
     pub(crate) was_seen_serving: Option<bool>,
     /// The failed actions of steps with `best_effort`, each as a warning.
@@ -272,6 +276,8 @@ pub struct StepRow {
     pub was_refused: bool,
     /// Set if an earlier process has found what stops it.
     pub stored_problem: Option<StoredProblem>,
+    /// True if a check after its failure has found no process of the runbook's service.
+    pub is_service_absent: bool,
 }
 
 /// What is known about a problem from before a resume.

@@ -7,6 +7,7 @@ pub mod decode;
 pub mod diff;
 pub mod digest;
 pub mod directory;
+pub mod instruction;
 pub mod mask;
 pub mod phrase;
 pub mod secret;

@@ -67,6 +67,15 @@ pub fn utc_time(ms: i64) -> String {
     )
 }
 
+/// The same without the date.
+pub fn time_of_day(ms: i64) -> String {
+    let time = jiff::Timestamp::from_millisecond(ms);
+    time.map_or_else(
+        |_| utc_time(ms),
+        |time| time.strftime("%H:%M:%S UTC").to_string(),
+    )
+}
+
 /// A size such as `41.1 kB`, in powers of ten like `ls --si`.
 pub fn bytes(number: u64) -> String {
     if number < 1_000 {

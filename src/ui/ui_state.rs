@@ -73,8 +73,6 @@ pub struct UiState {
     pub dialog: Option<Dialog>,
     /// The message in response to the last key.
     pub message: Option<String>,
-    /// Notes about the runbook, for the first message after a resume.
-    pub notes: Vec<String>,
     /// True once the engineer has asked to leave when no action runs.
     pub is_leaving: bool,
     /// True if the caller has to stop and block the service after the wizard has ended.

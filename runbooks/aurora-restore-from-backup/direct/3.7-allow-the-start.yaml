@@ -14,6 +14,7 @@
 
 - id: allow-start
   title: Allow the start with the new log
+  leaves: The restored log is final.
   why: From now on a scheduler may register, and act on the restored state. The old logs then no longer fit the running tasks.
   expect: The cleanup checks all logs again, and starts the schedulers. If none registers, it offers another way.
   by_hand: "{{ service.scheduler.release }}"

@@ -47,6 +47,7 @@
 
 - id: set-flags
   title: Isolate the schedulers from Mesos
+  leaves: The schedulers are stopped, and isolated from Mesos. No log is changed yet.
   why: >-
     A scheduler with an empty log kills all tasks that it does not know, as soon as it reaches the Mesos master.
     It must therefore not find the master, must not give up waiting for it, and must not clean up.

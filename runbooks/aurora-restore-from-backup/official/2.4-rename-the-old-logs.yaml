@@ -4,6 +4,7 @@
 
 - id: move-aside
   title: Rename the log of every replica
+  leaves: The old logs are renamed, and kept. The new ones do not exist yet.
   why: >-
     All replicas are reinitialized, never only some. Two blank ones would overrule the one that still has data,
     without a message.
@@ -50,14 +51,11 @@
       risk: >-
         The logs are empty. If Puppet or a colleague starts the schedulers with their usual flags, Aurora forgets every job,
         and all running tasks are orphaned.
-  on_return: >-
+  on_return: |-
     Its scheduler must not run with its old log. Stop it if it runs:
-
     {{ service.scheduler.stop }}
-
-    Only when its process is gone, rename that log. Do not initialize a new one: the scheduler copies it from the others.
-
-    sudo mv {{ host.log_dir }} {{ host.log_dir }}.old
+    Rename that log. This does nothing while a process has it open. Do not initialize a new one: the scheduler copies it from the others.
+    sudo find /proc/[0-9]*/fd -lname "$(sudo realpath {{ host.log_dir }})/*" 2>/dev/null | grep . || sudo mv -T {{ host.log_dir }} {{ host.log_dir }}.old
 
 - id: prove-isolation
   title: Prove that every scheduler is isolated
@@ -71,8 +69,7 @@
     {{ service.scheduler.start }}
     # This must show {{ cluster.prepared_master_address }}:
     pgrep -af aurora | grep -o -e '-mesos_master_address=[^ ]*'
-    {{ service.scheduler.stop }}
-    sudo find "{{ host.log_dir }}" -maxdepth 1 -type f -delete
+    {{ service.scheduler.stop }} && sudo find "{{ host.log_dir }}" -maxdepth 1 -type f -delete
   on: schedulers
   danger: changes
   confirm: key
@@ -109,7 +106,7 @@
   undo: { unneeded: "the undo of the first block also removes this one" }
   do:
     - service: { stop_unwatched: scheduler }
-    - service: { hold: { because: Firstlight is writing a new replicated log to restore a backup. } }
+    - service: { hold: { because: A START NOW MAY KILL OR ORPHAN EVERY RUNNING TASK. Firstlight is writing a new replicated log to restore a backup. } }
   gates:
     - process: { absent: scheduler }
       say: the scheduler's process is gone

@@ -9,6 +9,7 @@ conditions:
 steps:
 - id: initialize
   title: Initialize every replica
+  leaves: The old logs are renamed, and kept. The new ones are empty.
   why: >-
     A scheduler never initializes its log. With an empty directory it waits forever. Firstlight does it as the
     scheduler's user, so that the service can open the files.
@@ -75,6 +76,7 @@ steps:
 
 - id: start-initialized
   title: Start every scheduler, isolated from Mesos
+  leaves: The schedulers run, isolated from Mesos. No backup is committed yet.
   why: >-
     Only a leader can commit a backup, and it needs a quorum of voting replicas. Firstlight has checked every
     replica before this start.

@@ -33,6 +33,7 @@
 
 - id: stage
   title: Stage the backup on the leader
+  leaves: The backup is staged on the isolated leader, but not committed.
   why: The leader loads the backup into its memory. There you can check and change it before it counts.
   expect: >-
     {{ outputs.chosen.tasks }} tasks are staged, as many as the file has. The log does not change. If the
@@ -146,6 +147,7 @@
 
 - id: commit
   title: Commit the backup
+  leaves: The backup is committed.
   why: >-
     This overwrites the replicated log of {{ cluster.name }} with {{ outputs.staged.tasks }} tasks from
     {{ inputs.backup.name }} ({{ outputs.chosen.age }} old when it was chosen), and the leader stops.
@@ -159,7 +161,7 @@
     AURORA_CONFIG_ROOT=~/isolated aurora_admin scheduler_commit_recovery --bypass-leader-redirect isolated
   on: { host: "{{ outputs.leader.name }}" }
   decision:
-    headline: Overwrite the log. There is no undo.
+    headline: Overwrite the log. After this, there is no undo.
     facts:
       - { as: Restores, text: "{{ outputs.doomed.rows.restores }}" }
       - { as: Guesses, text: "{{ outputs.doomed.rows.guesses }}" }

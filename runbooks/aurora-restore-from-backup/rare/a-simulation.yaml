@@ -33,6 +33,7 @@
         backup: "{{ inputs.simulated.path }}"
         sha256: "{{ inputs.simulated.sha256 }}"
         schedulers: "{{ hosts.schedulers.api_url }}"
+        exercise: true
       register: simulated_loss
 
 - id: simulated-commit

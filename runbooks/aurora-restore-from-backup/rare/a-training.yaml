@@ -66,4 +66,5 @@ steps:
     - aurora: { backup: {} }
   gates:
     - serving_leader: { more_backups_than: "{{ outputs.serving.backups }}" }
+      register: for_training
       say: a backup was written

@@ -24,7 +24,7 @@ steps:
   undo: { none: "they stay blocked until another session restores the cluster, or someone unblocks them" }
   do:
     - service: { stop_unwatched: scheduler }
-    - service: { hold: { because: No scheduler has registered after a direct restore., stays: true } }
+    - service: { hold: { because: A START MAY KILL OR ORPHAN EVERY RUNNING TASK. No scheduler has registered after a direct restore., stays: true } }
   gates:
     - process: { absent: scheduler }
       say: the scheduler's process is gone

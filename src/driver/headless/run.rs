@@ -89,6 +89,11 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
     let state = running.state();
     // The story's last page has said all this.
     if format != EventFormat::Story || !state.is_over() {
+        if state.is_over() {
+            for line in ui::report::closing_lines(&state) {
+                tell!("firstlight: {line}");
+            }
+        }
         tell!("firstlight: {why}");
         print_notices(describe_not_undone(&state));
         print_notices(repairs_on_return(&state));

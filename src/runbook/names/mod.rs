@@ -243,6 +243,7 @@ impl<'a> NameChecker<'a, '_> {
                         }
                         self.check_texts(&choice.means, &path.key("means"), &scope);
                         self.check_texts(&choice.because, &path.key("because"), &scope);
+                        self.check_texts(&choice.does, &path.key("does"), &scope);
                         self.check_texts(&choice.details, &path.key("details"), &scope);
                         self.check_condition_texts(&choice.when, &path.key("when"), &scope);
                         self.check_condition(&choice.hidden, &path.key("hidden"), &scope);
@@ -389,6 +390,7 @@ impl<'a> NameChecker<'a, '_> {
         self.check_texts([&step.expect], &path.key("expect"), &scope);
         for (text, key) in [
             (&step.outcome, "outcome"),
+            (&step.leaves, "leaves"),
             (&step.abandon, "abandon"),
             (&step.excludes, "excludes"),
             (&step.warning, "warning"),

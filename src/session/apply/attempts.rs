@@ -51,6 +51,7 @@ impl State {
         }
         (row.stopped_by, row.cause) = (None, None);
         (row.was_refused, row.stored_problem) = (false, None);
+        row.is_service_absent = false;
         row.status = RowStatus::Running {
             attempt: *attempt,
             since: at,
@@ -205,6 +206,9 @@ impl State {
         }
         if let Some(serves) = attempt.kind.finds_serving(&report.outputs) {
             *self.was_seen_serving.get_or_insert(false) |= serves;
+        }
+        if attempt.kind.starts_service() || attempt.kind.stopped_service().is_some() {
+            self.serving_since = None;
         }
         self.note_stop_result(&attempt.host, &attempt.kind, true);
         let service_change = ServiceChange::from_action(

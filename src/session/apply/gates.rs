@@ -77,10 +77,13 @@ impl State {
             since,
             checked_at: at,
         });
-        if *finding == Finding::Holds
-            && let Some(serves) = gate_state.rendered.kind.finds_serving(outputs)
-        {
-            self.gate_saw_serving_at = serves.then_some(at);
+        match (finding, gate_state.rendered.kind.finds_serving(outputs)) {
+            (Finding::Holds, Some(serves)) => {
+                self.gate_saw_serving_at = serves.then_some(at);
+                self.serving_since = self.serving_since.or(Some(at)).filter(|_| serves);
+            }
+            (Finding::Fails, Some(_)) => self.serving_since = None,
+            _ => {}
         }
         Ok(())
     }

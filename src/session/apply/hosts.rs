@@ -23,6 +23,8 @@ impl State {
                 what: "it is left out a second time",
             });
         }
+        let has_stayed =
+            (self.current_step()).is_some_and(|step| self.can_leave_behind(&step.id, host));
         let on_host = self
             .attempts
             .extract_if(.., |_, attempt| &attempt.host == host);
@@ -44,6 +46,7 @@ impl State {
             reason: reason.to_owned(),
             at,
             in_doubt,
+            has_stayed,
             last_check: None,
             repair_note: None,
         });

@@ -63,6 +63,7 @@ impl StepRow {
             time_outs: 0,
             was_refused: false,
             stored_problem: None,
+            is_service_absent: false,
         }
     }
 

@@ -91,7 +91,7 @@ impl State {
         if self.is_over() && !event.is_allowed_after_end() {
             return Err(ApplyError::Over);
         }
-        self.follow_restart_after_leave(event);
+        self.follow_interruption(event);
         self.dispatch(at, event)?;
         if matches!(event, Event::AttemptFinished { .. }) {
             self.note_failed_entry();
@@ -237,6 +237,12 @@ impl State {
             } => self
                 .row_mut(step, host)?
                 .guards_rechecked(*finding, seen, cause.clone()),
+            Event::FailedHostObserved {
+                step,
+                host,
+                is_absent,
+                seen: _,
+            } => self.row_mut(step, host)?.is_service_absent = *is_absent,
             Event::RowRestarted { step, host } => {
                 self.count_retry(step, host);
                 let epoch = self.new_epoch();

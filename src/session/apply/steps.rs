@@ -90,6 +90,7 @@ impl State {
             }
         }
         self.count_answer(id, Some(Failure::outdated(why)));
+        self.serving_since = None;
         self.drift.retain(|drift| &drift.step != id);
         self.rechecking.retain(|(step, _, _)| step != id);
         self.mark_service_changes_for_repeat(id, hosts);

@@ -43,26 +43,25 @@ impl Confirmations {
             matches!(self.0.last(), Some(with @ ConfirmedWith::Step(last))
             if is_complete(state, with) && state.repeats_with(last, model))
         };
-        (step.reopen_reason.is_none()
-            || is_renewed()
-            || self.restart_after_leave(state, model).is_some())
+        (step.reopen_reason.is_none() || is_renewed() || self.repetition(state, model).is_some())
             && self.covers(state, model)
     }
 
-    /// Starting the services that were stopped before leaving also confirms the work that this stop has undone.
-    fn restart_after_leave(&self, state: &State, model: &Step) -> Option<&ConfirmedWith> {
-        let id = state.restart_after_leave.as_ref()?;
-        let restart = ConfirmedWith::Step(id.clone());
+    /// After a resume, the confirmation of the first outdated step also covers the later ones that are safe to repeat.
+    fn repetition(&self, state: &State, model: &Step) -> Option<&ConfirmedWith> {
+        let repetition = state.repetition.as_ref()?;
+        let first = ConfirmedWith::Step(repetition.confirmed.clone());
         let follows = state.step(&model.id)?.reopen_reason.is_some()
-            && state.position(id) < state.position(&model.id);
+            && state.position(&repetition.confirmed) < state.position(&model.id)
+            && !repetition.repeated.contains(&model.id);
         if !follows
             || !is_safe_to_repeat(model)
             || model.starts_service()
-            || !is_complete(state, &restart)
+            || !is_complete(state, &first)
         {
             return None;
         }
-        self.0.iter().find(|confirmed| **confirmed == restart)
+        self.0.iter().find(|confirmed| **confirmed == first)
     }
 
     fn covering_confirmation<'m>(
@@ -86,7 +85,7 @@ impl Confirmations {
                     && (self.0.contains(with) || self.covers_series(state, with))
             })
             .or_else(|| self.same_phrase(state, model))
-            .or_else(|| self.restart_after_leave(state, model))
+            .or_else(|| self.repetition(state, model))
             .filter(|_| !state.must_ask_again(model))
     }
 
@@ -207,7 +206,7 @@ pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
 }
 
 /// True for a step that destroys nothing, can run twice, and has no confirmation of its own.
-fn is_safe_to_repeat(step: &Step) -> bool {
+pub(crate) fn is_safe_to_repeat(step: &Step) -> bool {
     step.idempotent && step.danger <= Danger::Changes && !step.with.is_empty()
 }
 

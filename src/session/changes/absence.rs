@@ -141,23 +141,6 @@ impl State {
         is_own.then(|| format!("you stopped every {service} when you left"))
     }
 
-    /// The restart after that stop stands until the session has reached its next question.
-    pub(crate) fn follow_restart_after_leave(&mut self, event: &crate::Event) {
-        match event {
-            crate::Event::Confirmed { step, .. } if self.own_stop().is_some() => {
-                self.restart_after_leave = Some(step.clone());
-            }
-            crate::Event::StepReady { step } if self.restart_after_leave.is_some() => {
-                let asks = self.runbook_step(step).is_some_and(|model| {
-                    model.decision.is_some()
-                        || model.with.is_empty() && model.confirm != runbook::model::Confirm::None
-                });
-                self.restart_after_leave.take_if(|_| asks);
-            }
-            _ => {}
-        }
-    }
-
     /// An attempt to unblock may work although nobody sees its result.
     pub(crate) fn block_may_end(&mut self, host: &HostName, kind: &Kind) {
         if let Some(Role::Blocks {

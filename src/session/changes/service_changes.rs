@@ -9,7 +9,6 @@ use runbook::{
     kind::{Kind, Role},
     model::{HostName, Step, StepId},
 };
-use text::words::utc_time;
 
 /// A service that this session started or stopped.
 #[derive(Debug, Clone, PartialEq)]
@@ -158,40 +157,12 @@ impl State {
         since.map(|since| (since, all_stopped || self.has_prepared_flags()))
     }
 
-    /// The beginning of the outage, as far as the journal knows it. If the diagnosis has found the cluster down, the
-    /// outage is at least as old as the session.
-    pub fn down_since(&self) -> Option<Stamp> {
-        if self.was_seen_serving == Some(false) {
-            return Some(self.session.opened_at);
-        }
-        self.downtime().map(|(since, _)| since)
-    }
-
     /// True while this session keeps the cluster down.
     pub fn keeps_down(&self) -> bool {
         !self.is_over()
             && self
                 .downtime()
                 .is_some_and(|(_, is_still_down)| is_still_down)
-    }
-
-    /// Says since when the cluster is down, while this session keeps it down.
-    pub fn describe_downtime(&self) -> Option<String> {
-        if !self.keeps_down() {
-            return None;
-        }
-        let since = self.down_since()?;
-        let (before, after) = if since == self.session.opened_at {
-            ("before ", "")
-        } else {
-            // It may not have served before the stop, either.
-            ("", " or earlier")
-        };
-        Some(format!(
-            "{} is DOWN since {before}{}{after}",
-            self.inventory().cluster,
-            utc_time(since.utc_ms)
-        ))
     }
 
     /// The step that left services stopped, unless the undo list has an entry that starts them.
@@ -211,6 +182,27 @@ impl State {
         let model = self.runbook_step(&lasting_stops.next()?.1.step)?;
         let has_no_open_undo = !self.open_changes().any(|entry| entry.step == model.id);
         (has_no_open_undo && !self.has_later_start(&model.id)).then_some(model)
+    }
+
+    /// Names that service and its hosts.
+    pub fn describe_left_stopped(&self) -> Option<String> {
+        let step = &self.step_that_left_stopped()?.id;
+        let service = &self
+            .service_changes
+            .iter()
+            .rfind(|change| change.step == *step)?
+            .service;
+        let mut last = BTreeMap::new();
+        for change in self
+            .service_changes
+            .iter()
+            .filter(|change| change.service == *service)
+        {
+            last.insert(change.host.as_str(), change.is_start);
+        }
+        last.retain(|host, is_start| !*is_start && self.exclusion(&(*host).into()).is_none());
+        let hosts = Vec::from_iter(last.into_keys()).join(", ");
+        Some(format!("The {service} stays stopped on {hosts}"))
     }
 
     /// True while flags are changed by this session. A leader with such flags must not be found by others.

@@ -241,6 +241,7 @@ fn undo_step(id: &str) -> Step {
         warning: None,
         reminder: None,
         if_reverted: None,
+        leaves: None,
         ends: None,
         best_effort: false,
         may_skip: false,

@@ -92,6 +92,7 @@ impl DecisionDraft<'_> {
             host: host.clone(),
         })?;
         self.recheck();
+        self.poll_failed_host(id, host, 0);
         Ok(())
     }
 

@@ -21,7 +21,7 @@ const PREFLIGHT_HOSTS_MAX: usize = 12;
 
 impl DecisionDraft<'_> {
     /// Creates a check with the usual time limit.
-    pub(super) fn check_request(
+    pub(crate) fn check_request(
         &self,
         purpose: CheckPurpose,
         host: &HostName,

@@ -52,6 +52,7 @@ impl DecisionDraft<'_> {
         let tolerated = self.tolerate(attempt, outcome);
         let outcome = tolerated.as_ref().unwrap_or(outcome);
         let polled = self.state.silent_hosts();
+        let (step, host) = (attempt.step.clone(), attempt.host.clone());
         let (took_ms, host_was_asked) =
             (self.now.since(attempt.started_at), attempt.host_was_asked);
         self.emit(Event::AttemptFinished {
@@ -66,6 +67,7 @@ impl DecisionDraft<'_> {
             Outcome::Refused { .. } | Outcome::Failed { .. } => {
                 self.recheck();
                 self.poll_silent_hosts(&polled);
+                self.poll_failed_host(&step, &host, 0);
                 Ok(())
             }
             Outcome::Done(_) | Outcome::Cancelled { .. } => Ok(()),
@@ -92,6 +94,9 @@ impl DecisionDraft<'_> {
                 host,
                 absent_count: missed,
             } => self.excluded_host_checked(host, *missed, report),
+            CheckPurpose::FailedHost { step, host, tries } => {
+                self.failed_host_checked((step, host), *tries, report)
+            }
             CheckPurpose::Guard { step, host, guard } => {
                 self.guard_rechecked(step, host, *guard, report)
             }

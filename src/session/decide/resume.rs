@@ -43,6 +43,7 @@ impl DecisionDraft<'_> {
         self.recheck();
         self.poll_excluded_hosts();
         self.poll_silent_hosts(&[]);
+        self.poll_failed_hosts();
         self.check_stored_problems()
     }
 

@@ -22,6 +22,7 @@ impl State {
             .collect();
         for (id, has_guards) in steps {
             for row in &mut self.step_mut(&id)?.rows {
+                row.is_service_absent = false;
                 // A silent host is asked again anyway.
                 let can_check = has_guards && row.was_refused && row.silent_host().is_none();
                 row.stored_problem = row.status.is_stopped().then_some(if can_check {

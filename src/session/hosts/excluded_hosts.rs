@@ -19,6 +19,8 @@ pub struct Exclusion {
     pub at: Stamp,
     /// Actions that were started there and may have happened.
     pub in_doubt: Vec<Attempt>,
+    /// True if it still answered, and was excluded because a step had failed there.
+    pub has_stayed: bool,
     /// The last finding about its service, since the host answers again.
     pub last_check: Option<(Finding, String)>,
     /// How it was repaired after its return.
@@ -38,12 +40,14 @@ pub struct FollowUp {
 impl FollowUp {
     /// The work in one line.
     pub fn describe(&self) -> String {
-        let tasks = self
-            .tasks
-            .iter()
-            .enumerate()
-            .map(|(index, task)| format!("({}) {}", index + 1, task.trim_end_matches('.')));
-        tasks.collect::<Vec<_>>().join("; ").replace('\n', " ") + "."
+        let tasks = self.tasks.iter().enumerate().map(|(index, task)| {
+            format!(
+                "({}) {}",
+                index + 1,
+                text::instruction::in_one_line(task).trim_end_matches('.')
+            )
+        });
+        tasks.collect::<Vec<_>>().join("; ") + "."
     }
 }
 
@@ -194,10 +198,10 @@ impl State {
 
     /// Says when an excluded host can be repaired.
     pub fn when_to_repair(&self, host: &HostName) -> String {
-        if self.exclusion(host).is_some_and(Exclusion::has_returned) {
-            format!("now that {host} is back")
-        } else {
-            format!("when {host} returns")
+        match self.exclusion(host) {
+            Some(excluded) if excluded.has_returned() => format!("now that {host} is back"),
+            Some(excluded) if excluded.has_stayed => format!("when the fault on {host} is fixed"),
+            _ => format!("when {host} returns"),
         }
     }
 
@@ -301,6 +305,9 @@ impl State {
             description: "it takes part".to_owned(),
             finding: Finding::Unknown,
             message: match &excluded.last_check {
+                Some((Finding::Holds, _)) if excluded.has_stayed => {
+                    format!("excluded: {}", excluded.reason)
+                }
                 Some((Finding::Holds, _)) => format!("excluded: {}; it is back", excluded.reason),
                 Some((Finding::Fails, seen)) => {
                     format!("excluded: {}; it is back: {seen}", excluded.reason)

@@ -1,6 +1,7 @@
 //! Hosts that are silent, excluded, back, or newly described.
 
 pub mod excluded_hosts;
+pub mod failed_hosts;
 pub mod inventory_change;
 pub mod returned_hosts;
 pub mod shared_hosts;

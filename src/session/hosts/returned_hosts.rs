@@ -27,9 +27,15 @@ impl Exclusion {
             .map_or(Finding::Unknown, |(finding, _)| *finding)
     }
 
-    /// True if the host answers, and nobody has confirmed its repair yet.
+    /// True if the host answers again, and nobody has confirmed its repair yet. For a host that has never left, only a
+    /// running service is news.
     pub fn has_returned(&self) -> bool {
-        self.repair_note.is_none() && self.last_finding() != Finding::Unknown
+        self.repair_note.is_none()
+            && match self.last_finding() {
+                Finding::Holds => !self.has_stayed,
+                Finding::Fails => true,
+                Finding::Unknown => false,
+            }
     }
 
     /// Says that the host has returned, and what the last check found there. If the runbook has no
@@ -97,7 +103,7 @@ impl State {
     pub fn absent_hosts_warning(&self, model: &Step) -> Option<String> {
         let away = self.excluded_hosts.iter().filter(|excluded| {
             excluded.repair_note.is_none()
-                && !excluded.has_returned()
+                && !(excluded.has_returned() || excluded.has_stayed)
                 && self.may_have_best_data(&excluded.host)
         });
         let away: Vec<&str> = away.map(|excluded| excluded.host.as_str()).collect();

@@ -3,3 +3,4 @@
 pub mod cluster_health;
 pub mod ending;
 pub mod losses;
+pub mod uptime;

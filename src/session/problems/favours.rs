@@ -47,7 +47,7 @@ impl State {
         let away = self.excluded_hosts.iter().filter(move |out| {
             step.is_some()
                 && out.repair_note.is_none()
-                && !out.has_returned()
+                && !(out.has_returned() || out.has_stayed)
                 && running != Some(&out.host)
         });
         for_rows.chain(away.filter_map(|out| self.switch_on(&out.host)))

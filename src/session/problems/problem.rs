@@ -4,7 +4,10 @@ use crate::{
     AttemptId, Cause, Finding, MissingValue, Remedy, RowStatus, Stamp, State, StepDisplayStatus,
     StepRow, StepState, StepStatus, display_status, row_gates, state::StoredProblem,
 };
-use runbook::model::{HostName, LOCAL, Step, StepId};
+use runbook::{
+    kind::Role,
+    model::{HostName, LOCAL, Step, StepId},
+};
 use text::words::duration;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -165,23 +168,16 @@ impl State {
             ),
             None => text::words::capitalized(why),
         };
-        let later: Vec<_> = self
-            .steps_with_models()
-            .filter(|(other, model)| {
-                other.id != step.id
-                    && other.reopen_reason.is_some()
-                    && !other.is_closed()
-                    && model.has_changes()
-            })
-            .map(|(_, later)| {
+        let later = self.outdated_changes().filter(|later| later.id != step.id);
+        let later: Vec<_> = later
+            .map(|later| {
+                let is_covered = self.repeats_with(&step.id, later)
+                    || self.is_just_resumed
+                        && crate::asking::confirmations::is_safe_to_repeat(later);
                 format!(
                     "“{}”{}",
                     later.title,
-                    if self.repeats_with(&step.id, later) {
-                        ""
-                    } else {
-                        " (asks first)"
-                    }
+                    text::compose::only_if(!is_covered, " (asks first)")
                 )
             })
             .collect();
@@ -373,7 +369,16 @@ impl State {
                 format!("The safety checks of “{title}” pass now{}", on(host))
             }
             ProblemKind::Stopped(host, cause) => cause_headline(cause.as_ref(), host)
+                .or_else(|| self.service_headline(model, host))
                 .unwrap_or_else(|| format!("“{title}” has stopped{}", on(host))),
+            ProblemKind::Gate {
+                host, cause: None, ..
+            } if let Some(service) = self.main_service()
+                && model.starts_service()
+                && self.can_leave_behind(&model.id, host) =>
+            {
+                format!("The {service} on {host} does not start")
+            }
             ProblemKind::Gate {
                 host,
                 gate,
@@ -391,6 +396,47 @@ impl State {
                 format!("The check “{say}” {result}{}", on(host))
             }),
         }
+    }
+}
+
+impl State {
+    /// Names the fault, if a command of the runbook's only service has failed.
+    fn service_headline(&self, model: &Step, host: &HostName) -> Option<String> {
+        let [service] = self.runbook().needs.services.as_slice() else {
+            return None;
+        };
+        let row = self.row(&model.id, host).filter(|row| !row.was_refused)?;
+        let on = on(host);
+        Some(match model.actions.get(row.next_action)?.kind.role()? {
+            Role::Starts(_) => format!("The {service}{on} does not start"),
+            Role::Stops(_) => format!("The {service}{on} does not stop"),
+            Role::Blocks {
+                is_release: false, ..
+            } => format!("The start of the {service}{on} cannot be blocked"),
+            Role::Blocks { .. } => format!("The start of the {service}{on} stays blocked"),
+            _ => return None,
+        })
+    }
+}
+
+impl Problem {
+    /// The cause in a failed action's long message: its end, without the commands and paths before it. `None` if the
+    /// message is short enough.
+    pub fn gist(&self) -> Option<String> {
+        const SHORT_MAX: usize = 100;
+        if !matches!(self.kind, ProblemKind::Stopped(_, None)) || self.detail.len() <= SHORT_MAX {
+            return None;
+        }
+        let mut lines = self.detail.lines();
+        let parts: Vec<&str> = lines.next_back()?.split(": ").collect();
+        let from = parts.iter().rposition(|part| part.contains(['/', '`']))? + 1;
+        let gist = parts
+            .get(from..)
+            .filter(|rest| !rest.is_empty())?
+            .join(": ");
+        let gist = gist.split(" (os error").next().unwrap_or_default();
+        // Warnings stand in the lines before it.
+        Some(lines.chain([gist]).collect::<Vec<_>>().join("\n"))
     }
 }
 

@@ -198,6 +198,15 @@ impl State {
                 favour.say,
             )
         }));
+        // Released answers keep their numbers.
+        if let ProblemKind::Stopped(host, _) | ProblemKind::Gate { host, .. } = kind
+            && self.can_leave_behind(&step.id, host)
+            && !remedies
+                .iter()
+                .any(|remedy| matches!(remedy.action, RemedyAction::Exclude(_)))
+        {
+            remedies.push(self.exclude(host));
+        }
         remedies.retain(|remedy| self.accepts(step, model, &remedy.action, now));
         if let Some(first) = remedies.first_mut() {
             first.is_recommended = first.action.may_be_recommended();
@@ -291,6 +300,8 @@ impl State {
                 Do::Rerun,
                 if self.own_stop().is_some() {
                     "Start them again".to_owned()
+                } else if self.is_just_resumed && self.outdated_changes().nth(1).is_some() {
+                    "Repeat the outdated steps".to_owned()
                 } else {
                     format!("Repeat “{}”", model.title)
                 },
@@ -567,6 +578,11 @@ impl State {
         let left = left.saturating_sub(1);
         let cost = if self.has_only_copy(host) {
             "loses the only good copy".to_owned()
+        } else if self
+            .current_step()
+            .is_some_and(|step| self.can_leave_behind(&step.id, host))
+        {
+            format!("keeps it stopped; {left} of {all} are enough")
         } else if let Some(other) = other {
             format!("{other} does not answer either")
         } else if is_unread && self.is_untouched() {
@@ -632,6 +648,8 @@ impl State {
     fn rerun_cost(&self, model: &Step) -> &'static str {
         if matches!(model.confirm, Confirm::Phrase(_)) || model.decision.is_some() {
             "you confirm it first"
+        } else if self.is_just_resumed && self.own_stop().is_none() {
+            "in their order, up to the next decision"
         } else if self
             .runbook()
             .all_steps()

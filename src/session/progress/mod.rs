@@ -2,6 +2,7 @@
 
 pub mod dependencies;
 pub mod gate;
+pub mod interruption;
 pub mod lessons;
 pub mod outdated;
 pub mod output;

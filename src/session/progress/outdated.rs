@@ -78,7 +78,8 @@ impl State {
         let outdated = match cause {
             OutdatedCause::Cluster => self
                 .step_with_failed_recheck()
-                .or_else(|| self.step_stopped_by_rerun()),
+                .or_else(|| self.step_stopped_by_rerun())
+                .or_else(|| self.step_unconfirmed_before_rerun()),
             OutdatedCause::NewTargets => return self.outdated_by_new_target(),
             OutdatedCause::NewAnswer(input) => self.step_with_old_answer(input),
             OutdatedCause::NewInventory(old) => first_step_to_repeat(self, old)
@@ -135,6 +136,26 @@ impl State {
             hosts.clear();
         }
         Some(RedoScope::StepAndFindings(hosts).for_step(step, reasons.join("; ")))
+    }
+
+    /// Returns the step that the current one builds on, if that runs again and the earlier result is unknown. Both belong
+    /// to one piece of work, so they are repeated in their order.
+    fn step_unconfirmed_before_rerun(&self) -> Option<OutdatedStep> {
+        let current = (self.current_step())
+            .filter(|step| step.status == StepStatus::Ready && step.reopen_reason.is_some())?;
+        let later = self.runbook_step(&current.id)?;
+        let drift = self.relevant_drift().find(|drift| {
+            self.runbook_step(&drift.step).is_some_and(|model| {
+                model.holds_until.as_ref() == Some(&later.id)
+                    && model.idempotent
+                    && self.repeats_with(&model.id, later)
+            })
+        })?;
+        let why = format!(
+            "its result on {} could not be confirmed: {}",
+            drift.host, drift.message
+        );
+        Some(RedoScope::ALL_HOSTS.for_step(&drift.step, why))
     }
 
     fn failed_rechecks<'a>(

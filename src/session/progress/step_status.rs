@@ -312,7 +312,9 @@ fn row_block_reasons(model: &Step, row: &StepRow, now: Stamp) -> Vec<String> {
                 .zip(&row.gates)
                 .filter(|(view, _)| !view.has_passed);
             not_passed
-                .map(|(view, gate)| format!("{}: {}", gate.rendered.say, view.reason))
+                .map(|(view, gate)| {
+                    format!("“{}” has not passed: {}", gate.rendered.say, view.reason)
+                })
                 .collect()
         }
     }

@@ -103,6 +103,13 @@ pub enum CheckPurpose {
         /// The number of checks in a row that found no service there.
         absent_count: u8,
     },
+    /// To find out whether the service is stopped on a host where a step has failed.
+    FailedHost {
+        step: StepId,
+        host: HostName,
+        /// A result is ignored if anything was tried again meanwhile.
+        tries: usize,
+    },
     /// To find out whether a refusal from before the resume still applies.
     Guard {
         step: StepId,

@@ -328,6 +328,13 @@ pub enum Event {
         finding: Finding,
         seen: String,
     },
+    /// A step has failed on a host, and a check has found whether the service there has no process.
+    FailedHostObserved {
+        step: StepId,
+        host: HostName,
+        is_absent: bool,
+        seen: String,
+    },
     /// An excluded host is repaired. This event may follow the end of the session.
     #[serde(rename = "host_seen_to")]
     HostRepaired { host: HostName, how: String },

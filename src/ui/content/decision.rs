@@ -22,6 +22,8 @@ use text::{
 };
 
 pub struct Decision<'a> {
+    /// After a resume: what came before, and what has changed since.
+    pub news: Vec<Fact>,
     pub headline: String,
     pub is_bad_news: bool,
     pub reason: String,
@@ -37,7 +39,8 @@ pub struct Costs {
 }
 
 pub struct Evidence<'a> {
-    pub grid: ProofGrid<'a>,
+    /// `None` if the news of a resume says what was checked.
+    pub grid: Option<ProofGrid<'a>>,
     /// What earlier steps have found, and what follows without a question.
     pub background: Vec<Fact>,
     pub timeline: Vec<TimeMark>,
@@ -86,12 +89,19 @@ impl<'a> Decision<'a> {
             model, decision, ..
         } = pending;
         let context = RenderContext::local(state);
+        let mut news = super::resume::news(state);
+        let mut rows = facts(state, decision);
         let (headline, reason) = match &model.decision {
             Some(own) => (context.headline(own), own.means.as_ref()),
+            // The news is all that there is to say.
+            None if !news.is_empty() => {
+                let before = news.remove(0).text;
+                rows.append(&mut news);
+                (before, None)
+            }
             None => (format!("Continue with “{}”", model.title), Some(&model.why)),
         };
         let input = answers(state, pending);
-        let mut rows = facts(state, decision);
         let mut background = Vec::new();
         for (fact, is_of_hosts) in evidence(state, decision) {
             // A table of plans has its own costs.
@@ -108,6 +118,7 @@ impl<'a> Decision<'a> {
             .iter()
             .filter_map(|register| state.outputs.get(register)?.values().next());
         Self {
+            news,
             headline: headline.trim_end().to_owned(),
             is_bad_news: decision.warns
                 || context.render_if_known(decision.alert.as_ref()).is_some()
@@ -120,7 +131,8 @@ impl<'a> Decision<'a> {
                 warnings: warnings(state, pending),
             },
             proof: Evidence {
-                grid: ProofGrid::before(state, model, leader),
+                grid: (model.decision.is_some() || state.since_interruption().is_none())
+                    .then(|| ProofGrid::before(state, model, leader)),
                 background,
                 timeline: timeline
                     .flat_map(|outputs| Timeline::read(outputs).timeline)
@@ -178,7 +190,13 @@ fn evidence(state: &State, decision: &DecisionScreen) -> Vec<(Fact, bool)> {
 
 fn effects(state: &State, PendingDecision { step, model, .. }: PendingDecision<'_>) -> Vec<Fact> {
     let mut rows = Vec::new();
-    if model.decision.is_none() {
+    if model.decision.is_none() && state.since_interruption().is_some() {
+        let title = &model.title;
+        rows.push(Fact::new(
+            "Enter",
+            &format!("goes on with “{title}”, up to the next decision."),
+        ));
+    } else if model.decision.is_none() {
         let mut hosts = model::step_hosts(state, step, model);
         hosts.retain(|host| host.as_str() != LOCAL);
         let place = if hosts.is_empty() {

@@ -33,41 +33,6 @@ pub const NO_REASON_NEEDED: &str = "nothing had been changed";
 pub const WORKING: &str = "Firstlight is working, and needs no answer now";
 pub const LEAVING: &str =
     "Firstlight leaves when the running actions have ended; it starts nothing new";
-/// The first message after a resume.
-pub const RESUMED: &str =
-    "resumed: checking the results of earlier steps; any that changed will be listed";
-
-/// Where a resumed session was, and what has changed since.
-pub fn resumed(state: &State) -> String {
-    let place = crate::content::model::steps(state)
-        .filter(|(step, model)| step.is_done() && !model.may_be_agreed())
-        .last()
-        .map(|(_, model)| {
-            match state
-                .runbook()
-                .item_of(&model.id)
-                .and_then(|item| item.outline)
-            {
-                Some(item) => format!(" in “{}”", item.title),
-                None => format!(" after “{}”", model.title),
-            }
-        });
-    let is_reopened = state
-        .current_step()
-        .is_some_and(|step| step.reopen_reason.is_some());
-    let since = match state.relevant_drift().next() {
-        _ if state.own_stop().is_some() => "",
-        _ if is_reopened => ": the cluster has changed since",
-        Some(_) => ": not all earlier results could be confirmed",
-        None if state.relies_on_any_gate() => ": the results of earlier steps are unchanged",
-        None => "",
-    };
-    format!(
-        "resumed{}{since}{}",
-        place.unwrap_or_default(),
-        text::compose::prefixed(". ", state.describe_downtime())
-    )
-}
 
 /// The mode, for the top line.
 pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
@@ -75,7 +40,7 @@ pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
         (true, Mode::Recovery) => "PRACTICE",
         (true, Mode::Training) => "PRACTICE TRAINING",
         (false, Mode::Recovery) => "RECOVERY",
-        (false, Mode::Training) => "TRAINING",
+        (false, Mode::Training) => "TRAINING, real cluster",
     }
 }
 
@@ -108,13 +73,11 @@ pub fn unlisted_changes(state: &State) -> String {
 
 /// Describes the services that a step has left stopped, if there are any.
 pub fn left_stopped(state: &State) -> Option<String> {
-    let title = &state.step_that_left_stopped()?.title;
+    let stopped = state.describe_left_stopped()?;
     let until = if state.end_reason().is_some() {
-        "someone starts them"
+        "someone starts it"
     } else {
         "the session continues"
     };
-    Some(format!(
-        "The services that \u{201c}{title}\u{201d} stopped stay stopped until {until}."
-    ))
+    Some(format!("{stopped}, until {until}."))
 }

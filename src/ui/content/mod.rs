@@ -8,5 +8,6 @@ pub mod model;
 pub mod pending_decision;
 pub mod pick_list;
 pub mod proof_grid;
+pub mod resume;
 pub mod story;
 pub mod switch;

@@ -270,6 +270,8 @@ pub struct Offer {
     pub is_recommended: bool,
     /// Why it is, if it is.
     pub because: Option<String>,
+    /// What it does, for the lines below a table of plans.
+    pub does: Option<String>,
     /// True if it belongs into a table of plans, also while its costs are unknown.
     pub is_plan: bool,
 }
@@ -326,6 +328,7 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
                         .unwrap_or_default(),
                     is_recommended: recommended == Some(&choice.value),
                     because: context.render_if_known(choice.because.as_ref()),
+                    does: context.render_if_known(choice.does.as_ref()),
                     is_plan: !choice.cells.is_empty(),
                 });
             return offers.collect();
@@ -360,6 +363,7 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
             cells: Vec::new(),
             is_recommended: false,
             because: None,
+            does: None,
             is_plan: false,
         })
         .collect()

@@ -27,6 +27,9 @@ use session::{Problem, ProblemKind, RemedyAction};
 /// The host's own message is cut only to keep the answers visible, and not below this. The step's page has all of it.
 const DETAIL_LINES_MIN: usize = 3;
 
+/// A longer reason to repeat a step has its findings only in the pane.
+const REASON_MAX: usize = 100;
+
 #[derive(Clone)]
 pub struct ProblemPage {
     problem: Problem,
@@ -219,6 +222,21 @@ impl DialogContent for ProblemPage {
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
+        let news = crate::content::resume::news(scene.state());
+        let mut problem = self.problem.clone();
+        if let Some(gist) = problem.gist() {
+            problem.detail = format!("{gist} (i shows the whole error)");
+        }
+        let reason = (scene.state().current_step()).and_then(|step| step.reopen_reason.as_deref());
+        if let Some(reason) = reason
+            .filter(|reason| reason.len() > REASON_MAX)
+            .map(text::words::capitalized)
+            && let Some((summary, _)) = reason.split_once(": ")
+        {
+            problem.detail = problem
+                .detail
+                .replace(&reason, &format!("{summary} (i shows how)."));
+        }
         let page = |detail_lines| {
             let mut page = Doc::with_selection(
                 doc.theme,
@@ -231,8 +249,12 @@ impl DialogContent for ProblemPage {
             } else {
                 TextRole::Bad
             };
-            page.text(role, &self.problem.headline);
-            write_problem(&self.problem, &mut page, detail_lines);
+            if !news.is_empty() {
+                page.facts(&news);
+                page.gap();
+            }
+            page.text(role, &problem.headline);
+            write_problem(&problem, &mut page, detail_lines);
             page
         };
         let room = doc
@@ -322,7 +344,7 @@ impl DialogContent for ProblemPage {
             (&reason, &self.problem.kind),
             (
                 ReasonFor::ExcludeHost(_),
-                ProblemKind::SilentHost(_) | ProblemKind::InDoubt(..)
+                ProblemKind::SilentHost(_) | ProblemKind::InDoubt(..) | ProblemKind::Stopped(..)
             ) | (ReasonFor::Kill(..), _)
         );
         // The reason stays in the records after the host has come back.

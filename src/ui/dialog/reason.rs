@@ -140,7 +140,7 @@ pub fn propose_reason(situation: Situation<'_>, ui: &mut UiState, reason: Reason
     if matches!(reason, ReasonFor::EnterValue(..)) || check_command(situation, ui, &command) {
         ui.open_dialog(TypeReason {
             purpose: reason,
-            editor: Editor::with_text(text),
+            editor: Editor::proposing(text),
         });
     }
 }
@@ -156,7 +156,14 @@ impl DialogContent for TypeReason {
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let (title, question) = self.purpose.title_and_question();
+        let (title, mut question) = self.purpose.title_and_question();
+        if let ReasonFor::ExcludeHost(host) = &self.purpose
+            && state
+                .current_step()
+                .is_some_and(|step| state.can_leave_behind(&step.id, host))
+        {
+            question = "Why? Its service is stopped, and has to stay so. The last page says how to repair the host.";
+        }
         match &self.purpose {
             ReasonFor::EnterValue(_, value) => {
                 doc.labelled("value  ", TextRole::Warn, &value.describe());

@@ -265,11 +265,17 @@ impl Doc {
         }
     }
 
-    /// Adds work that is left to do: one line of text, and any further lines as its commands.
+    /// Adds work that is left to do: its sentences, and its commands.
     pub fn task(&mut self, mark: &str, task: &str) {
-        let (text, commands) = task.split_once('\n').unwrap_or((task, ""));
-        self.marked(TextRole::Bad, mark, TextRole::Plain, text);
-        commands.lines().for_each(|line| self.code(4, line));
+        use text::instruction::{Part, parts};
+        let mut mark = mark.to_owned();
+        for part in parts(task) {
+            match part {
+                Part::Prose(text) => self.marked(TextRole::Bad, &mark, TextRole::Plain, text),
+                Part::Command(line) => self.code(4, line),
+            }
+            mark = " ".repeat(mark.len());
+        }
     }
 
     /// Makes the lines since the last item a part of it.

@@ -65,7 +65,9 @@ pub enum TextRole {
     Selected,
     /// A real recovery.
     Recovery,
-    /// A training or a practice cluster.
+    /// A training on a real cluster.
+    Training,
+    /// A practice cluster.
     Drill,
 }
 
@@ -95,7 +97,7 @@ impl Theme {
             TextRole::Dim if self.colours == Colours::None => plain,
             TextRole::Dim => plain.add_modifier(Modifier::DIM),
             TextRole::Strong | TextRole::Bad => plain.add_modifier(Modifier::BOLD),
-            TextRole::Selected | TextRole::Recovery | TextRole::Drill => {
+            TextRole::Selected | TextRole::Recovery | TextRole::Training | TextRole::Drill => {
                 plain.add_modifier(Modifier::REVERSED)
             }
         };
@@ -104,7 +106,7 @@ impl Theme {
                 return shape;
             }
             TextRole::Good => (Color::Green, Color::Indexed(28)),
-            TextRole::Warn => (Color::Yellow, Color::Indexed(130)),
+            TextRole::Warn | TextRole::Training => (Color::Yellow, Color::Indexed(130)),
             TextRole::Bad | TextRole::Recovery => (Color::Red, Color::Indexed(124)),
             TextRole::Busy | TextRole::Code | TextRole::Drill => (Color::Cyan, Color::Indexed(25)),
         };

@@ -7,6 +7,7 @@ use session::{Finding, RowStatus, StepRow};
 /// True if the status of this host suggests that it is dead.
 pub fn seems_dead(row: &StepRow) -> bool {
     match &row.status {
+        RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if row.is_service_absent => true,
         RowStatus::Stopped { .. } => row.silent_host() == Some(&row.host),
         RowStatus::InDoubt { .. } => true,
         RowStatus::Verifying { .. } => {

@@ -11,6 +11,8 @@ const CHARS_MAX: usize = 256 * 1024;
 pub struct Editor {
     before: String,
     after: String,
+    /// True until the first key. A typed or pasted text then replaces this one.
+    is_proposal: bool,
 }
 
 impl Editor {
@@ -19,6 +21,13 @@ impl Editor {
         let mut editor = Self::default();
         editor.paste(text);
         editor
+    }
+
+    pub fn proposing(text: &str) -> Self {
+        Self {
+            is_proposal: true,
+            ..Self::with_text(text)
+        }
     }
 
     pub fn text(&self) -> String {
@@ -32,6 +41,12 @@ impl Editor {
 
     /// Handles a key; false if the field does not use it.
     pub fn handle_key(&mut self, key: KeyCombo) -> bool {
+        if std::mem::take(&mut self.is_proposal)
+            && matches!(key.code, KeyCode::Char(_))
+            && !key.ctrl
+        {
+            self.before.clear();
+        }
         match (key.code, key.ctrl) {
             (KeyCode::Char('u'), true) => self.before.clear(),
             (KeyCode::Char('k'), true) => self.after.clear(),
@@ -63,6 +78,9 @@ impl Editor {
 
     /// Inserts pasted text. Line ends become spaces, and other control characters are removed.
     pub fn paste(&mut self, text: &str) {
+        if std::mem::take(&mut self.is_proposal) {
+            self.before.clear();
+        }
         // Terminals send the line ends of a paste as carriage returns.
         let text = text.trim_end_matches(['\n', '\r']).replace("\r\n", "\n");
         let text = text.replace(['\n', '\r', '\t'], " ");
@@ -94,6 +112,14 @@ impl Editor {
 #[cfg(test)]
 mod tests {
     use super::Editor;
+
+    #[test]
+    fn a_new_text_replaces_the_proposed_one() {
+        let mut editor = Editor::proposing("s3 did not answer");
+        editor.paste("power");
+        editor.paste(" is off");
+        assert_eq!(editor.text(), "power is off");
+    }
 
     #[test]
     fn a_word_is_erased_after_a_wide_space() {

@@ -242,14 +242,14 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     // Show a new step from its first line.
     let current_step = state.current_step().map(|step| step.id.clone());
     if ui.last_current_step != current_step {
-        ui.last_current_step = current_step;
+        let is_first_frame = std::mem::replace(&mut ui.last_current_step, current_step).is_none();
         (ui.closed_phrase, ui.dismissed_problem) = (None, None);
         ui.dialog.take_if(|dialog| {
             matches!(&dialog.kind, DialogKind::Run(open) if !state.is_current(&open.step))
                 && dialog.pending_request.is_none()
         });
         // A refusal on the last step does not apply to the new one.
-        ui.message.take_if(|message| message != messages::RESUMED);
+        ui.message.take_if(|_| !is_first_frame);
         if ui.viewing.is_none() {
             show_page(ui, None);
         }
@@ -275,13 +275,6 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     }
     secret::ask_for_lost(situation, ui);
     dialog::ProblemPage::follow(situation, ui);
-    if !state.is_rechecking() && ui.is_showing(messages::RESUMED) {
-        ui.message = Some(
-            [&ui.notes[..], &[messages::resumed(state)]]
-                .concat()
-                .join("; "),
-        );
-    }
     if ui.is_showing(messages::CHOOSE_AN_ANSWER) && !pending_decision::is_undecided(situation, ui) {
         ui.message = None;
     }

@@ -11,7 +11,7 @@ use super::{
     status::{SessionSummary, StatusReport, diagnosis},
     unknowns::list_unknowns,
 };
-use crate::content::model::{self, DONE, duration_in_seconds, ms_between, steps};
+use crate::content::model::{self, DONE, duration_in_seconds, steps};
 use runbook::output::Output as _;
 use runbook::{
     Mode,
@@ -21,11 +21,11 @@ use runbook::{
 };
 use session::shared_outputs::EntryName;
 use session::{
-    EndReason, Finding, RecordedAnswer, RenderContext, SessionLifecycle, State, StepRow,
-    StepStatus, UndoStatus, active_countdowns, block_reasons,
+    EndReason, Finding, OutageStatus, RecordedAnswer, RenderContext, SessionLifecycle, State,
+    StepRow, StepStatus, UndoStatus, block_reasons,
 };
 use text::compose::{JoinExt, only_if, prefixed};
-use text::{clean, units::Stamp, words::duration};
+use text::{clean, units::Stamp};
 
 /// Most decisions and steps that are listed, the newest last.
 const RECENT_MAX: usize = 4;
@@ -59,17 +59,12 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         state.driver
     );
     let mut out = line(&format!("{}:", opened.inventory.cluster), what);
+    out += &line("now", describe_now(state, summary, now, driven));
+    out += &line(
+        "to come",
+        super::status::describe_coming(state, now).unwrap_or_default(),
+    );
     out += &ending_line(state, summary);
-    if let Some(down) = state.describe_downtime() {
-        out += &line(
-            "now",
-            down + ", until this session continues"
-                + only_if(
-                    driven || !opened.inventory.practice,
-                    "; what is already running keeps running",
-                ),
-        );
-    }
     let diagnosed = &summary.diagnosis;
     let is_past = !diagnosed.is_empty()
         && summary.over
@@ -83,7 +78,12 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
             diagnosed.to_owned() + only_if(is_past, " (before the changes)"),
         ),
         line("decided", describe_decisions(state)),
-        line("done", describe_completed(state)),
+        line(
+            "done",
+            state
+                .describe_progress()
+                .unwrap_or_else(|| describe_completed(state)),
+        ),
         line(
             if has_no_driver || summary.over {
                 "last seen"
@@ -102,10 +102,17 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
     if let Some(next) = &summary.next {
         out += &line(
             "next",
-            format!("{}: {}", next.advice, next.commands.join("; ")),
+            format!(
+                "{}: {}",
+                next.advice,
+                next.commands
+                    .iter()
+                    .map(|command| format!("`{command}`"))
+                    .joined(", then ")
+            ),
         );
     }
-    out += &line("at risk", describe_risks(state, &status, now));
+    out += &line("at risk", describe_risks(state, &status));
     out.extend(
         summary
             .describe_blocks()
@@ -121,7 +128,13 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         let host = &follow_up.host;
         let when = state.when_to_repair(host);
         for (number, todo) in (1..).zip(&follow_up.tasks) {
-            out += &line("to do", format!("{when} ({number}): {todo}"));
+            out += &line(
+                "to do",
+                format!(
+                    "{when} ({number}): {}",
+                    text::instruction::in_one_line(todo)
+                ),
+            );
         }
         out += &line(
             "",
@@ -132,6 +145,27 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         out += &line("take over", takeover_instructions(state, driven));
     }
     out + &line("record", format!("firstlight report {session}"))
+}
+
+fn describe_now(state: &State, summary: &SessionSummary, now: Stamp, driven: bool) -> String {
+    let Some(uptime) = summary.uptime.clone() else {
+        return String::new();
+    };
+    match summary.downtime.map(|outage| outage.status) {
+        _ if summary.over => uptime,
+        Some(OutageStatus::Kept) => {
+            let runs = driven || !state.inventory().practice;
+            uptime
+                + " It stays down until this session continues"
+                + only_if(runs, "; what is already running keeps running")
+                + "."
+        }
+        _ if driven => uptime,
+        _ => format!(
+            "{uptime} That was {} ago.",
+            duration_in_seconds(now.since(state.last_event_at))
+        ),
+    }
 }
 
 /// Findings with the same subject share a line.
@@ -166,16 +200,7 @@ fn line(label: &str, text: String) -> String {
 /// The line about how the session ended, or why it is ending.
 fn ending_line(state: &State, summary: &SessionSummary) -> String {
     if summary.over {
-        // The line "last seen" has the reasons.
-        let health = summary
-            .service
-            .as_ref()
-            .filter(|service| service.besides.is_some())
-            .map(|service| &service.headline);
-        return line(
-            "ended",
-            health.into_iter().chain([&summary.ending]).joined("; "),
-        );
+        return line("ended", summary.ending.clone());
     }
     match state.end_reason() {
         Some(EndReason::Abandoned { reason }) => {
@@ -366,7 +391,9 @@ fn upcoming_lines(state: &State, now: Stamp, has_no_driver: bool) -> String {
     }
     let title = &model.title;
     let blocks = block_reasons(state, &step.id, now);
-    let present = if !blocks.is_empty() {
+    let is_in_time =
+        session::display_status(state, step, now) == session::StepDisplayStatus::Verifying;
+    let present = if !blocks.is_empty() && !is_in_time {
         let reasons = blocks
             .into_iter()
             .take(LISTED_MAX)
@@ -457,7 +484,6 @@ fn describe_risks(
         remains,
         losses,
     }: &StatusReport,
-    now: Stamp,
 ) -> String {
     let mut risks = Vec::new();
     if !summary.over
@@ -479,15 +505,6 @@ fn describe_risks(
                 Some((model, _)) => format!("if \u{201c}{}\u{201d} has happened, {headline}; undo nothing before this is known", model.title),
                 None => format!("with the restore: {headline}"),
             });
-        }
-    }
-    for clock in active_countdowns(state) {
-        if clock.at_ms > now.utc_ms {
-            risks.push(format!(
-                "{} in {}",
-                clock.title,
-                duration(ms_between(now.utc_ms, clock.at_ms))
-            ));
         }
     }
     if remains.left_stopped.is_some() {

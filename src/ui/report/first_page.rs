@@ -18,6 +18,7 @@ use crate::drawing::compose::{grouped, non_empty, unique};
 use runbook::{Mode, kind::loss::Topic};
 use session::{Availability, Finding};
 use text::compose::{JoinExt, only_if, prefixed};
+use text::instruction::Part;
 use text::shell::shell_quote;
 use text::words::{capitalized, clock_difference_ms, duration, utc_time};
 
@@ -114,7 +115,12 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             !service.seen.is_empty(),
             format!(" {}.", service.seen.join("; ")),
         );
-        page.notice(tone, strong(format!("{}.", service.headline)).plain(seen));
+        page.notice(
+            tone,
+            strong(summary.uptime.clone().unwrap_or_default()).plain(seen),
+        );
+    } else if let Some(uptime) = &summary.uptime {
+        page.text(strong(uptime));
     }
     if summary.over {
         page.text(
@@ -158,7 +164,7 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             Some(_) if summary.service.is_none() => format!(" {service}, from {from}. It was started again by {until}, after {lasted}."),
             Some(_) => format!(" {service}, from {from}. The checks saw it serve again by {until}, after {lasted}."),
             None if summary.over => format!(" {service}, since {from}. No check had seen it serve again when the session ended, {lasted} later."),
-            None if summary.is_kept_down => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),
+            None if summary.downtime.is_some_and(|outage| outage.status == session::OutageStatus::Kept) => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),
             None => format!(" {service}, from {from}. The final checks have not ended yet."),
         }));
     }
@@ -443,11 +449,12 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
     }
 }
 
-/// The lines after the first are commands.
 fn task_line(task: &str) -> ReportLine {
-    let mut lines = task.lines();
-    let text = plain(lines.next().unwrap_or_default());
-    lines.fold(text, |line, command| line.plain(" ").code(command))
+    let parts = text::instruction::parts(task).enumerate();
+    parts.fold(ReportLine::default(), |line, (index, part)| match part {
+        Part::Prose(text) => line.plain(only_if(index > 0, " ").to_owned() + text),
+        Part::Command(command) => line.plain(" ").code(command),
+    })
 }
 
 /// The directories that the session renamed or copied and keeps, or who has removed them since.

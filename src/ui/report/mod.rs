@@ -33,7 +33,7 @@ pub use html::html;
 pub use markdown::markdown;
 pub(crate) use recommendation::has_repair_commands;
 pub use sentence::{EventNames, describe_event, title};
-pub use status::{StatusReport, outcome};
+pub use status::{StatusReport, closing_lines, outcome};
 
 /// The report as a JSON object.
 pub fn json(report: &SessionReport) -> serde_json::Value {

@@ -273,6 +273,9 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::ExcludedHostObserved { host, seen, .. } => {
             format!("{host}, which is excluded, is back: {seen}")
         }
+        Event::FailedHostObserved { host, seen, .. } => {
+            format!("after the failure on {host}: {seen}")
+        }
         Event::HostRepaired { host, how } => {
             format!("{by} confirmed that {host} is repaired: {how}")
         }

@@ -1,5 +1,6 @@
-//! The outcome of a session, from the results of its steps. The last page, the report, the brief and the debrief take
-//! their facts from here, and only choose the words. Lists that the session keeps ready, such as its notes, are not repeated.
+//! The one account of a session: up or down, what was done, what is lost or in doubt, what is still changed, and what
+//! comes next. The last page, the report, the brief, the closing lines, the debrief and `doctor` only lay it
+//! out. Lists that the session keeps ready, such as its notes, are not repeated.
 //!
 //! The three parts are members of the JSON report, except for the fields with `serde(skip)`.
 
@@ -54,6 +55,61 @@ impl StatusReport {
     }
 }
 
+/// The lines that a program prints when it leaves a session.
+pub fn closing_lines(state: &State) -> Vec<String> {
+    let now = state.last_event_at;
+    let StatusReport { summary, .. } = StatusReport::new(state, now);
+    // The outcome of a finished session says what was done.
+    let done = summary
+        .done
+        .filter(|_| !summary.over && state.has_changed_anything());
+    let uptime = summary.uptime.filter(|_| summary.downtime.is_some());
+    let lines = uptime
+        .into_iter()
+        .chain(done)
+        .chain(describe_coming(state, now));
+    lines.map(text::clean::line).collect()
+}
+
+/// How far the changes have come: in the runbook's words, or else by the last step that has changed something.
+pub fn describe_done(state: &State) -> Option<String> {
+    if !state.has_changed_anything() {
+        return Some(format!(
+            "Nothing was changed{}.",
+            only_if(!state.is_over(), " yet")
+        ));
+    }
+    let last = model::steps(state)
+        .filter(|(step, _)| step.is_done() && step.has_acted())
+        .last();
+    let by_title = last.map(|(_, model)| format!("“{}” is done.", model.title));
+    (state.describe_progress().or(by_title))
+        .or_else(|| Some(format!("“{}” has begun.", model::current(state)?.1.title)))
+}
+
+/// Says when the next event with known consequences comes.
+pub fn describe_coming(state: &State, now: Stamp) -> Option<String> {
+    let clocks = if state.is_over() {
+        session::countdowns_after_end(state, now)
+    } else {
+        session::active_countdowns(state)
+    };
+    let clock = clocks.into_iter().find(|clock| clock.at_ms > now.utc_ms)?;
+    Some(format!(
+        "The {} comes at about {}, in {}{}.",
+        clock.title,
+        text::words::time_of_day(clock.at_ms),
+        model::duration_in_seconds(model::ms_between(now.utc_ms, clock.at_ms)),
+        prefixed(
+            ": ",
+            clock
+                .consequences
+                .as_deref()
+                .map(|text| text.trim_end_matches('.'))
+        )
+    ))
+}
+
 /// How far the session is, and whether the cluster is up.
 #[derive(Serialize)]
 pub struct SessionSummary {
@@ -106,9 +162,15 @@ pub struct SessionSummary {
     /// The problem that was open when it was aborted.
     #[serde(skip)]
     pub problem_at_abort: Option<String>,
-    /// True while this session keeps the cluster down.
+    /// The outage, also the part before the session.
     #[serde(skip)]
-    pub is_kept_down: bool,
+    pub downtime: Option<session::Outage>,
+    /// Says whether the cluster is up, since when, and how long it was down.
+    #[serde(skip)]
+    pub uptime: Option<String>,
+    /// How far the changes have come.
+    #[serde(skip)]
+    pub done: Option<String>,
     /// Events that are still to come, because nobody waited for them.
     #[serde(skip)]
     pub coming: Vec<Countdown>,
@@ -183,7 +245,9 @@ impl SessionSummary {
             continued_in: None,
             reminders: if over { state.reminders() } else { Vec::new() },
             problem_at_abort: state.problem_at_abort.clone(),
-            is_kept_down: state.keeps_down(),
+            downtime: state.cluster_outage(),
+            uptime: state.describe_uptime(),
+            done: describe_done(state),
             service,
             no_way_back: past_return.map(|model| model.title.clone()),
             undecided: state
@@ -348,11 +412,14 @@ impl ClusterStatus {
 
 fn findings(state: &State, checks: &ClusterHealth, diagnosis: &str) -> Vec<String> {
     // The check of all hosts already names the excluded ones.
+    let last_count = checks.checks.iter().rfind(|check| check.is_count);
     let relevant = checks.checks.iter().filter(|check| {
-        check
-            .host
-            .as_ref()
-            .is_none_or(|host| check.finding != Finding::Holds && state.exclusion(host).is_none())
+        let is_replaced =
+            check.is_count && check.finding == Finding::Holds && Some(*check) != last_count;
+        !is_replaced
+            && check.host.as_ref().is_none_or(|host| {
+                check.finding != Finding::Holds && state.exclusion(host).is_none()
+            })
     });
     let seen = relevant.clone().map(|check| {
         // Hosts with the same result share one entry. The details of each are further down.
@@ -483,6 +550,8 @@ pub struct ChangeEntry {
     /// True if its action was not completed. It may have left nothing.
     #[serde(skip)]
     pub is_partial: bool,
+    #[serde(skip)]
+    pub is_undone: bool,
 }
 
 impl ChangeEntry {
@@ -518,6 +587,7 @@ impl ChangeEntry {
             open,
             status,
             is_partial: entry.is_partial || state.is_uncertain(entry),
+            is_undone: matches!(entry.status, UndoStatus::Undone { .. }),
             moves_back: matches!(entry.kind.role(), Some(Role::Restores { .. })),
         }
     }

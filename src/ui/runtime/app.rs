@@ -16,7 +16,7 @@ use std::{
 use tokio::sync::watch;
 
 use crate::{
-    content::{messages, pending_decision},
+    content::pending_decision,
     dialog::{NewInventory, Preview},
     drawing::theme::Theme,
     flows::table_viewer::{self, LoadedTable},
@@ -242,7 +242,7 @@ impl App {
         let message = options
             .warning
             .clone()
-            .or_else(|| resumed.then(|| messages::RESUMED.to_owned()));
+            .or_else(|| (resumed && !options.notes.is_empty()).then(|| options.notes.join("; ")));
         Ok(Self {
             screen,
             snapshots,
@@ -255,7 +255,6 @@ impl App {
             info,
             ui: UiState {
                 message,
-                notes: options.notes.clone(),
                 ..UiState::default()
             },
             options,

@@ -67,13 +67,6 @@ impl ScriptedWizard {
         }
     }
 
-    /// A wizard that has just resumed its session.
-    pub fn resumed() -> Self {
-        let mut wizard = Self::default();
-        wizard.ui.show_message(crate::content::messages::RESUMED);
-        wizard
-    }
-
     /// Reads the screen, and then presses these keys.
     pub fn press(&mut self, session: &mut dyn ScriptedSession, keys: &[KeyCode]) {
         for key in keys {

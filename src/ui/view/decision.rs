@@ -94,7 +94,9 @@ fn lay_out(
     if room == Room::Ample {
         timeline::write(&decision.proof.timeline, &mut doc);
     }
-    proof_grid::write(&decision.proof.grid, room > Room::Tight, &mut doc);
+    if let Some(grid) = &decision.proof.grid {
+        proof_grid::write(grid, room > Room::Tight, &mut doc);
+    }
     doc.gap();
     write_input(state, pending, decision, entries, &mut doc);
     // While the phrase is being typed, its field says what to do.
@@ -153,7 +155,9 @@ pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
             };
             let decision = Decision::new(state, pending, None);
             write_situation(state, pending, &decision, Room::Usual, doc);
-            proof_grid::write(&decision.proof.grid, true, doc);
+            if let Some(grid) = &decision.proof.grid {
+                proof_grid::write(grid, true, doc);
+            }
             doc.gap();
             write_input(state, pending, &decision, ENTRIES_AS_TEXT, doc);
             // A step without actions asks for work by hand: show the instructions.
@@ -178,6 +182,10 @@ fn write_situation(
     } else {
         TextRole::Strong
     };
+    if !decision.news.is_empty() {
+        doc.facts(&decision.news);
+        doc.gap();
+    }
     doc.text(role, &decision.headline);
     doc.optional_fact("", &decision.reason);
     // A text has no pane for the table and the background.

@@ -13,6 +13,15 @@ use text::compose::{JoinExt, only_if};
 /// More hosts need a table.
 const HOSTS_IN_A_LINE_MAX: usize = 7;
 
+/// True if this page is too narrow for the table's texts.
+pub fn is_cut(state: &State, decision: &DecisionScreen, doc: &Doc) -> bool {
+    decision.table.as_ref().is_some_and(|table| {
+        let entries = RenderContext::local(state).list_entries(&table.from, &table.list);
+        let layout = pick_list::lay_out(doc.theme, &entries, &table.show, doc.remaining_width(2));
+        !layout.shortened.is_empty()
+    })
+}
+
 /// Adds each host with its first finding, side by side. Any other table gets two rows.
 pub fn write_in_a_line(state: &State, decision: &DecisionScreen, doc: &mut Doc) {
     let Some(table) = &decision.table else { return };

@@ -19,7 +19,8 @@ pub fn write_repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool 
             &match returned {
                 Some(back) => format!("{back}. Do this now, then press x:"),
                 None => format!(
-                    "When {host} returns (excluded: {}), do this, then press x:",
+                    "{} (excluded: {}), do this, then press x:",
+                    text::words::capitalized(&state.when_to_repair(host)),
                     follow_up.reason
                 ),
             },

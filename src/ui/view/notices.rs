@@ -110,7 +110,7 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
         doc.warning("! ", &text);
     }
     let drift = state.relevant_drift().count() as u64;
-    if drift > 0 {
+    if drift > 0 && scene.problem_page().is_none() {
         doc.warning(
             "! ",
             &format!(
@@ -124,7 +124,22 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
         return;
     };
     write_returned_host(scene, page, doc, &step.id);
-    write_resolved_doubts(state, doc);
+    match page {
+        // These pages begin with the news.
+        PageKind::Decision(_) if state.since_interruption().is_some() => {}
+        _ if scene.problem_page().is_some() && state.since_interruption().is_some() => {}
+        PageKind::Progress if state.since_interruption().is_some() => {}
+        _ => {
+            let news = crate::content::resume::news(state);
+            if !news.is_empty() {
+                doc.message(&format!(
+                    "resumed. {}",
+                    news.iter().map(|fact| &fact.text).joined(" ")
+                ));
+            }
+            write_resolved_doubts(state, doc);
+        }
+    }
     // The other pages already say what comes next.
     if !matches!(page, PageKind::Step) {
         return;

@@ -92,12 +92,31 @@ pub fn write_answers(state: &State, answers: &Answers<'_>, max_entries: usize, d
         ),
         is_recommended: false,
     }));
+    // Line mode selects nothing, so it explains the recommended plan.
+    let explained = offers
+        .iter()
+        .zip(1..)
+        .find(|(offer, _)| match &doc.selected {
+            Some(selected) => *selected == offer.item(input),
+            None => offer.is_recommended,
+        });
+    if let Some((
+        Offer {
+            does: Some(does), ..
+        },
+        number,
+    )) = explained
+    {
+        doc.gap();
+        doc.labelled(&format!("Plan {number} "), TextRole::Plain, does.trim());
+    }
     if let Some(advice) = &answers.advice {
         doc.gap();
         doc.text(TextRole::Plain, advice);
     }
     if answers.has_plans() {
         doc.gap();
+        doc.text(TextRole::Dim, "Or, instead of these plans:");
     }
     write_rows(doc, listed + 1, &others);
 }

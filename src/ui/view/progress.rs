@@ -29,6 +29,11 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         doc.text(TextRole::Bad, &text);
         doc.gap();
     }
+    let news = crate::content::resume::news(state);
+    if !news.is_empty() {
+        doc.facts(&news);
+        doc.gap();
+    }
     // The remaining waits concern only the engineer.
     let seen = super::status_line::seen_serving(state, scene.situation.leader, now);
     if seen.is_some_and(|seen| seen.is_up) && matches!(state.downtime(), Some((_, false))) {
@@ -174,7 +179,7 @@ pub fn awaited_check(step: &StepState, model: &Step, now: Stamp) -> Option<Strin
                 .iter()
                 .position(|view| !view.has_passed)?;
             Some(format!(
-                "waits for: {} (at most {})",
+                "waits until {} (at most {})",
                 row.gates.get(index)?.rendered.say,
                 duration(model.gates.get(index)?.within_ms)
             ))

@@ -85,6 +85,13 @@ fn fits(scene: Scene<'_>, page: PageKind<'_>, width: u16, height: u16) -> bool {
             if question.is_some_and(|input| offers::is_too_wide(scene.state(), input, &doc)) {
                 return false;
             }
+            // The table is all that such a page has.
+            if question.is_none()
+                && pending.decision.proof.is_empty()
+                && super::decision_table::is_cut(scene.state(), pending.decision, &doc)
+            {
+                return false;
+            }
             let field = only_if(scene.phrase_field().is_some(), 3);
             decision::height(scene, pending, &doc, true)
                 + field

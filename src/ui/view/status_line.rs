@@ -98,11 +98,10 @@ fn service(
     }: Situation<'_>,
 ) -> Part {
     let seen = seen_serving(state, leader, now);
-    let recorded = if state.is_over() {
-        None
-    } else {
-        state.down_since()
-    };
+    let recorded = state
+        .cluster_outage()
+        .filter(|_| !state.is_over())
+        .map(|outage| outage.since);
     let (is_up, since, began_earlier) = match (seen, recorded) {
         // The record knows the time before this process began to watch.
         (Some(seen), Some(since))
@@ -124,7 +123,7 @@ fn service(
         format!(
             "{word} for {}{}",
             only_if(began_earlier, "over "),
-            clock(now.since(since))
+            crate::content::model::duration_in_seconds(now.since(since))
         ),
     )
 }

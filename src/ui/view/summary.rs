@@ -26,7 +26,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
     let status = StatusReport::new(state, now);
     let summary = &status.summary;
     if let Some(service) = &summary.service {
-        write_headline(doc, service);
+        write_headline(doc, service, &status);
     }
     // Such a host may already act in the cluster.
     excluded_hosts::write_repairs(state, doc, true);
@@ -53,6 +53,19 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         write_cleanup_results(state, doc);
     }
     let mut rows = Vec::new();
+    let renamed = status
+        .remains
+        .changed
+        .iter()
+        .filter(|entry| entry.moves_back && entry.is_undone);
+    let hosts = BTreeSet::from_iter(renamed.map(|entry| &entry.host));
+    if !hosts.is_empty() {
+        let hosts = model::host_list(&Vec::from_iter(hosts));
+        rows.push(Fact::new(
+            "undone",
+            &format!("the old data is back in its place on {hosts}"),
+        ));
+    }
     for one in summary
         .findings
         .iter()
@@ -192,7 +205,7 @@ fn write_durations(summary: &SessionSummary, doc: &mut Doc) {
 }
 
 /// Adds whether the cluster is up.
-fn write_headline(doc: &mut Doc, service: &ClusterStatus) {
+fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport) {
     let checks = &service.checks;
     let (mark, role) = match checks.availability {
         Availability::Up => doc.theme.finding(Finding::Holds),
@@ -202,7 +215,14 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus) {
         }
         Availability::Degraded | Availability::Unknown => ('!', TextRole::Warn),
     };
-    doc.marked(role, &format!("{mark} "), role, &service.headline);
+    let down_for = status.summary.downtime.and_then(|outage| outage.length());
+    let headline =
+        service.headline.clone() + &text::compose::prefixed(". It was down for ", down_for);
+    doc.marked(role, &format!("{mark} "), role, &headline);
+    // Each check would only say that the service is stopped.
+    if checks.availability == Availability::Down && status.remains.left_stopped.is_some() {
+        return;
+    }
     // One line is enough if all checks passed.
     let findings = if service.is_up() {
         service.cluster_findings().joined("; ")
@@ -330,8 +350,8 @@ fn write_duties(state: &State, summary: &SessionSummary, doc: &mut Doc) {
             .is_some_and(|host| !host.has_returned())
         {
             let text = format!(
-                "when {} returns, repair it before its service starts: i shows how",
-                follow_up.host
+                "{}, repair it before its service starts: i shows how",
+                state.when_to_repair(&follow_up.host)
             );
             doc.warning("- ", &text);
         }
@@ -371,13 +391,9 @@ fn write_remaining_changes(
             return;
         }
     }
-    if let Some(step) = &remains.left_stopped {
-        doc.marked(
-            TextRole::Bad,
-            "stopped  ",
-            TextRole::Strong,
-            &format!("the services that \u{201c}{step}\u{201d} stopped are still stopped"),
-        );
+    if let Some(stopped) = state.describe_left_stopped() {
+        let text = format!("{stopped}. Do not start it by hand.");
+        doc.marked(TextRole::Bad, "stopped  ", TextRole::Strong, &text);
     }
     for text in summary.describe_blocks() {
         doc.marked(TextRole::Bad, "no start ", TextRole::Strong, &text);

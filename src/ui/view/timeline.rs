@@ -2,7 +2,6 @@
 
 use crate::drawing::{doc::Doc, theme::TextRole};
 use session::shared_outputs::TimeMark;
-use text::compose::only_if;
 
 /// A narrower page has no picture.
 const PAGE_WIDTH_MIN: usize = 78;
@@ -36,14 +35,17 @@ pub fn write(marks: &[TimeMark], doc: &mut Doc) {
         format!(" {} UTC", clock(last.at_ms)),
     ];
     let width = LINE_WIDTH + ends.iter().map(String::len).sum::<usize>();
+    if let Some(gap) = gaps.first() {
+        let before = ends.first().map_or(0, String::len) + gap.start();
+        doc.line(true, [(TextRole::Warn, format!("{:before$}gap", ""))]);
+    }
     let [from, to] = ends.map(|text| (TextRole::Plain, text));
     doc.line(true, [from].into_iter().chain(line).chain([to]));
     let [from, to] = [first, last].map(|mark| doc.theme.fit(&mark.name, width / 3));
-    let legend = only_if(!gaps.is_empty(), format!("{broken}{broken} gap"));
     let between = width.saturating_sub(from.chars().count() + to.chars().count());
     doc.line(
         true,
-        [(TextRole::Dim, format!("{from}{legend:^between$}{to}"))],
+        [(TextRole::Dim, format!("{from}{:between$}{to}", ""))],
     );
     doc.gap();
 }
@@ -85,6 +87,7 @@ mod tests {
             "━".repeat(27),
             "━".repeat(28)
         );
-        assert_eq!(text.lines().next(), Some(&*line));
+        let label = format!("{:36}gap", "");
+        assert_eq!(text.lines().take(2).collect::<Vec<_>>(), [label, line]);
     }
 }

@@ -24,10 +24,10 @@ const NEAR_MS: u64 = 5 * 60 * 1_000;
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let opened = &scene.state().session.opened;
     let (practice, width) = (opened.inventory.practice, usize::from(area.width));
-    let role = if practice || opened.mode == Mode::Training {
-        TextRole::Drill
-    } else {
-        TextRole::Recovery
+    let role = match opened.mode {
+        _ if practice => TextRole::Drill,
+        Mode::Training => TextRole::Training,
+        Mode::Recovery => TextRole::Recovery,
     };
     let mut mode = messages::mode_label(opened.mode, practice).to_owned()
         + only_if(!scene.situation.is_writing(), "  READ ONLY");

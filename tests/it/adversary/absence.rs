@@ -140,7 +140,10 @@ fn an_outage_that_the_diagnosis_has_found_is_as_old_as_the_session() {
         walk.kill_and_resume();
         let state = &walk.sim.state;
         assert_ne!(state.downtime().unwrap().0, state.session.opened_at);
-        assert_eq!(state.down_since(), Some(state.session.opened_at));
+        assert_eq!(
+            state.cluster_outage().unwrap().since,
+            state.session.opened_at
+        );
     });
 }
 
@@ -149,7 +152,7 @@ fn the_stop_before_leaving_is_no_problem_after_a_resume() {
     at_the_commit(OWN_HOLD, |walk, text| {
         walk.secure();
         walk.resume();
-        let mut wizard = ScriptedWizard::resumed();
+        let mut wizard = ScriptedWizard::default();
         let page = walk.wait_for(&mut wizard, "You stopped every scheduler when you left");
         assert!(!page.contains("has changed"), "{page}");
         wizard.press(walk, &[KeyCode::Enter]);
@@ -160,7 +163,7 @@ fn the_stop_before_leaving_is_no_problem_after_a_resume() {
             machine.process = None;
         }
         walk.resume();
-        walk.wait_for(&mut ScriptedWizard::resumed(), "on s1, s2, s3 has changed");
+        walk.wait_for(&mut ScriptedWizard::default(), "on s1, s2, s3 has changed");
     });
 }
 

@@ -42,6 +42,9 @@ pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
     if matches!(outcome, Outcome::Done(_)) && !cluster.acted.insert(order.attempt) {
         cluster.twice = Some(order.attempt);
     }
+    if let Some(lost) = cluster.lost_answer.take() {
+        return lost;
+    }
     if order.kind.can_reattach() {
         cluster.machines[at]
             .outcomes
@@ -162,6 +165,9 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
     }
     match service {
         Service::Stop(_) | Service::StopUnwatched(_) => cluster.stop(at),
+        Service::Start(_) | Service::StartHeld { .. } if let Some(error) = machine.cannot_start => {
+            return Outcome::failed(error.to_owned());
+        }
         Service::Start(_) if machine.start_blocked_by.is_some() => {
             return Outcome::failed("its manager does not start it: it is held down".to_owned());
         }

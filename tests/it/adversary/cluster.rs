@@ -59,6 +59,8 @@ pub struct Machine {
     /// It is reachable from the engineer's machine.
     pub answers: bool,
     pub process: Option<Process>,
+    /// The error of every start command.
+    pub cannot_start: Option<&'static str>,
     pub flags: Flags,
     /// The service reads another flags file than the inventory names.
     pub ignores_flags_file: bool,
@@ -167,6 +169,8 @@ pub struct Cluster {
     pub undone: bool,
     /// The next change does nothing, and ends like this.
     pub next_outcome: Option<Outcome>,
+    /// The next change happens, but ends like this.
+    pub lost_answer: Option<Outcome>,
 }
 
 fn ends(holds: ModelContent) -> u32 {
@@ -199,6 +203,7 @@ impl Cluster {
             log: log.map(|holds| Log::new(holds, ends(holds), 1)),
             aside: BTreeMap::new(),
             start_blocked_by: None,
+            cannot_start: None,
             stays_blocked: false,
             blocked: None,
             has_backup: at == 0,
@@ -239,6 +244,7 @@ impl Cluster {
             recovered: None,
             undone: false,
             next_outcome: None,
+            lost_answer: None,
         }
     }
 

@@ -428,7 +428,7 @@ fn a_file_is_checked_for_its_own_route_before_the_session() {
 fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
     for is_recommended in [false, true] {
         story(LOST, |walk| {
-            let (text, mut wizard) = (answers(Scenario::CorruptLog), ui::ScriptedWizard::resumed());
+            let (text, mut wizard) = (answers(Scenario::CorruptLog), ui::ScriptedWizard::default());
             walk.sim.world.refuses_login = is_recommended;
             walk.reach(&text, "decide");
             if !is_recommended {
@@ -493,7 +493,7 @@ fn a_start_by_someone_else_makes_the_restore_count() {
             assert!(world.serves());
             walk.wait_for_the_watch();
             walk.wait_for(
-                &mut ui::ScriptedWizard::resumed(),
+                &mut ui::ScriptedWizard::default(),
                 "has stopped the scheduler on",
             );
             if exit == Exit::Abandoned {

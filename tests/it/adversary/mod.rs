@@ -24,6 +24,7 @@ mod log;
 mod looks;
 mod mischief;
 mod needs;
+mod off_the_path;
 mod operator;
 mod outcome;
 mod overview;

@@ -64,7 +64,7 @@ fn every_prefix_of_a_recovery_resumes_on_a_page_of_the_wizard() {
         walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
         for cut in crate::sample(1..=walk.sim.events.len()) {
             let mut sim = walk.sim.resumed_after_crash(&opened, cut, Healthy);
-            let mut wizard = ScriptedWizard::resumed();
+            let mut wizard = ScriptedWizard::default();
             wizard.size = Some((120, 30));
             // Before and after the checks of the resume have answered.
             for _ in 0..2 {
@@ -89,8 +89,8 @@ fn one_enter_continues_a_resumed_series_of_steps() {
     story([Some(Damaged); 3], |walk| {
         walk.reach(&answers(Scenario::CorruptLog), "hold");
         walk.resume();
-        let mut wizard = ScriptedWizard::resumed();
-        insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "Continue with"));
+        let mut wizard = ScriptedWizard::default();
+        insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "goes on with"));
         wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: move the log");
         let report = walk.report_text();
@@ -174,7 +174,7 @@ fn a_refusal_from_before_the_resume_is_checked_again() {
         let detail = walk.sim.state.problem(walk.sim.now).unwrap().detail;
         assert!(detail.contains("cannot be blocked on s3"), "{detail}");
         walk.resume();
-        let page = walk.wait_for(&mut ScriptedWizard::resumed(), "pass now");
+        let page = walk.wait_for(&mut ScriptedWizard::default(), "pass now");
         assert!(
             page.contains("1 Try again") && !page.contains("Stop the scheduler on s1"),
             "{page}"
@@ -269,7 +269,7 @@ fn one_question_repeats_the_staging_for_a_new_leader() {
         walk.sim.world.stop(leader);
         walk.sim.world.start(leader);
         walk.resume();
-        let mut wizard = ScriptedWizard::resumed();
+        let mut wizard = ScriptedWizard::default();
         let page = walk.wait_for(&mut wizard, "What do you want to do?");
         assert!(page.contains("Also to repeat"), "{page}");
         wizard.press(walk, &[KeyCode::Enter]);
@@ -310,7 +310,7 @@ fn a_question_that_only_the_resume_repeats_says_so() {
         walk.reach(&answers(Scenario::CorruptLog), "choose-backup");
         walk.resume();
         walk.wait_for(
-            &mut ScriptedWizard::resumed(),
+            &mut ScriptedWizard::default(),
             "The earlier choice still holds",
         );
     });

@@ -30,7 +30,11 @@ pub fn answers(scenario: Scenario) -> String {
 }
 
 pub fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
-    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
+    story_in(Mode::Recovery, logs, tell);
+}
+
+pub fn story_in(mode: Mode, logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
+    let start = Sim::new(aurora_runbook(), mode, Healthy);
     let mut walk = Simulation::over(logs, &start, fastrand::Rng::with_seed(1), true);
     walk.steady = true;
     tell(&mut walk);

@@ -124,6 +124,42 @@ fn doctor_judges_a_replica_as_the_diagnosis_does() {
     expect_advice("rename its log directory");
 }
 
+/// Types the commands of the report. The rename does nothing while the scheduler runs.
+fn type_the_repair(rig: &Rig) {
+    let report = rig.run(&["report", &rig.id(), "--json"]).expect(0).out;
+    let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+    let tasks = report["left_out"][0]["todo"].as_array().unwrap().iter();
+    let parts = tasks.flat_map(|task| text::instruction::parts(task.as_str().unwrap()));
+    let commands: Vec<_> = parts
+        .filter_map(|part| match part {
+            text::instruction::Part::Command(command) => Some(command),
+            text::instruction::Part::Prose(_) => None,
+        })
+        .collect();
+    let type_in = |command: &str| {
+        let script = format!("sudo() {{ \"$@\"; }}\n{command}");
+        std::process::Command::new("bash")
+            .args(["-c", &script])
+            .output()
+            .unwrap()
+    };
+    let renamed = rig
+        .cluster()
+        .layout()
+        .home(DEAD)
+        .log_dir()
+        .with_extension("old");
+    let ran = type_in(
+        commands
+            .iter()
+            .find(|command| command.contains(" mv "))
+            .unwrap(),
+    );
+    assert!(!renamed.exists(), "{ran:?}");
+    let ran = type_in(&commands.join("\n"));
+    assert!(renamed.exists(), "{ran:?}");
+}
+
 #[test]
 #[ignore = "long"]
 fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
@@ -171,10 +207,7 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
     );
     // Its old log makes `settle` fail, unless the host has led meanwhile and so has caught up.
     if rig.run(&settle).code != Some(0) {
-        switch(&rig, DEAD, ControlVerb::Stop);
-        let old = rig.cluster().layout().home(DEAD).log_dir();
-        std::fs::rename(&old, old.with_extension("old")).unwrap();
-        switch(&rig, DEAD, ControlVerb::Start);
+        type_the_repair(&rig);
         wait_for("it was seen to", RECOVERY_TIMEOUT, || {
             (rig.run(&settle).code == Some(0)).then_some(())
         });

@@ -14,6 +14,7 @@ mod inventory;
 mod kills;
 mod large_sites;
 mod layouts;
+mod lessons;
 mod log_places;
 mod old_aurora;
 mod on_paper;

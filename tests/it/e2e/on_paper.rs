@@ -12,12 +12,17 @@ struct Reader<'a> {
     rig: &'a Rig,
     /// What is left to read.
     plan: &'a str,
+    /// True for the plan of `--short`, which has fewer steps, and one text for all hosts.
+    is_short: bool,
     looked_up: Vec<(&'static str, String)>,
 }
 
 impl Reader<'_> {
     /// Runs the commands of the next step with this title. Returns them, and what they print.
     fn follow(&mut self, title: &str) -> (String, String) {
+        if self.is_short && !self.plan.contains(title) {
+            return Default::default();
+        }
         let heading = self
             .plan
             .lines()
@@ -30,7 +35,19 @@ impl Reader<'_> {
             .skip_while(|line| *line != "  by hand:")
             .skip(1)
             .map_while(|line| line.strip_prefix("    "));
-        let commands: String = lines.map(|line| format!("{}\n", &line[2..])).collect();
+        let mut commands: String = lines.map(|line| format!("{}\n", &line[2..])).collect();
+        if self.is_short {
+            let lines = self
+                .plan
+                .lines()
+                .map_while(|line| line.strip_prefix("    "));
+            commands = lines.flat_map(|line| [line, "\n"]).collect();
+            if heading.contains("on s1, s2, s3") {
+                commands = ["s1", "s2", "s3"]
+                    .map(|host| commands.replace("<host>", host))
+                    .concat();
+            }
+        }
 
         let commands = self
             .looked_up
@@ -42,6 +59,7 @@ impl Reader<'_> {
             r#"exec 2>&1
 sudo() {{ [ "$1" != -u ] || shift 2; "$@"; }}
 scp() {{ cp "${{1#*:}}" "${{2#*:}}"; }}
+firstlight() {{ {binary} "$@"; }}
 mesos-log() {{ {binary} practice __mesos-log "$@"; }}
 aurora_admin() {{ {binary} practice __aurora-admin "$@"; }}
 "#
@@ -61,16 +79,22 @@ aurora_admin() {{ {binary} practice __aurora-admin "$@"; }}
 #[test]
 #[ignore = "long"]
 fn the_printed_plan_recovers_a_lost_log() {
-    follow_the_plan(&Rig::up(Scenario::WipedLog, 3));
+    follow_the_plan(&Rig::up(Scenario::WipedLog, 3), false);
 }
 
 #[test]
 #[ignore = "long"]
 fn the_printed_plan_recovers_the_old_release() {
-    follow_the_plan(&Rig::old(Scenario::WipedLog, false));
+    follow_the_plan(&Rig::old(Scenario::WipedLog, false), false);
 }
 
-fn follow_the_plan(rig: &Rig) {
+#[test]
+#[ignore = "long"]
+fn the_short_plan_recovers_a_lost_log() {
+    follow_the_plan(&Rig::up(Scenario::WipedLog, 3), true);
+}
+
+fn follow_the_plan(rig: &Rig, is_short: bool) {
     let (before, schedulers) = (Before::of(rig), &rig.cluster().plan().schedulers);
     let is_old = rig.cluster().plan().release.is_old();
     let home = |name: &str| rig.cluster().layout().home(name);
@@ -82,10 +106,10 @@ fn follow_the_plan(rig: &Rig) {
             })
         })
     };
-    let plan = rig
-        .run(&["plan", "--cluster", &rig.inventory()])
-        .expect(0)
-        .out;
+    let inventory = rig.inventory();
+    let mut args = vec!["plan", "--cluster", &inventory];
+    args.extend(is_short.then_some("--short"));
+    let plan = rig.run(&args).expect(0).out;
     assert!(
         ('A'..='z').all(|key| !plan.contains(&format!(" ({key})"))),
         "it names a key of the wizard"
@@ -96,6 +120,7 @@ fn follow_the_plan(rig: &Rig) {
     let mut reader = Reader {
         rig,
         plan: &plan,
+        is_short,
         looked_up: Vec::new(),
     };
     let master = format!(
@@ -176,11 +201,26 @@ fn follow_the_plan(rig: &Rig) {
             backup.file_name().unwrap().display().to_string(),
         ),
     ];
+    // The short plan has shorter names.
+    let short = [
+        ("<leader.name>", 0),
+        ("<host>", 0),
+        ("<backup.host>", 3),
+        ("<backup.path>", 4),
+        ("<backup.name>", 5),
+    ];
+    let short = short.map(|(name, same)| (name, reader.looked_up[same].1.clone()));
+    reader.looked_up.extend(short);
     assert!(
         reader
             .follow("Check that the leader is ready")
             .1
             .contains("No backup loaded")
+    );
+    let (verify, verified) = reader.follow("Choose the backup");
+    assert!(
+        verify.contains("backup verify") && verified.contains("tasks"),
+        "{verified}"
     );
     reader.follow("Copy the backup to the leader");
     for title in ["Stage the backup", "List the staged tasks"] {

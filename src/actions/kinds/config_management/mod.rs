@@ -193,7 +193,7 @@ impl ConfigManagement {
             partial: (!unread.is_empty()).then_some(true),
             active: pause.as_ref().map(|_| names),
             rows: rows.collect(),
-            hint: text_if(pause.is_none(), format!("Pause configuration management such as Puppet; none was seen active{unread}.")),
+            hint: text_if(pause.is_none(), format!("No Puppet or similar tool was seen{unread}. If you have one, pause it until the end.")),
             reminder: list(&to_resume, Trigger::resume).map(|tools| format!("If you have paused it, switch on {tools}.")),
             if_reverted: match &pause {
                 Some(tools) => format!("Configuration management has probably reverted a change. First pause {tools}."),

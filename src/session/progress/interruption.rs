@@ -1,0 +1,131 @@
+//! What a person needs to know after a resume: how far the session had come, and what has changed since. One
+//! confirmation then repeats the outdated steps that are safe to repeat.
+
+use crate::{Event, Finding, RenderContext, State};
+use runbook::model::{Confirm, Danger, Step, StepId};
+
+/// The result of checking the earlier steps again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SinceInterruption {
+    /// No later step relies on an earlier one.
+    NothingToCheck,
+    Checking,
+    Unchanged,
+    Unknown,
+    Changed,
+    /// The engineer has stopped the service before leaving.
+    OwnStop,
+}
+
+/// Outdated steps that run again after one confirmation.
+#[derive(Debug, Clone)]
+pub(crate) struct Repetition {
+    pub confirmed: StepId,
+    /// A step that is outdated a second time asks again.
+    pub repeated: Vec<StepId>,
+}
+
+impl State {
+    /// `None` once a person has decided anything after the last resume.
+    pub fn since_interruption(&self) -> Option<SinceInterruption> {
+        if !self.is_just_resumed || self.is_over() {
+            return None;
+        }
+        let is_reopened = (self.current_step()).is_some_and(|step| step.reopen_reason.is_some());
+        let mut findings = self.relevant_drift().map(|drift| drift.finding).peekable();
+        Some(if self.own_stop().is_some() {
+            SinceInterruption::OwnStop
+        } else if self.is_rechecking() {
+            SinceInterruption::Checking
+        } else if findings.peek().is_none() && !is_reopened {
+            if self.relies_on_any_gate() {
+                SinceInterruption::Unchanged
+            } else {
+                SinceInterruption::NothingToCheck
+            }
+        } else if is_reopened || findings.any(|finding| finding == Finding::Fails) {
+            SinceInterruption::Changed
+        } else {
+            SinceInterruption::Unknown
+        })
+    }
+
+    /// Says how far the changes have come, by the `leaves` of the last step that has one, and of the step without an undo.
+    pub fn describe_progress(&self) -> Option<String> {
+        let context = RenderContext::local(self);
+        // An outdated step was done before.
+        let reached = self.steps_with_models().filter(|(step, _)| {
+            step.is_done() || step.reopen_reason.is_some() && !step.is_closed()
+        });
+        let (last, text) = reached.rev().find_map(|(_, model)| {
+            Some((model, context.render_if_known(model.leaves.as_ref())?))
+        })?;
+        let permanent = (self.passed_point_of_no_return())
+            .filter(|model| model.id != last.id)
+            .and_then(|model| context.render_if_known(model.leaves.as_ref()));
+        Some(permanent.map_or(text.clone(), |first| format!("{first} {text}")))
+    }
+
+    /// The steps with changes that are known to be outdated, in their order.
+    pub(crate) fn outdated_changes(&self) -> impl Iterator<Item = &Step> {
+        self.steps_with_models().filter_map(|(step, model)| {
+            let has_failed = (self.drift.iter())
+                .any(|drift| drift.step == step.id && drift.finding == Finding::Fails);
+            let is_outdated = step.reopen_reason.is_some() && !step.is_closed()
+                || has_failed && self.may_still_run(step);
+            (is_outdated && model.has_changes()).then_some(model)
+        })
+    }
+
+    pub(crate) fn follow_interruption(&mut self, event: &Event) {
+        match event {
+            Event::Resumed { .. } => {
+                self.is_just_resumed = self.lifecycle != crate::SessionLifecycle::Opening;
+                self.repetition = None;
+            }
+            Event::Confirmed { step, .. } => {
+                let is_outdated = self
+                    .step(step)
+                    .is_some_and(|own| own.reopen_reason.is_some());
+                if is_outdated && (self.is_just_resumed || self.own_stop().is_some()) {
+                    self.repetition = Some(Repetition {
+                        confirmed: step.clone(),
+                        repeated: Vec::new(),
+                    });
+                } else if let Some(repetition) = &mut self.repetition {
+                    repetition.repeated.push(step.clone());
+                }
+                self.is_just_resumed = false;
+            }
+            Event::StepReady { step } if self.repetition.is_some() => {
+                let asks = self.runbook_step(step).is_some_and(|model| {
+                    model.decision.is_some()
+                        || model.with.is_empty() && model.confirm != Confirm::None
+                });
+                self.repetition.take_if(|_| asks);
+            }
+            Event::HostExcluded { .. }
+            | Event::Abandoned { .. }
+            | Event::StepSkipped { .. }
+            | Event::Overridden { .. }
+            | Event::RowByHand { .. } => self.is_just_resumed = false,
+            // A person has tried a failed action again.
+            Event::AttemptStarted { step, host, .. } => {
+                let is_retry = self.row(step, host).is_some_and(|row| {
+                    matches!(
+                        row.status,
+                        crate::RowStatus::Stopped {
+                            auto_retry: false,
+                            ..
+                        }
+                    )
+                });
+                let changes = self
+                    .runbook_step(step)
+                    .is_some_and(|model| model.danger > Danger::Reads);
+                self.is_just_resumed &= !(is_retry && changes);
+            }
+            _ => {}
+        }
+    }
+}
