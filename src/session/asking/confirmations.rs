@@ -54,11 +54,7 @@ impl Confirmations {
         let follows = state.step(&model.id)?.reopen_reason.is_some()
             && state.position(&repetition.confirmed) < state.position(&model.id)
             && !repetition.repeated.contains(&model.id);
-        if !follows
-            || !is_safe_to_repeat(model)
-            || model.starts_service()
-            || !is_complete(state, &first)
-        {
+        if !follows || !is_safe_to_repeat(model) || !is_complete(state, &first) {
             return None;
         }
         self.0.iter().find(|confirmed| **confirmed == first)
