@@ -2,7 +2,7 @@
 
 use super::{
     Doctor,
-    check_up::{CheckKind, CheckRow},
+    check_up::{CheckKind, CheckRow, CheckState},
 };
 use actions::{LockLocations, session_lock::NO_LOCK_DIRECTORY};
 use driver::{
@@ -12,6 +12,7 @@ use driver::{
     },
     locate,
 };
+use text::{compose::phrase, words::std_duration};
 
 /// Returns a row for each session that has locked the cluster, and whether one of them has begun to change the hosts.
 pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
@@ -31,8 +32,9 @@ pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
             }
             Err(error) => (lock, error.to_string()),
         };
-        has_begun |= match state_from_copy(&lock) {
-            Ok(state) => unfinished_work(&state).is_some(),
+        let state = state_from_copy(&lock);
+        has_begun |= match &state {
+            Ok(state) => unfinished_work(state).is_some(),
             // An empty copy is that of a session that has started nothing.
             Err(_) => !lock.journal_copy.is_empty(),
         };
@@ -40,17 +42,44 @@ pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
             .iter()
             .any(|row| row.seen.contains(&lock.owner.session))
         {
-            rows.push(
-                CheckKind::Session
+            let at_work = state
+                .ok()
+                .filter(|state| !state.is_over() && unfinished_work(state).is_some());
+            rows.push(match at_work {
+                Some(state) => {
+                    let (mode, owner) = (state.session.opened.mode.as_str(), &lock.owner);
+                    let seen = format!(
+                        "A {mode} is unfinished. {} Session {}, by {} on {}{}",
+                        ui::report::closing_lines(&state).join(" "),
+                        owner.session,
+                        owner.operator,
+                        owner.machine,
+                        phrase(", last active ", lock.silent_for.map(std_duration), " ago")
+                    );
+                    CheckKind::Session
+                        .bad(seen)
+                        .with_advice(format!("Change nothing by hand. {advice}"))
+                }
+                None => CheckKind::Session
                     .bad(describe_lock(&lock))
                     .with_advice(advice),
-            );
+            });
         }
     }
     if rows.is_empty() {
         rows.extend(missing_lock(doctor, &places).await);
     }
     (rows, has_begun)
+}
+
+/// Warns against repairing things by hand that a session may have changed.
+pub fn explain(rows: &mut [CheckRow], may_be_its_work: impl Fn(&CheckRow) -> bool) {
+    let advice = "DO NOT CHANGE IT: the session that is at work here may need it like this";
+    for row in rows {
+        if row.state != CheckState::Well && row.seen != super::NOT_CHECKED && may_be_its_work(row) {
+            (row.mend, row.is_explained) = (Some(advice.to_owned()), true);
+        }
+    }
 }
 
 /// One host with a lock is enough. An inventory does not have to name a place for it.

@@ -97,6 +97,7 @@ impl CheckKind {
             seen: message,
             mend: None,
             advises_start: false,
+            is_explained: false,
         }
     }
 
@@ -167,6 +168,9 @@ pub struct CheckRow {
     pub mend: Option<String>,
     #[serde(skip)]
     pub advises_start: bool,
+    /// True if a row about a session explains it. The text then only names it.
+    #[serde(skip)]
+    pub is_explained: bool,
 }
 
 impl CheckRow {
@@ -354,6 +358,7 @@ mod tests {
             seen: String::new(),
             mend: None,
             advises_start: false,
+            is_explained: false,
         };
         for (states, expected) in [
             (vec![], CheckState::Unknown),

@@ -21,7 +21,8 @@ use runbook::{
 pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>) -> CheckUp {
     let inventory = doctor.inventory();
     let runbooks = Arc::new(matching_runbooks(inventory, file, &mut rows));
-    rows.extend(active_session::rows(doctor).await.0);
+    let (of_sessions, has_begun) = active_session::rows(doctor).await;
+    rows.extend(of_sessions);
     let names: Vec<_> = inventory
         .all_hosts()
         .map(|host| host.name.clone())
@@ -33,6 +34,14 @@ pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>)
     .await;
     rows.extend(runbook_checks::missing_hosts(doctor).await);
     rows.extend(of_hosts);
+    if has_begun {
+        active_session::explain(&mut rows, |row| {
+            matches!(
+                row.check,
+                CheckKind::Service | CheckKind::Ready | CheckKind::Serves
+            )
+        });
+    }
     CheckUp::new(&inventory.cluster, rows)
 }
 

@@ -1,10 +1,10 @@
 //! Prints the results of `doctor` in 80 columns, problems first. Hosts with the same result share a row.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeSet, fmt::Write as _};
 
 use super::{
     NOT_CHECKED,
-    check_up::{CheckRow, CheckState, CheckUp, Readiness},
+    check_up::{CheckKind, CheckRow, CheckState, CheckUp, Readiness},
 };
 use driver::page::TextPage;
 use text::words;
@@ -25,6 +25,9 @@ pub fn text(check_up: &CheckUp) -> String {
         }
     };
     page.hanging("", &headline);
+    let comes_first =
+        |row: &CheckRow| row.check == CheckKind::Session && row.state != CheckState::Well;
+    write_sessions(check_up, comes_first, &mut page);
     for (state, mark) in [
         (CheckState::NotWell, '✗'),
         (CheckState::Unknown, '?'),
@@ -33,7 +36,7 @@ pub fn text(check_up: &CheckUp) -> String {
         let (missed, rows): (Vec<&CheckRow>, Vec<&CheckRow>) = check_up
             .rows
             .iter()
-            .filter(|row| row.state == state)
+            .filter(|row| row.state == state && !row.is_explained && !comes_first(row))
             .partition(|row| row.seen == NOT_CHECKED);
         let rows = merged(&rows);
         if !rows.is_empty() || !missed.is_empty() {
@@ -52,16 +55,7 @@ pub fn text(check_up: &CheckUp) -> String {
             );
         }
         for (row, hosts) in rows {
-            let hosts = if hosts.is_empty() {
-                String::new()
-            } else {
-                format!("{}: ", hosts.join(", "))
-            };
-            let lead = format!("  {mark} {:<NAME_WIDTH$}", row.check.label());
-            page.hanging(&lead, &format!("{hosts}{}", row.seen));
-            if let Some(advice) = &row.mend {
-                page.hanging(&format!("{}→ ", " ".repeat(NAME_WIDTH + 4)), advice);
-            }
+            write_row(mark, row, &hosts, &mut page);
         }
     }
     if let Some(readiness) = &check_up.readiness {
@@ -70,6 +64,42 @@ pub fn text(check_up: &CheckUp) -> String {
         page.hanging("", &readiness.restores.describe());
     }
     page.text().to_owned()
+}
+
+/// Adds the sessions that have left work, and the checks that they explain.
+fn write_sessions(check_up: &CheckUp, is_meant: impl Fn(&CheckRow) -> bool, page: &mut TextPage) {
+    for row in check_up.rows.iter().filter(|row| is_meant(row)) {
+        page.blank();
+        let mark = if row.state == CheckState::NotWell {
+            '✗'
+        } else {
+            '?'
+        };
+        write_row(mark, row, &Vec::from_iter(row.host.as_deref()), page);
+    }
+    let explained = check_up.rows.iter().filter(|row| row.is_explained);
+    let checks = BTreeSet::from_iter(explained.map(|row| row.check));
+    if !checks.is_empty() {
+        let names: Vec<_> = checks.into_iter().map(CheckKind::label).collect();
+        let text = format!(
+            "These checks do not pass, which that session can explain: {}. Do not repair them one by one. `--json` has their results.",
+            names.join(", ")
+        );
+        page.hanging(&" ".repeat(NAME_WIDTH + 4), &text);
+    }
+}
+
+fn write_row(mark: char, row: &CheckRow, hosts: &[&str], page: &mut TextPage) {
+    let hosts = if hosts.is_empty() {
+        String::new()
+    } else {
+        format!("{}: ", hosts.join(", "))
+    };
+    let lead = format!("  {mark} {:<NAME_WIDTH$}", row.check.label());
+    page.hanging(&lead, &format!("{hosts}{}", row.seen));
+    if let Some(advice) = &row.mend {
+        page.hanging(&format!("{}→ ", " ".repeat(NAME_WIDTH + 4)), advice);
+    }
 }
 
 /// Tells what restoring the newest usable backup would cost.
@@ -130,7 +160,6 @@ fn merged<'a>(rows: &[&'a CheckRow]) -> Vec<(&'a CheckRow, Vec<&'a str>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::doctor::check_up::CheckKind;
 
     #[test]
     fn problems_come_first_and_equal_rows_are_merged() {
@@ -141,6 +170,7 @@ mod tests {
             seen: summary.to_owned(),
             mend: advice.map(str::to_owned),
             advises_start: false,
+            is_explained: false,
         };
         let check_up = CheckUp::new(
             "west",

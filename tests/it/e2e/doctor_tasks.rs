@@ -94,3 +94,20 @@ fn the_error_of_a_start_is_in_doctor_and_in_the_diagnosis() {
     let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
     assert!(journal.contains(&format!("The scheduler on s1 {error}")));
 }
+
+#[test]
+#[ignore = "long"]
+fn doctor_begins_with_an_unfinished_session_and_blames_no_inventory() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    // The wrong number ends the run before the commit.
+    let text = super::rig::answers_text(Scenario::WipedLog).replace(" and kill ", " and kill 9");
+    rig.start_recovery(&rig.file("answers.yaml", &text))
+        .wait(RECOVERY_TIMEOUT)
+        .expect(4);
+    let said = rig.run(&["doctor", &rig.inventory()]).expect(22).out;
+    let first = said.lines().nth(2).unwrap();
+    assert!(
+        first.contains("A recovery is unfinished") && !said.contains("orrect the inventory"),
+        "{said}"
+    );
+}

@@ -19,7 +19,15 @@ pub(super) fn may_be_changed_by_session(row: &CheckRow) -> bool {
         CheckKind::Log,
         CheckKind::Scheduler,
     ];
+    // These ask the running scheduler, or compare its flags.
+    let of_scheduler = [
+        CheckKind::Inventory,
+        CheckKind::Version,
+        CheckKind::Quorum,
+        CheckKind::Login,
+    ];
     its_own.contains(&row.check)
+        || row.host.is_some() && of_scheduler.contains(&row.check)
         || row.mend.as_deref() == Some(crate::doctor::plans::ADVICE)
         || matches!(row.mend.as_deref(), Some(LEADERLESS | NOT_ADVERTISED))
 }

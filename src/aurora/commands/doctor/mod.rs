@@ -100,10 +100,30 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     login::drop_untested(&mut rows);
     stale_replicas::compare(doctor, &names, &schedulers, &live, &mut rows);
     if has_begun {
-        explain_by_session(&mut rows);
+        active_session::explain(&mut rows, may_be_changed_by_session);
     }
     blocked_starts::explain(&mut rows, &schedulers);
-    rows.extend(excluded_hosts::rows(inventory, &rows));
+    for row in rows
+        .iter_mut()
+        .filter(|row| row.check == CheckKind::Service)
+    {
+        row.is_explained |= has_begun && row.state == CheckState::NotWell;
+    }
+    let to_repair = excluded_hosts::rows(inventory, &rows);
+    for row in &mut rows {
+        let awaits_repair =
+            row.host.is_some() && to_repair.iter().any(|repair| repair.host == row.host);
+        // `settle` reads the advice about its log.
+        if awaits_repair
+            && row.state != CheckState::Well
+            && row.check != CheckKind::Log
+            && may_be_changed_by_session(row)
+        {
+            row.mend =
+                Some("the host awaits its repair, which the row `session` describes".to_owned());
+        }
+    }
+    rows.extend(to_repair);
     let start = format!("firstlight start --cluster {}", doctor.cluster_arg);
     for advice in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
         *advice = advice.replace(START, &start);
@@ -156,16 +176,6 @@ fn missing_helper(helper: &HelperSource) -> Option<CheckRow> {
     let summary = format!("ssh.helper names {path}, which cannot be used: {why}");
     let advice = "build it with `cargo static` and write its path, or write `helper: never` to read everything over ssh";
     Some(CheckKind::Tools.bad(summary).with_advice(advice))
-}
-
-/// Warns against repairing things by hand that a session may have changed.
-fn explain_by_session(rows: &mut [CheckRow]) {
-    let advice = "DO NOT CHANGE IT: the session that is at work here may need it like this";
-    for row in rows {
-        if row.state == CheckState::NotWell && may_be_changed_by_session(row) {
-            row.mend = Some(advice.to_owned());
-        }
-    }
 }
 
 /// Wrong credentials have their own row. Everything else is checked without them.
