@@ -102,7 +102,7 @@ fn an_old_finding_says_neither_up_nor_down() {
         ..LeaderDisplay::without_leader("s1 elected".to_owned(), LeaderPhase::Elected)
     });
     fixture.wait(5_000);
-    fixture.assert_shows("DOWN for over 00:05 │ nothing changed │ s1 elected");
+    fixture.assert_shows("DOWN for over 5s │ nothing changed │ s1 elected");
     fixture.wait(5_000);
     fixture.assert_shows("up or down: unknown");
 }

@@ -116,7 +116,7 @@ fn the_diagnosis_and_all_its_answers_are_visible() {
         &[
             "1 restore",
             "(recommended)",
-            "5 stop here",
+            "5 end without changes",
             "6 correct a finding",
         ],
     );
@@ -187,7 +187,7 @@ fn the_checklist_gives_way_before_a_loss_of_the_commit_is_cut() {
         shows(
             &mut fixture,
             &[
-                "There is no undo",
+                "there is no undo",
                 "[Enter] tick the box",
                 "type to confirm: overwrite west and kill 134 tasks",
             ],

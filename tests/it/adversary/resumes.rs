@@ -192,7 +192,7 @@ fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
             "Starts cannot be blocked on s3",
         );
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
-        assert!(brief.contains("NOT be blocked on s3"), "{brief}");
+        assert!(brief.contains("cannot be blocked on s3"), "{brief}");
         walk.follow_file(&answers(Scenario::CorruptLog), &|walk| {
             walk.sim.state.is_busy()
         });

@@ -161,7 +161,7 @@ fn run_under_nohup_survives_sighup_and_its_advice_works() {
     let brief = String::from_utf8(brief.stdout).unwrap();
     let advised = brief
         .lines()
-        .find_map(|line| Some(line.split_once("firstlight start ")?.1));
+        .find_map(|line| line.split_once("firstlight start ")?.1.split('`').next());
     let words: Vec<&str> = advised
         .unwrap_or_else(|| panic!("{brief}"))
         .split_whitespace()

@@ -235,5 +235,5 @@ fn a_command_for_an_excluded_host_has_its_own_line() {
         "{task}"
     );
     let line = sim.state.follow_ups()[0].describe();
-    assert!(line.contains("”: sudo mv "), "{line}");
+    assert!(line.contains("”: `sudo mv "), "{line}");
 }
