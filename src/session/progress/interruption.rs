@@ -51,6 +51,7 @@ impl State {
     }
 
     /// Says how far the changes have come, by the `leaves` of the last step that has one, and of the step without an undo.
+    /// A step that has begun may have made the last `leaves` untrue.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
         // An outdated step was done before.
@@ -60,10 +61,27 @@ impl State {
         let (last, text) = reached.rev().find_map(|(_, model)| {
             Some((model, context.render_if_known(model.leaves.as_ref())?))
         })?;
+        let begun = self.half_done_step();
+        let holds = begun.is_none_or(|model| model.leaves.is_none());
         let permanent = (self.passed_point_of_no_return())
-            .filter(|model| model.id != last.id)
+            .filter(|model| model.id != last.id || !holds)
             .and_then(|model| context.render_if_known(model.leaves.as_ref()));
-        Some(permanent.map_or(text.clone(), |first| format!("{first} {text}")))
+        let begun = begun.map(|model| format!("“{}” has begun.", model.title));
+        let parts = [permanent, holds.then_some(text), begun];
+        Some(parts.into_iter().flatten().collect::<Vec<_>>().join(" "))
+    }
+
+    /// The unfinished step that may already have changed something.
+    fn half_done_step(&self) -> Option<&Step> {
+        let (step, model) = self
+            .steps_with_models()
+            .find(|(step, _)| self.is_current(&step.id))?;
+        let is_acting = self
+            .attempts
+            .values()
+            .any(|open| open.step == step.id && !open.kind.is_read_only());
+        let is_open = !step.is_closed() && step.reopen_reason.is_none() && !step.id.is_of_team();
+        (is_open && (step.has_acted() || is_acting)).then_some(model)
     }
 
     /// The steps with changes that are known to be outdated, in their order.

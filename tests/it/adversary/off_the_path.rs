@@ -209,3 +209,17 @@ fn one_page_repeats_all_outdated_steps_in_their_order() {
         );
     });
 }
+
+#[test]
+fn a_step_that_has_begun_ends_the_statement_of_the_one_before() {
+    corrupt(|walk, text| {
+        walk.reach(text, "commit");
+        let done = |walk: &Simulation<'_>| walk.sim.state.describe_progress().unwrap();
+        assert!(done(walk).contains("not committed"));
+        walk.follow_file(text, &|walk| {
+            let mut attempts = walk.sim.state.attempts.values();
+            attempts.any(|open| open.step.as_str() == "commit" && !open.kind.is_read_only())
+        });
+        assert_eq!(done(walk), "“Commit the backup” has begun.");
+    });
+}

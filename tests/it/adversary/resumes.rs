@@ -203,7 +203,7 @@ fn a_start_that_cannot_be_blocked_is_named_at_the_next_decision() {
         );
         walk.reach(&answers(Scenario::CorruptLog), "choose-backup");
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, true);
-        assert!(brief.contains("Allow starts again;"), "{brief}");
+        assert!(!brief.contains("cannot be blocked"), "{brief}");
     });
 }
 

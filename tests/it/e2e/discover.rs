@@ -756,7 +756,10 @@ fn discover_reads_and_searches_a_script_that_cannot_be_edited() {
     );
     let (out, err) = discover_in_private_files(&rig, "--flags-file /var/lib/start");
     assert!(out.contains("log_dir: /var/lib/db"), "{out}\n{err}");
-    assert!(err.contains("can DELETE THE LOG") && err.contains("-rf /var/lib/db"), "{err}");
+    assert!(
+        err.contains("can DELETE THE LOG") && err.contains("-rf /var/lib/db"),
+        "{err}"
+    );
 }
 
 #[test]

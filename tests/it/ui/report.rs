@@ -522,7 +522,10 @@ fn the_brief_shows_status_decision_and_risk_in_each_phase() {
         ),
         (
             "reconciled",
-            ["45 tasks run; framework ", "The first sweep comes at about "],
+            [
+                "45 tasks run; framework ",
+                "The first sweep comes at about ",
+            ],
         ),
     ] {
         let text = at(step);
