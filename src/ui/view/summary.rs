@@ -78,6 +78,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         };
         rows.push(Fact::new(subject.label(), &one.headline));
     }
+    if !is_early && !is_told_by_findings(state, summary) {
+        rows.extend(describe_kept(&status.remains).map(|place| Fact::new("old data", &place)));
+    }
     doc.gap();
     doc.facts(&rows);
     write_exceptions(state, doc);
@@ -313,25 +316,21 @@ fn write_cleanup_results(state: &State, doc: &mut Doc) {
     }
 }
 
+/// Says where the renamed directories are.
+fn describe_kept(remains: &Leftovers) -> Option<String> {
+    let ((host, path), others) = remains.kept_aside.split_first()?;
+    Some(if others.iter().all(|(_, other)| other == path) {
+        let hosts: BTreeSet<_> = remains.kept_aside.iter().map(|(host, _)| host).collect();
+        format!("{path} on {}", model::host_list(&Vec::from_iter(hosts)))
+    } else {
+        format!("{path} on {host}; the report lists {} more", others.len())
+    })
+}
+
 /// Adds the directories that stay.
 fn write_directories(remains: &Leftovers, doc: &mut Doc) {
-    match remains.kept_aside.as_slice() {
-        [] => {}
-        [(host, path)] => doc.fact(
-            "kept     ",
-            &format!("{path} on {host}, renamed by this session"),
-        ),
-        several => {
-            let hosts: BTreeSet<_> = several.iter().map(|(host, _)| host).collect();
-            let hosts = model::host_list(&Vec::from_iter(hosts));
-            doc.fact(
-                "kept     ",
-                &format!(
-                    "{} renamed directories on {hosts}; the report lists them",
-                    several.len()
-                ),
-            );
-        }
+    if let Some(place) = describe_kept(remains) {
+        doc.fact("kept     ", &place);
     }
     // The copies that were made before a start could damage the originals.
     for (path, hosts) in grouped(remains.copied.iter().map(|(host, path)| (path, host))) {
