@@ -88,8 +88,10 @@ conditions:
     say: the log continues the database of a member
     all: [{ not: base-is-a-snapshot }, { not: { text: "{{ outputs.early.replay.path }}", is: "" } }]
   has-a-usable-log:
-    say: its log can be replayed
-    any: [{ text: "{{ outputs.member.data }}", is: ["yes", unknown] }, { all: [can-replay, has-the-log] }]
+    say: its log can be replayed, or may contradict a damaged one
+    any:
+      - { text: "{{ outputs.member.data }}", is: ["yes", unknown] }
+      - all: [can-replay, { any: [has-the-log, { text: "{{ outputs.early.replay.cut }}", known: true }] }]
   can-choose: { say: the files can be compared before the stop, text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 # A team's own steps run before these.
@@ -248,9 +250,7 @@ phases:
               - { not: { text: "{{ outputs.early.replay.host }}", known: true } }
               - { text: "{{ outputs.seen.perhaps_with_data }}", less_than: "1" }
               - { text: "{{ outputs.some.with_snapshots }}", less_than: "1" }
-          outcome: >-
-            nothing was changed: no member has its data, and no snapshot can be read. Copy a snapshot to the snapshot
-            directory of any member, and start again. Or name one on this machine with --backup FILE
+          outcome: "nothing was changed: no member has usable data, and no snapshot can be read. {{ outputs.early.dead_end }}"
           refusal: true
 
       - id: diagnosis
@@ -582,7 +582,7 @@ phases:
           The member cannot start, but its write-ahead log continues a snapshot or a database without a gap. etcd replays it on a
           copy. The original data is not changed.
         expect: A higher revision than that of the base. If you skip this step, you can restore the base alone.
-        by_hand: follow “A damaged database with an intact log” in firstlight manual etcd
+        by_hand: follow “A damaged database, and its log” in firstlight manual etcd
         on: members
         when: can-replay
         danger: changes

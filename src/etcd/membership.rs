@@ -87,15 +87,18 @@ fn not_among(
 }
 
 /// False for another etcd on a host that only the search has named, and for a former member that has joined other members.
+/// A host whose flags name ours stays, whatever its data says: the diagnosis has to see both.
 pub fn belongs_to(named: &[EtcdMember], found: &EtcdMember) -> bool {
     let own: Vec<_> = named.iter().map(EtcdMember::entry).collect();
     let all = [own.clone(), to_search(named)].concat();
     let has = |list: &[ListedMember], one: &ListedMember| {
         list.iter().any(|other| other.shares_address(one))
     };
-    let knows_ours = found.list.iter().any(|one| has(&own, one));
+    let known = [found.list.clone(), found.first_members()].concat();
+    let is_named = named.iter().any(|one| one.entry() == found.entry());
+    let knows_ours = known.iter().any(|one| has(&own, one));
     let knows_no_others = found.list.iter().all(|one| has(&all, one));
-    found.entry().find_in(&all).is_some() && (knows_ours || knows_no_others)
+    is_named || found.entry().find_in(&all).is_some() && (knows_ours || knows_no_others)
 }
 
 /// The log of 3.6 has addresses, but no names.
@@ -108,4 +111,34 @@ pub fn describe(members: &[ListedMember]) -> String {
         }
     });
     text::clean::line(entries.joined(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use runbook::inventory::Reach;
+
+    /// Its data knows it only by the address that etcd has without settings.
+    fn alone(name: &str, flags: &[&str]) -> EtcdMember {
+        let cluster = flags
+            .iter()
+            .map(|one| format!("{one}=http://{one}:2380"))
+            .joined(",");
+        let stdout = format!(
+            "MEMBER file\nENV ETCD_NAME={name}\nENV ETCD_INITIAL_ADVERTISE_PEER_URLS=http://{name}:2380\nENV ETCD_INITIAL_CLUSTER={cluster}\n"
+        );
+        let mut member = EtcdMember::parse_all(&Reach::Local, &stdout).remove(0);
+        member.list = vec![ListedMember::from_entry(&format!(
+            "{name}=http://localhost:2380"
+        ))];
+        member
+    }
+
+    #[test]
+    fn a_named_host_stays_and_so_does_one_whose_flags_name_it() {
+        let named = [alone("e1", &["e2", "e3"])];
+        assert!(belongs_to(&named, &named[0]));
+        assert!(belongs_to(&named, &alone("e2", &["e1", "e2", "e3"])));
+        assert!(!belongs_to(&named, &alone("e3", &["e3", "x1"])));
+    }
 }

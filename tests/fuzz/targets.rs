@@ -91,7 +91,7 @@ fn etcd_wal(bytes: &[u8]) {
     });
     assert_eq!(whole, in_pieces);
     let files = etcd_formats::wal::RaftFiles {
-        log: Vec::from_iter(whole.ok().map(|file| (0, file))),
+        log: vec![(0, whole)],
         ..Default::default()
     };
     let mut state = etcd_formats::raft_state::RaftState::of_snapshot(bytes).unwrap_or_default();

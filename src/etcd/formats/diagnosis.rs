@@ -4,99 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use text::compose::text_if;
 
+use crate::disagreement::{Disagreement, Side};
 use crate::member::{
     EtcdMemberFacts, ListedMember, MemberData, MemberState, Obstacle, count_voters, hosts_of,
 };
-use crate::trouble::{Trouble, describe_cut};
-
-/// The members do not all have the same data.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Disagreement {
-    pub headline: String,
-    /// The hosts that have to be replaced. Empty if only a person can tell which side is right.
-    pub odd: Vec<String>,
-}
-
-type Side<'a> = Vec<&'a EtcdMemberFacts>;
-
-impl Disagreement {
-    pub fn find(members: &[EtcdMemberFacts]) -> Option<Self> {
-        // `--force-new-cluster` keeps the id of the cluster. A member without a leader can have an old list.
-        let ids = |member: &EtcdMemberFacts| {
-            let ids: BTreeSet<u64> = member.list.iter().map(|listed| listed.id).collect();
-            (member.has_leader() && !member.is_list_in_doubt && !ids.is_empty()).then_some(ids)
-        };
-        let compacted = members
-            .iter()
-            .filter_map(|member| Some(member.hash?.compacted))
-            .max();
-        let hash = |member: &EtcdMemberFacts| {
-            member
-                .hash
-                .filter(|hash| Some(hash.compacted) == compacted)
-                .map(|hash| hash.hash)
-        };
-        let clusters = "The members belong to different clusters";
-        Self::by(members, clusters, |member| member.cluster_id)
-            .or_else(|| Self::by(members, clusters, ids))
-            .or_else(|| Self::by(members, "The members have different data", hash))
-    }
-
-    fn by<K: Ord>(
-        members: &[EtcdMemberFacts],
-        what: &str,
-        key: impl Fn(&EtcdMemberFacts) -> Option<K>,
-    ) -> Option<Self> {
-        let mut sides = BTreeMap::<K, Side<'_>>::new();
-        for member in members {
-            if let Some(key) = key(member) {
-                sides.entry(key).or_default().push(member);
-            }
-        }
-        let mut sides: Vec<Side<'_>> = sides.into_values().collect();
-        sides.get(1)?;
-        sides.sort_by_key(|side| side.first().map(|member| &member.host));
-        let mut right = sides.iter().filter(|side| {
-            sides
-                .iter()
-                .all(|other| other == *side || outweighs(side, other))
-        });
-        let right = right.next().filter(|_| right.next().is_none());
-        let odd = sides
-            .iter()
-            .filter(|side| right.is_some_and(|right| right != *side));
-        let names: Vec<_> = sides
-            .iter()
-            .map(|side| hosts_of(side.iter().copied()))
-            .collect();
-        Some(Self {
-            headline: format!("{what}: {}", names.join(" against ")),
-            odd: odd.flatten().map(|member| member.host.clone()).collect(),
-        })
-    }
-}
-
-/// Numbers alone do not decide: members that lost their data can be the majority.
-fn outweighs(side: &Side<'_>, other: &Side<'_>) -> bool {
-    let serves = |side: &Side<'_>| side.iter().any(|member| member.has_leader());
-    // Clients write while the members are asked. The revision of a hash was read after all the others.
-    let newest = side
-        .iter()
-        .filter_map(|member| member.hash.map(|hash| hash.revision).max(member.revision))
-        .max();
-    let is_newest = other
-        .iter()
-        .all(|member| member.revision.is_some() && member.revision <= newest);
-    let is_other_empty = other.iter().all(|member| member.data == MemberData::None);
-    let is_larger = side.len() > other.len();
-    let weighs_more = match (serves(side), serves(other)) {
-        (true, false) => true,
-        // The serving side may have been restored on purpose.
-        (false, true) => false,
-        _ => is_larger,
-    };
-    is_newest && (is_other_empty || weighs_more)
-}
+use crate::trouble::{Moved, Trouble, describe_cut};
 
 /// What the cluster needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -309,6 +221,11 @@ impl<'a> ComparedMembers<'a> {
             .or(snapshot_ahead);
         let (mut course, mut headline, mut advice) = match (obstacle, &self.disagreement, ahead) {
             (Some((hosts, advice)), ..) => (Course::Repair, format!("A restore cannot repair {hosts}"), advice),
+            (_, Some(Disagreement { headline, separate: Some(each), .. }), _) => (
+                Course::Undecided,
+                headline.clone(),
+                format!("{each} A restore makes one cluster of them. You choose which data stays, and the rest is renamed and kept."),
+            ),
             (_, Some(found), _) if found.odd.is_empty() => (
                 Course::Undecided,
                 found.headline.clone(),
@@ -349,6 +266,7 @@ impl<'a> ComparedMembers<'a> {
                 .chain([advice])
                 .chain(self.data_nearby())
                 .chain(self.last_error())
+                .chain(self.other_cluster())
                 .chain(self.uncompared())
                 .collect(),
         }
@@ -376,6 +294,20 @@ impl<'a> ComparedMembers<'a> {
                 .filter(|member| member.log.last_error.as_ref() == Some(error)),
         );
         Some(format!(" Last error of {hosts}: “{error}”."))
+    }
+
+    /// A member that does not answer cannot say which cluster it belongs to. Those that it calls log that.
+    fn other_cluster(&self) -> Option<String> {
+        let (host, line) = self
+            .members
+            .iter()
+            .find_map(|member| Some((&member.host, member.log.id_mismatch.as_ref()?)))?;
+        let is_quoted = self
+            .members
+            .iter()
+            .any(|member| member.log.peer_error.as_ref() == Some(line));
+        (self.disagreement.is_none() && !is_quoted)
+            .then(|| format!(" {host} has met a member of ANOTHER CLUSTER, and logs: “{line}”."))
     }
 
     /// Names the members that serve, but whose hash could be compared with no other one.
@@ -435,6 +367,15 @@ impl<'a> ComparedMembers<'a> {
             .collect()
     }
 
+    /// The members that do not serve, and whose address in the cluster's data is not that of their settings.
+    pub fn moved_members(&self) -> Vec<Moved<'a>> {
+        let list = self.list().unwrap_or_default();
+        let unwell = self.regular().filter(|member| !member.has_leader());
+        unwell
+            .filter_map(|member| Moved::of(member, list))
+            .collect()
+    }
+
     /// True if members outside the inventory are enough for a quorum, so that the listed ones cannot show an outage.
     pub fn may_serve_elsewhere(&self) -> bool {
         self.voters() >= self.members.len() + self.quorum()
@@ -459,6 +400,17 @@ impl<'a> ComparedMembers<'a> {
                 );
             }
             found.push((course, self.headline_or(headline), advice));
+        }
+        let moved = self.moved_members();
+        if let Some((.., advice)) = found
+            .iter_mut()
+            .find(|(course, ..)| *course == Course::Repair)
+            .filter(|_| !moved.is_empty())
+        {
+            *advice = format!(
+                "{} Correct that first, with `member update`: after “do not restore”, the last page has the command. {advice}",
+                Moved::describe(&moved)
+            );
         }
         if self.members.iter().any(|member| member.is_full) {
             let after_replacements =
@@ -504,7 +456,23 @@ impl<'a> ComparedMembers<'a> {
         ));
         let mut cut_off = self.troubles().remove(&Trouble::CutOff).unwrap_or_default();
         cut_off.retain(|member| !is_learner(member));
-        if cut_off.len() >= quorum.max(2) && self.disagreement.is_none() {
+        let mut moved = self.moved_members();
+        moved.retain(|one| !is_learner(one.member));
+        let running = voters()
+            .filter(|member| matches!(member.state, MemberState::NoLeader | MemberState::Silent));
+        if running.count() >= quorum.max(2)
+            && self.voters() < moved.len() + quorum
+            && self.disagreement.is_none()
+        {
+            (
+                Course::Restore,
+                "The members call each other at their old addresses".to_owned(),
+                format!(
+                    "{} `member update` needs a quorum. Give the hosts the stored addresses back, or restore from the best member's data.",
+                    Moved::describe(&moved)
+                ),
+            )
+        } else if cut_off.len() >= quorum.max(2) && self.disagreement.is_none() {
             let hosts = hosts_of(cut_off.iter().copied());
             let finding = if cut_off.iter().any(|member| member.log.peer_error.is_some()) {
                 "cannot reach each other"

@@ -37,6 +37,8 @@ pub struct LogFindings {
     pub last_error: Option<String>,
     /// Why it cannot reach another member.
     pub peer_error: Option<String>,
+    /// A line about a call from or to a member of another cluster.
+    pub id_mismatch: Option<String>,
     /// True if it has panicked before it could serve, or more than once.
     pub panics_at_start: bool,
 }
@@ -83,11 +85,18 @@ impl LogFindings {
         Self {
             last_error: error.map(shown),
             peer_error: last(&[LineKind::PeerWarning]).map(shown),
+            id_mismatch: since().find(|(_, text)| is_id_mismatch(text)).map(shown),
             panics_at_start: matches!(error, Some((LineKind::Panic, _)))
                 && (never_served || is_repeated)
                 && !is_host_fault,
         }
     }
+}
+
+/// Other lines can quote requests.
+fn is_id_mismatch(text: &str) -> bool {
+    let text = text.strip_prefix("rafthttp: ").unwrap_or(text);
+    text.starts_with("request ") && text.contains("cluster ID mismatch")
 }
 
 fn parse(line: &str) -> (LineKind, String) {

@@ -39,6 +39,29 @@ pub enum RaftChange {
 }
 
 impl RaftChange {
+    /// The id of the member that it is about.
+    pub(crate) fn member(&self) -> Option<u64> {
+        match self {
+            Self::Add(id, _) | Self::Promote(id) | Self::Update(id, _) | Self::Remove(id) => {
+                Some(*id)
+            }
+            Self::SetKey(_) | Self::DeleteKey { .. } => None,
+        }
+    }
+
+    pub(crate) fn added(&self) -> Option<ListedMember> {
+        let Self::Add(id, given) = self else {
+            return None;
+        };
+        let mut new = ListedMember {
+            id: *id,
+            is_learner: given.is_learner,
+            ..ListedMember::default()
+        };
+        given.clone().write_to(&mut new);
+        Some(new)
+    }
+
     /// `None` for every other entry, such as a write of the v3 API.
     pub(crate) fn of_entry(entry: &Message<'_>) -> Option<Self> {
         let data = Message::parse(entry.bytes(4))?;
@@ -137,21 +160,15 @@ impl RaftState {
     /// The other members may have committed what this one has not. Such an entry can add something, but removes nothing.
     pub(crate) fn apply(&mut self, change: RaftChange, is_committed: bool) {
         match change {
-            RaftChange::Add(id, given) => {
-                let mut new = ListedMember {
-                    id,
-                    is_learner: given.is_learner,
-                    ..ListedMember::default()
-                };
-                given.write_to(&mut new);
+            RaftChange::Add(..) => {
                 // The log also has the changes that etcd has refused.
-                if !self
-                    .members
-                    .iter()
-                    .any(|old| old.id == id || old.shares_address(&new))
-                {
-                    self.members.push(new);
-                }
+                let new = change.added().filter(|new| {
+                    !self
+                        .members
+                        .iter()
+                        .any(|old| old.id == new.id || old.shares_address(new))
+                });
+                self.members.extend(new);
             }
             RaftChange::Promote(id) => self.change_member(id, |member| member.is_learner = false),
             RaftChange::Update(id, given) => {

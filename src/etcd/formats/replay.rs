@@ -12,7 +12,7 @@ use thiserror::Error;
 use crate::{
     database::{Database, key_name},
     protobuf::{Message, repeated},
-    wal::{RaftFiles, drop_from},
+    wal::{LogPart, RaftFiles},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -84,15 +84,18 @@ pub enum NoReplay {
     NothingLater,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ProvenReplay {
-    /// The index of the only file `.snap` that etcd may see; 0 for none. It refuses a database that is older than that file.
-    pub start: u64,
+/// The part of the log that a replay on this base uses.
+pub fn part_for<'a>(files: &'a RaftFiles, base: Option<&Database>) -> LogPart<'a> {
+    files.part_at(base.and_then(|base| base.applied_index).unwrap_or(0))
 }
 
 /// `files` has the whole log, from `WalReader::for_replay`. Without a base, it must have every write since the cluster was empty.
-pub fn prove(files: &RaftFiles, base: Option<&Database>) -> Result<ProvenReplay, NoReplay> {
-    let log = || files.log.iter().map(|(_, file)| file);
+/// Of a damaged log, only [`part_for`] this base is proven.
+pub fn prove(files: &RaftFiles, base: Option<&Database>) -> Result<(), NoReplay> {
+    let part = part_for(files, base);
+    let log = || part.files.iter().map(|(_, file)| file);
+    let entries = part.entries();
+    let ((first, _), (last, _)) = entries.first().zip(entries.last()).ok_or(NoReplay::Gap)?;
     if let Some(base) = base
         && !log().all(|file| {
             base.members
@@ -102,61 +105,34 @@ pub fn prove(files: &RaftFiles, base: Option<&Database>) -> Result<ProvenReplay,
     {
         return Err(NoReplay::OtherHistory);
     }
-    // The entries after the last gap.
-    let mut entries: Vec<(u64, &[KeyWrite])> = Vec::new();
-    for (index, writes) in log().flat_map(|file| file.entries.iter().flatten()) {
-        drop_from(&mut entries, *index);
-        if entries.last().is_some_and(|(last, _)| last + 1 != *index) {
-            entries.clear();
-        }
-        entries.push((*index, writes));
-    }
-    let ((first, _), (last, _)) = entries.first().zip(entries.last()).ok_or(NoReplay::Gap)?;
     let applied = base
         .map_or(Some(0), |base| base.applied_index)
         .ok_or(NoReplay::Unproven)?;
-    let recorded = || {
-        log()
-            .flat_map(|file| &file.snapshots)
-            .copied()
-            .filter(|index| *index > 0)
-    };
-    let start = recorded()
-        .filter(|index| *index <= applied && files.snapshots.contains(index))
-        .max()
-        .unwrap_or(0);
-    let committed = log().map(|file| file.committed).max().unwrap_or(0);
-    if first.saturating_sub(1) > start
-        || files
-            .snapshots
-            .iter()
-            .chain([&committed])
-            .any(|index| index > last)
-    {
+    let lacks_its_end = part.committed() > *last
+        || !part.is_cut && files.snapshots.iter().any(|index| index > last);
+    if first.saturating_sub(1) > applied || lacks_its_end {
         return Err(NoReplay::Gap);
     }
-    let writing = || entries.iter().filter(|(_, writes)| !writes.is_empty());
+    let writing = || entries.iter().filter(|(_, entry)| !entry.writes.is_empty());
     if !writing().any(|(index, _)| *index > applied) {
         return Err(NoReplay::NothingLater);
     }
     // A restore records a raft snapshot before the first write.
+    let recorded = || log().flat_map(|file| &file.snapshots).filter(|at| **at > 0);
     let began_empty = *first == 1
         && writing()
             .next()
-            .is_some_and(|(index, _)| recorded().all(|at| at >= *index));
+            .is_some_and(|(index, _)| recorded().all(|at| at >= index));
     let Some(base) = base else {
-        return began_empty
-            .then_some(ProvenReplay { start })
-            .ok_or(NoReplay::Gap);
+        return began_empty.then_some(()).ok_or(NoReplay::Gap);
     };
     compare(
         writing()
             .take_while(|(index, _)| *index <= applied)
-            .flat_map(|(_, writes)| *writes),
+            .flat_map(|(_, entry)| &entry.writes),
         base,
         began_empty,
-    )?;
-    Ok(ProvenReplay { start })
+    )
 }
 
 /// The possible states of a key, according to the log.

@@ -93,6 +93,38 @@ impl Trouble {
     }
 }
 
+/// A running member that the others call at another address than the one in the inventory.
+pub struct Moved<'a> {
+    pub member: &'a EtcdMemberFacts,
+    pub stored: &'a ListedMember,
+    pub configured: &'a ListedMember,
+}
+
+impl<'a> Moved<'a> {
+    pub(crate) fn of(member: &'a EtcdMemberFacts, list: &'a [ListedMember]) -> Option<Self> {
+        let configured = member.entry.as_ref()?;
+        let stored = configured.find_in(list)?;
+        let is_running = matches!(member.state, MemberState::NoLeader | MemberState::Silent);
+        (is_running && !stored.shares_address(configured)).then_some(Self {
+            member,
+            stored,
+            configured,
+        })
+    }
+
+    pub(crate) fn describe(all: &[Self]) -> String {
+        let each = all.iter().map(|one| {
+            format!(
+                "{} is at {}, but stored as {}",
+                one.member.host,
+                one.configured.peers.join(","),
+                one.stored.peers.join(",")
+            )
+        });
+        each.joined("; ") + "."
+    }
+}
+
 /// Names the peer ports of the cluster, and quotes the log of a member that is cut off.
 pub fn describe_cut(cut_off: &[&EtcdMemberFacts], list: &[ListedMember]) -> String {
     let peers = list.iter().flat_map(|one| &one.peers);

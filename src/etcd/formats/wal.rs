@@ -3,17 +3,17 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    protobuf::{self, Message},
+    protobuf::Message,
     raft_state::{RaftChange, RaftState},
     replay::KeyWrite,
 };
 
 const METADATA: u64 = 1;
 const ENTRY: u64 = 2;
-const STATE: u64 = 3;
+pub(crate) const STATE: u64 = 3;
 /// The first record of a file. It has the checksum of the files before.
 const CHECKSUM: u64 = 4;
-const SNAPSHOT: u64 = 5;
+pub(crate) const SNAPSHOT: u64 = 5;
 const RECORD_BYTES_MAX: usize = 256 << 20;
 const SECTOR_BYTES: usize = 512;
 
@@ -37,9 +37,17 @@ impl LogEnd {
     }
 }
 
-/// What a file has before its end, or before its first zeros.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogEntry {
+    pub term: u64,
+    pub writes: Vec<KeyWrite>,
+}
+
+/// What a file has before its end, its first zeros, or its first damaged record.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct WalFile {
+    pub name: String,
+    pub is_damaged: bool,
     pub cluster_id: Option<u64>,
     /// The highest index of an entry or a snapshot.
     pub last_index: u64,
@@ -50,18 +58,20 @@ pub struct WalFile {
     /// The length of its intact records, and their checksum.
     pub bytes: usize,
     pub crc: u32,
+    /// The checksum that the file before has to end with.
+    pub earlier_crc: u32,
     /// The indexes of the raft snapshots that it records.
     pub snapshots: Vec<u64>,
     /// The lowest index of an entry. From there on, it replaces the entries of earlier files.
     pub first_entry: Option<u64>,
     pub changes: Vec<(u64, RaftChange)>,
     pub member_id: u64,
-    /// Only from [`WalReader::for_replay`]: the index and the writes of every entry, also of overwritten ones.
-    pub entries: Option<Vec<(u64, Vec<KeyWrite>)>>,
+    /// Only from [`WalReader::for_replay`]: every entry with its index, also overwritten ones.
+    pub entries: Option<Vec<(u64, LogEntry)>>,
 }
 
 /// A new leader overwrites entries that were not committed.
-pub(crate) fn drop_from<T>(changes: &mut Vec<(u64, T)>, index: u64) {
+fn drop_from<T>(changes: &mut Vec<(u64, T)>, index: u64) {
     changes.truncate(changes.partition_point(|(at, _)| *at < index));
 }
 
@@ -81,7 +91,8 @@ impl WalFile {
                 self.last_index = self.last_index.max(index);
                 self.first_entry = Some(self.first_entry.unwrap_or(index).min(index));
                 if let Some(entries) = &mut self.entries {
-                    entries.push((index, KeyWrite::of_entry(record)));
+                    let (term, writes) = (record.number(2), KeyWrite::of_entry(record));
+                    entries.push((index, LogEntry { term, writes }));
                 }
                 drop_from(&mut self.changes, index);
                 self.changes
@@ -97,6 +108,61 @@ impl WalFile {
             }
             _ => {}
         }
+    }
+}
+
+/// Files of a log that follow each other without damage. Only the last one may be damaged.
+#[derive(Debug, Clone, Copy)]
+pub struct LogPart<'a> {
+    pub files: &'a [(u64, WalFile)],
+    /// True if it ends at damage, and not at the end of the log.
+    pub is_cut: bool,
+}
+
+impl<'a> LogPart<'a> {
+    pub fn last(self) -> Option<&'a WalFile> {
+        self.files.last().map(|(_, file)| file)
+    }
+
+    pub fn end(self) -> Option<LogEnd> {
+        self.files.iter().rev().find_map(|(_, file)| file.end)
+    }
+
+    pub fn committed(self) -> u64 {
+        let marks = self.files.iter().map(|(_, file)| file.committed);
+        marks.max().unwrap_or(0)
+    }
+
+    /// Completes "The log …".
+    pub fn describe_cut(self) -> Option<String> {
+        let last = self.last().filter(|_| self.is_cut)?;
+        Some(format!(
+            "is damaged after byte {} of {}",
+            last.bytes, last.name
+        ))
+    }
+
+    /// The entries after the last gap. A member that gets a whole database from its leader has one.
+    pub(crate) fn entries(self) -> Vec<(u64, &'a LogEntry)> {
+        let mut entries = Vec::new();
+        let files = self.files.iter();
+        for (index, entry) in files.flat_map(|(_, file)| file.entries.iter().flatten()) {
+            drop_from(&mut entries, *index);
+            if entries.last().is_some_and(|(last, _)| last + 1 != *index) {
+                entries.clear();
+            }
+            entries.push((*index, entry));
+        }
+        entries
+    }
+
+    pub(crate) fn changes(self) -> Vec<(u64, RaftChange)> {
+        let mut changes = Vec::new();
+        for (_, file) in self.files {
+            drop_from(&mut changes, file.first_entry.unwrap_or(u64::MAX));
+            changes.extend(file.changes.iter().cloned());
+        }
+        changes
     }
 }
 
@@ -125,40 +191,34 @@ impl RaftFiles {
             .unwrap_or(0)
     }
 
-    pub fn end(&self) -> Option<LogEnd> {
-        self.log.iter().rev().find_map(|(_, file)| file.end)
+    /// Every file, whatever their damage.
+    pub fn whole(&self) -> LogPart<'_> {
+        LogPart {
+            files: &self.log,
+            is_cut: self.log.iter().any(|(_, file)| file.is_damaged),
+        }
     }
 
-    /// A record that marks every entry as committed, and its offset in the last file. `None` if the log has such a mark.
-    ///
-    /// etcd confirms a write before the mark for it is on disk, and `--force-new-cluster` drops all entries after the mark.
-    pub fn commit_record(&self) -> Option<(usize, Vec<u8>)> {
-        let end = self.end()?;
-        let (_, last) = self.log.last()?;
-        if self.log.iter().any(|(_, file)| file.committed >= end.index) {
-            return None;
+    /// The files around the entry with this index, between the damage before it and the damage after it.
+    pub fn part_at(&self, index: u64) -> LogPart<'_> {
+        let parts = || {
+            self.log.chunk_by(|(_, file), (_, next)| {
+                !file.is_damaged && next.cluster_id.is_some() && next.earlier_crc == file.crc
+            })
+        };
+        let begins_in_time =
+            |part: &&[(u64, WalFile)]| part.first().is_some_and(|(first, _)| *first <= index);
+        let files = parts()
+            .rfind(begins_in_time)
+            .or_else(|| parts().next())
+            .unwrap_or_default();
+        let is_last = parts()
+            .next_back()
+            .is_none_or(|last| std::ptr::eq(last, files));
+        LogPart {
+            files,
+            is_cut: !is_last || files.last().is_some_and(|(_, file)| file.is_damaged),
         }
-        let state = [
-            protobuf::number_field(1, last.term.max(end.term)),
-            protobuf::number_field(3, end.index),
-        ]
-        .concat();
-        let crc = crc32c::crc32c_append(last.crc, &state);
-        let record = [
-            protobuf::number_field(1, STATE),
-            protobuf::number_field(2, crc.into()),
-            protobuf::bytes_field(3, &state),
-        ]
-        .concat();
-        let padding = record.len().next_multiple_of(8) - record.len();
-        let mut frame = record.len() as u64;
-        if padding > 0 {
-            frame |= (0x80 | padding as u64) << 56;
-        }
-        Some((
-            last.bytes,
-            [frame.to_le_bytes().to_vec(), record, vec![0; padding]].concat(),
-        ))
     }
 
     /// True if etcd needs no earlier file of the log.
@@ -170,12 +230,8 @@ impl RaftFiles {
 
     /// Applies the entries after the snapshot with this index.
     pub fn replay(&self, state: &mut RaftState, snapshot: u64) {
-        let (mut changes, mut committed) = (Vec::new(), self.applied.unwrap_or(0));
-        for (_, file) in &self.log {
-            drop_from(&mut changes, file.first_entry.unwrap_or(u64::MAX));
-            changes.extend(file.changes.iter().cloned());
-            committed = committed.max(file.committed);
-        }
+        let committed = self.whole().committed().max(self.applied.unwrap_or(0));
+        let changes = self.whole().changes();
         for (index, change) in changes.into_iter().filter(|(index, _)| *index > snapshot) {
             state.apply(change, index <= committed);
         }
@@ -215,7 +271,6 @@ pub struct WalReader {
     offset: usize,
     crc: u32,
     file: WalFile,
-    is_damaged: bool,
     /// The position in the window after the last record, once it was read. Only zeros should follow.
     end: Option<usize>,
 }
@@ -239,7 +294,7 @@ impl WalReader {
         let Some(end) = self.end else { return true };
         let needs_rest = self.file.entries.is_some();
         let zeros = [0; SECTOR_BYTES];
-        self.is_damaged |= needs_rest
+        self.file.is_damaged |= needs_rest
             && !self
                 .window
                 .split_at(end)
@@ -248,7 +303,7 @@ impl WalReader {
                 .all(|part| zeros.starts_with(part));
         self.window.clear();
         self.end = Some(0);
-        needs_rest && !self.is_damaged
+        needs_rest && !self.file.is_damaged
     }
 
     /// Returns the end of the records, if the window has it.
@@ -259,7 +314,7 @@ impl WalReader {
             let (len, padding) = ((frame << 8 >> 8) as usize, (frame >> 56 & 7) as usize);
             // etcd fills a new file with zeros.
             if frame == 0 || len > RECORD_BYTES_MAX {
-                self.is_damaged = frame != 0;
+                self.file.is_damaged = frame != 0;
                 return Some(self.window.len() - after.len());
             }
             let Some((padded, after)) = after.split_at_checked(len + padding) else {
@@ -271,10 +326,13 @@ impl WalReader {
                         == u64::from(crc32c::crc32c_append(self.crc, record.bytes(3)))
             });
             let Some(record) = record else {
-                self.is_damaged = !is_torn(padded, self.offset + 8);
+                self.file.is_damaged = !is_torn(padded, self.offset + 8);
                 return Some(self.window.len() - after.len());
             };
             self.crc = record.number(2) as u32;
+            if self.offset == 0 {
+                self.file.earlier_crc = self.crc;
+            }
             if let Some(contents) = Message::parse(record.bytes(3)) {
                 self.file.add(record.number(1), &contents);
             }
@@ -286,15 +344,13 @@ impl WalReader {
         None
     }
 
-    /// The error is the offset of the damage.
-    pub fn finish(self) -> Result<WalFile, usize> {
-        Some(WalFile {
+    pub fn finish(self) -> WalFile {
+        WalFile {
             bytes: self.offset,
             crc: self.crc,
+            is_damaged: self.file.is_damaged || self.file.cluster_id.is_none(),
             ..self.file
-        })
-        .filter(|file| file.cluster_id.is_some() && !self.is_damaged)
-        .ok_or(self.offset)
+        }
     }
 }
 

@@ -193,6 +193,7 @@ impl Probe for EtcdDiagnosis {
                 Course::Replace => Some("replace the member".to_owned()),
                 Course::Restore | Course::Undecided => Some("restore the cluster".to_owned()),
                 Course::Repair if count(|member| !member.frees_space.is_empty()) > 0 => Some("Run these commands, which the report has, too. Each member pauses during its defrag. Leave this session before the last one".to_owned()),
+                Course::Repair if cluster.has_quorum() && !cluster.moved_members().is_empty() => Some("Correct the stored address. Leave this session before the last command".to_owned()),
                 Course::Repair if !next_commands.is_empty() => Some("Bring the missing members back, or remove those that are gone for good, also from the inventory. Leave this session before the last command".to_owned()),
                 Course::Repair => Some(format!("{advice} Then leave this session, and check the cluster")),
                 Course::Nothing => None,
@@ -259,16 +260,17 @@ fn diagnose(cluster: &ComparedMembers<'_>, sources: &SourcesOutputs) -> Diagnosi
         .as_ref()
         .filter(|_| diagnosis.course == Course::Restore)
     {
-        diagnosis.advice = format!(
-            "{} The log of {} is intact, and can be replayed.",
-            diagnosis.advice, replay.host
-        );
+        let state = match replay.cut {
+            Some(_) => "can be replayed up to its damage",
+            None => "is intact, and can be replayed",
+        };
+        diagnosis.advice = format!("{} The log of {} {state}.", diagnosis.advice, replay.host);
     }
     diagnosis.mind_v2_keys(cluster.members);
     diagnosis
 }
 
-/// The commands that free space, and those that remove the members on silent hosts.
+/// The commands that free space, correct addresses, and remove the members on silent hosts.
 fn repair_commands(cluster: &ComparedMembers<'_>, unlisted: &Unlisted) -> Vec<String> {
     let full = cluster
         .members
@@ -287,6 +289,16 @@ fn repair_commands(cluster: &ComparedMembers<'_>, unlisted: &Unlisted) -> Vec<St
     let Some(serving) = serving else {
         return commands;
     };
+    for moved in cluster.moved_members() {
+        if commands.is_empty() {
+            commands.clone_from(&serving.defines_ctl);
+        }
+        let peers = quoted(&moved.configured.peers.join(","));
+        commands.push(format!(
+            "ctl member update {:x} --peer-urls={peers}",
+            moved.stored.id
+        ));
+    }
     // A snapshot may name former members.
     for gone in silent
         .iter()

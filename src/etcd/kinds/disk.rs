@@ -174,23 +174,19 @@ async fn read_raft_files(
         applied,
         ..snapshot_files(facts)
     };
-    let directory = log_directory(host);
     let mut damage = None;
     for (first, file) in logs(facts, "wal").into_iter().rev() {
         if files.reaches_start() || damage.is_some() {
             break;
         }
-        let mut reader = WalReader::default();
-        host.stream(&format!("{directory}/{file}"), |piece| reader.feed(piece))
-            .await?;
-        match reader.finish() {
-            Ok(read) => files.log.insert(0, (first, read)),
-            Err(offset) => {
-                member
-                    .notes
-                    .push(format!("the damage is at byte {offset} of {file}"));
-                damage = Some("its write-ahead log is damaged");
-            }
+        let read = read_file(host, file, WalReader::default()).await?;
+        if read.is_damaged {
+            member
+                .notes
+                .push(format!("the damage is at byte {} of {file}", read.bytes));
+            damage = Some("its write-ahead log is damaged");
+        } else {
+            files.log.insert(0, (first, read));
         }
     }
     let damage = damage.or(files.damage());
@@ -245,7 +241,7 @@ pub async fn read_log_end(host: &MemberHost<'_>) -> Result<RaftFiles, String> {
             0,
             (first, read_file(host, file, WalReader::default()).await?),
         );
-        if files.end().is_some() {
+        if files.whole().end().is_some() {
             break;
         }
     }
@@ -259,9 +255,10 @@ async fn read_file(
 ) -> Result<WalFile, String> {
     let path = format!("{}/{file}", log_directory(host));
     host.stream(&path, |piece| reader.feed(piece)).await?;
-    reader
-        .finish()
-        .map_err(|offset| format!("it has a gap at byte {offset} of {file}"))
+    Ok(WalFile {
+        name: file.to_owned(),
+        ..reader.finish()
+    })
 }
 
 /// Reads every file of the log to its end, for a replay.

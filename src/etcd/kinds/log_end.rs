@@ -5,7 +5,10 @@
 
 use crate::{disk, member_host::MemberHost};
 use actions::prelude::*;
-use etcd_formats::wal::LogEnd;
+use etcd_formats::{
+    wal::{LogEnd, LogPart},
+    working_copy::LogEnding,
+};
 
 outputs! {
     pub(crate) struct FoundEnd {
@@ -16,40 +19,76 @@ outputs! {
 /// A damaged log does not fail the check, because the database alone can still be restored.
 pub(crate) async fn check(context: &Context<'_>) -> CheckResult {
     let read = disk::read_log_end(&MemberHost::own(context)?).await;
-    let (end, seen) = match read.map(|log| log.end()) {
-        Ok(Some(end)) => (Some(end), format!("term {}, index {}", end.term, end.index)),
-        Ok(None) => (None, "its log has no entry".to_owned()),
+    let (end, seen) = match read {
+        Ok(log) => {
+            let (end, damage) = (
+                log.whole().end(),
+                text_if(log.whole().is_cut, ", before its damage"),
+            );
+            let last = end.map(|end| format!("term {}, index {}", end.term, end.index));
+            (
+                end,
+                last.iter().joined_or("", "its log has no entry") + &damage,
+            )
+        }
         Err(why) if context.host.is_silent() => return Err(why),
         Err(why) => (None, clean::line(format!("its log was not read: {why}"))),
     };
     Ok(Report::passes(seen).with_outputs(FoundEnd { end }.into()))
 }
 
-/// The argument COMMIT of `save-data.sh`. It is empty if the replay ends at the log's own commit mark.
+/// The results of [`check`].
+pub(crate) struct LogEnds {
+    all: Vec<LogEnd>,
+    has_own: bool,
+}
+
+impl LogEnds {
+    pub(crate) fn recorded(context: &Context<'_>, register: Option<&String>) -> Self {
+        let (hosts, all): (Vec<_>, Vec<_>) = register
+            .into_iter()
+            .flat_map(|register| context.results::<FoundEnd>(register))
+            .filter(|(name, _)| !context.is_excluded(name))
+            .filter_map(|(name, found)| Some((name, found.end?)))
+            .unzip();
+        Self {
+            all,
+            has_own: hosts.contains(&context.host_name),
+        }
+    }
+
+    /// The index of the last entry to replay from this host's log.
+    pub(crate) fn last_to_replay(&self, log: LogPart<'_>) -> u64 {
+        let is_overruled = |own: LogEnd| self.all.iter().any(|other| own.is_overruled_by(*other));
+        let end = log.end().filter(|end| self.has_own && !is_overruled(*end));
+        log.committed().max(end.map_or(0, |end| end.index))
+    }
+}
+
+/// The argument ENDING of `save-data.sh` for a member's own database. It is empty if the log stays as it is.
 pub(crate) async fn commit_argument(
     context: &Context<'_>,
     host: &MemberHost<'_>,
     register: Option<&String>,
 ) -> Result<String, ActionError> {
-    let ends: Vec<_> = register
-        .into_iter()
-        .flat_map(|register| context.results::<FoundEnd>(register))
-        .filter(|(name, _)| !context.is_excluded(name))
-        .filter_map(|(name, found)| Some((name, found.end?)))
-        .collect();
-    if ends.iter().all(|(name, _)| name.as_str() != host.name()) {
+    let ends = LogEnds::recorded(context, register);
+    if !ends.has_own {
         return Ok(String::new());
     }
     // Someone may have started the member since its end was recorded.
-    let log = disk::read_log_end(host)
+    let files = disk::read_log_end(host)
         .await
         .map_err(ActionError::Failed)?;
-    let is_overruled = |own: LogEnd| ends.iter().any(|(_, other)| own.is_overruled_by(*other));
-    Ok(match log.commit_record() {
-        Some((offset, record)) if !log.end().is_some_and(is_overruled) => {
-            let escaped = record.iter().map(|byte| format!("\\0{byte:03o}"));
-            format!("{offset} {}", escaped.joined(""))
-        }
-        _ => String::new(),
-    })
+    let (log, last) = (files.whole(), ends.last_to_replay(files.whole()));
+    // A cut would hide the damage, and the result would pass for the member's whole data.
+    let ending = LogEnding::new(log, None, last).filter(|_| !log.is_cut && last > log.committed());
+    Ok(ending
+        .map(|ending| bytes_argument(ending.offset, &ending.records))
+        .unwrap_or_default())
+}
+
+/// A place, and bytes for `printf %b`.
+pub(crate) fn bytes_argument(place: impl std::fmt::Display, bytes: &[u8]) -> String {
+    let escaped = bytes.iter().map(|byte| format!("\\0{byte:03o}"));
+    format!("{place} {}", escaped.joined(""))
 }

@@ -12,6 +12,8 @@ pub(crate) struct SourceLoss<'a> {
     pub has_v2_keys: bool,
     /// The hosts whose logs may have later writes.
     pub unused_logs: String,
+    /// True if the source is the replay of one of them, up to its damage.
+    pub ends_at_damage: bool,
 }
 
 /// How far the differences of a source are its whole loss.
@@ -67,8 +69,13 @@ impl JudgedSource<'_> {
                 if !self.loss.unused_logs.is_empty() =>
             {
                 format!(
-                    "{}any later write in the log of {}",
+                    "{}any {} in the log of {}",
                     phrase("", known, " and "),
+                    if self.loss.ends_at_damage {
+                        "write after the damage"
+                    } else {
+                        "later write"
+                    },
                     self.loss.unused_logs
                 )
             }
@@ -92,7 +99,7 @@ impl JudgedSource<'_> {
                 phrase("", known, " and ")
             ),
             Extent::Uncompared => format!(
-                "every change after revision {revision}{}; it is unknown what they were",
+                "every change after revision {revision}{}{}; it is unknown what they were",
                 text_if(
                     source.is_snapshot(),
                     phrase(
@@ -100,6 +107,10 @@ impl JudgedSource<'_> {
                         source.written_ms.map(text::words::utc_time),
                         ")"
                     )
+                ),
+                text_if(
+                    !self.loss.unused_logs.is_empty(),
+                    format!(", also those in the log of {}", self.loss.unused_logs)
                 )
             ),
             Extent::PerhapsForeign => format!(

@@ -7,7 +7,8 @@ use crate::{
 };
 use actions::prelude::*;
 use etcd_formats::{
-    diagnosis::{ComparedMembers, Disagreement},
+    diagnosis::ComparedMembers,
+    disagreement::Disagreement,
     member::{EtcdMemberFacts, MemberData, Obstacle, hosts_of},
 };
 
@@ -230,9 +231,10 @@ async fn compare(context: &Context<'_>, group: &str, own: &EtcdMemberFacts, seen
     members.sort_by(|one, other| one.host.cmp(&other.host));
     observe::add_hashes(context, &mut members).await;
     match Disagreement::find(&members) {
-        Some(found) if found.odd.is_empty() => Report::fails(format!(
-            "{}. Choose the right data with etcd-restore",
-            found.headline
+        Some(found) if found.odd.is_empty() || found.separate.is_some() => Report::fails(format!(
+            "{}. {}Choose the right data with etcd-restore",
+            found.headline,
+            phrase("", &found.separate, " ")
         )),
         Some(found) if found.odd.contains(&own.host) => Report::fails(format!(
             "{}. Replace {} with etcd-replace-member",

@@ -131,8 +131,10 @@ pub async fn observe(
                 ));
             }
             count_keys(host, &mut member).await?;
-            if depth == Depth::Thorough && !member.has_leader() {
-                member.log.peer_error = causes::read_log(host, facts).await.peer_error;
+            if depth == Depth::Thorough {
+                let log = causes::read_log(host, facts).await;
+                member.log.peer_error = log.peer_error.filter(|_| !member.has_leader());
+                member.log.id_mismatch = log.id_mismatch;
             }
             if depth == Depth::Thorough
                 && (member.list.is_empty() || member.has_v2_keys)
@@ -209,6 +211,7 @@ async fn status(host: &MemberHost<'_>, depth: Depth) -> Result<Reply, CallError>
 
 async fn take_status(host: &MemberHost<'_>, member: &mut EtcdMemberFacts, status: Reply) {
     let id = status.header.member_id;
+    member.entry = Some(host.listed());
     member.state = match status.leader {
         0 => MemberState::NoLeader,
         _ if status.is_learner => MemberState::Learner,

@@ -473,6 +473,7 @@ impl<'a> Baseline<'a> {
                 has_other_side: false,
                 has_v2_keys: false,
                 unused_logs: String::new(),
+                ends_at_damage: false,
             },
             bump: highest
                 .max(database.revision)

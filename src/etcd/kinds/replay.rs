@@ -2,6 +2,7 @@
 
 use crate::{
     SourceSurvey, disk,
+    log_end::{LogEnds, bytes_argument},
     member_host::MemberHost,
     observe::{Depth, host_facts},
     ranking::{RestoreSource, SourceKind},
@@ -9,7 +10,12 @@ use crate::{
     survey::source,
 };
 use actions::prelude::*;
-use etcd_formats::{replay::prove, wal::RaftFiles};
+use etcd_formats::{
+    database::Database,
+    replay::{NoReplay, part_for, prove},
+    wal::RaftFiles,
+    working_copy::{LogEnding, StartingPoint},
+};
 
 outputs! {
     pub(crate) struct Replayed {
@@ -40,10 +46,7 @@ impl SourceSurvey {
             }
             let plan = planned.take();
             if let Some(why) = replayed.problem {
-                self.unused_logs.push(UnusedLog {
-                    host: host.0.clone(),
-                    why,
-                });
+                self.give_up_log(host.0.clone(), why);
             }
             let Some(name) = replayed.name else { continue };
             let host = MemberHost::named(context, host)?;
@@ -64,12 +67,38 @@ impl SourceSurvey {
                 ..source(&host, path, SourceKind::Replay, read)
             });
         }
-        self.unused_logs.extend(planned.map(|plan| UnusedLog {
-            host: plan.host,
-            why: "its replay was left out".to_owned(),
-        }));
+        if let Some(plan) = planned {
+            self.give_up_log(plan.host, "its replay was left out".to_owned());
+        }
         Ok(())
     }
+
+    fn give_up_log(&mut self, host: String, why: String) {
+        self.unused_logs.retain(|log| log.host != host);
+        self.unused_logs.push(UnusedLog::whole(host, why));
+    }
+}
+
+/// Proves the replay, and returns the arguments ENDING, LOGS and START of `save-data.sh`.
+fn prepare(
+    files: &RaftFiles,
+    base: Option<&Database>,
+    ends: &LogEnds,
+) -> Result<[String; 3], NoReplay> {
+    prove(files, base)?;
+    let log = part_for(files, base);
+    let start = base
+        .map(|base| StartingPoint::of(base, log).ok_or(NoReplay::Gap))
+        .transpose()?;
+    let ending =
+        LogEnding::new(log, start.as_ref(), ends.last_to_replay(log)).ok_or(NoReplay::Gap)?;
+    Ok([
+        bytes_argument(ending.offset, &ending.records),
+        log.files.iter().map(|(_, file)| &file.name).joined(" "),
+        start
+            .map(|start| bytes_argument(start.file_name(), &start.file()))
+            .unwrap_or_default(),
+    ])
 }
 
 /// Proves the replay again, and has etcd do it. If either fails, the base alone can still be restored.
@@ -79,7 +108,7 @@ pub(crate) async fn run(
     file: &str,
     name: &str,
     to: String,
-    commit: &str,
+    ends: &LogEnds,
 ) -> ActionResult {
     let done =
         |seen: String, outputs: Replayed| Ok(Report::passes(seen).with_outputs(outputs.into()));
@@ -101,24 +130,27 @@ pub(crate) async fn run(
         }
     }
     let base = base.as_deref();
-    let start = match read_log(host)
+    let [ending, logs, start] = match read_log(host)
         .await
-        .and_then(|log| prove(&log, base).map_err(error_text))
+        .and_then(|log| prepare(&log, base, ends).map_err(error_text))
     {
-        Ok(proven) => format!("{:016x}", proven.start),
+        Ok(arguments) => arguments,
         Err(why) => return without(&why),
     };
     let printed = host
         .change(
             context,
             include_str!("scripts/save-data.sh"),
-            &[&to, commit, "", file, &start],
+            &[&to, &ending, "", file, &logs, &start],
         )
         .await?;
     if let Some(why) = printed.get("without-log") {
         return without(why);
     }
     match host.read_database(&to).await {
+        Ok(read) if read.database.revision == base.map_or(1, |base| base.revision) => {
+            without("its replay has added nothing")
+        }
         Ok(read) if base.is_none_or(|base| base.leads_to(&read.database)) => done(
             format!(
                 "from revision {} to {}",

@@ -15,7 +15,7 @@ use etcd_formats::{
     diagnosis::ComparedMembers,
     member::{EtcdMemberFacts, MemberData},
     origin::Origin,
-    replay::{NoReplay, prove},
+    replay::{NoReplay, part_for, prove},
     wal::{LogEnd, RaftFiles},
 };
 
@@ -37,11 +37,27 @@ outputs! {
         /// The same two places, with names of this session.
         own_copy: Option<String>,
         own_to: Option<String>,
+        /// Where the replay ends, if the log is damaged.
+        cut: Option<String>,
+        /// Why the replay may fail.
+        risk: Option<String>,
     }
 
     pub struct UnusedLog {
         host: String,
         why: String,
+        /// True if only the part after its damage is not used.
+        is_cut: bool as Flag,
+    }
+}
+
+impl UnusedLog {
+    pub(crate) fn whole(host: String, why: String) -> Self {
+        Self {
+            host,
+            why,
+            is_cut: false,
+        }
     }
 }
 
@@ -49,6 +65,26 @@ struct ProvenLog {
     end: LogEnd,
     plan: ReplayPlan,
     source: RestoreSource,
+}
+
+impl ProvenLog {
+    /// Nobody knows what a damaged log had after its damage, so it stays a doubt beside a better source.
+    fn doubt(&self, is_used: bool) -> Option<UnusedLog> {
+        let (host, cut) = (self.plan.host.clone(), self.plan.cut.clone()?);
+        Some(if is_used {
+            UnusedLog {
+                host,
+                why: cut,
+                is_cut: true,
+            }
+        } else {
+            UnusedLog::whole(host, adds_nothing(&cut))
+        })
+    }
+}
+
+fn adds_nothing(cut: &str) -> String {
+    format!("it {cut}, and adds nothing before that")
 }
 
 impl SourceSurvey {
@@ -81,22 +117,29 @@ impl SourceSurvey {
             let proof = async {
                 let host = MemberHost::named(context, &name)?;
                 let log = read_log(&host).await?;
-                end = log.end();
+                end = log.whole().end().filter(|_| !log.whole().is_cut);
                 prove_log(&host, member, &log, &bases, may_begin_empty)
             };
             match proof.await {
                 Ok(found) => proven.extend(found),
-                Err(why) => refused.push((end, UnusedLog { host: name.0, why })),
+                Err(why) => refused.push((end, UnusedLog::whole(name.0, why))),
             }
         }
         let mut used = self.ends_of_survivors(context).await;
-        if let Some(mut best) = most_up_to_date(proven) {
-            if !used.iter().any(|end| end.covers(best.end)) {
-                best.source.kind = SourceKind::LeadingReplay;
+        let is_leading = |log: &ProvenLog| !used.iter().any(|end| end.covers(log.end));
+        let best =
+            most_up_to_date(&proven).filter(|best| is_leading(best) || best.plan.cut.is_none());
+        let is_best = |log: &ProvenLog| best.is_some_and(|best| best.plan.host == log.plan.host);
+        self.unused_logs
+            .extend(proven.iter().filter_map(|log| log.doubt(is_best(log))));
+        if let Some(best) = best {
+            let mut source = best.source.clone();
+            if is_leading(best) {
+                source.kind = SourceKind::LeadingReplay;
             }
             used.push(best.end);
-            self.replay = Some(best.plan);
-            self.sources.push(best.source);
+            self.replay = Some(best.plan.clone());
+            self.sources.push(source);
         }
         for (end, log) in refused {
             if !end.is_some_and(|end| used.iter().any(|other| other.covers(end))) {
@@ -150,7 +193,7 @@ impl SourceSurvey {
                 && let Ok(host) = MemberHost::named(context, &name)
                 && let Ok(log) = disk::read_log_end(&host).await
             {
-                ends.extend(log.end());
+                ends.extend(log.whole().end());
             }
         }
         ends
@@ -158,13 +201,15 @@ impl SourceSurvey {
 }
 
 /// Each restore begins a cluster whose terms start again. The cluster that continues the newest base is the current one.
-fn most_up_to_date(mut logs: Vec<ProvenLog>) -> Option<ProvenLog> {
+fn most_up_to_date(logs: &[ProvenLog]) -> Option<&ProvenLog> {
     let newest = logs
         .iter()
         .max_by_key(|log| log.source.database.revision)?
         .end;
-    logs.retain(|log| log.end.cluster_id == newest.cluster_id);
-    logs.into_iter().max_by_key(|log| log.end)
+    let current = logs
+        .iter()
+        .filter(|log| log.end.cluster_id == newest.cluster_id);
+    current.max_by_key(|log| (log.end, log.plan.cut.is_none()))
 }
 
 /// `None` if the log has nothing to add. The error is the reason why it is not used.
@@ -175,17 +220,23 @@ fn prove_log(
     bases: &[RestoreSource],
     may_begin_empty: bool,
 ) -> Result<Option<ProvenLog>, String> {
-    let end = log.end().ok_or("it is missing")?;
+    let part = |base: Option<&RestoreSource>| part_for(log, base.map(|base| &*base.database));
+    if log.whole().end().is_none() {
+        let cut = part(None).describe_cut();
+        return Err(cut.map_or("it is missing".to_owned(), |cut| adds_nothing(&cut)));
+    }
     let alone = prove(log, None);
     let proofs: Vec<_> = bases
         .iter()
         .map(|base| (base, prove(log, Some(&base.database))))
         .collect();
     let first = proofs.first();
-    if alone == Err(NoReplay::NothingLater)
-        || matches!(first, Some((_, Err(NoReplay::NothingLater))))
-    {
+    if alone == Err(NoReplay::NothingLater) && !part(None).is_cut {
         return Ok(None);
+    }
+    if let Some((base, Err(NoReplay::NothingLater))) = first {
+        let cut = part(Some(base)).describe_cut();
+        return cut.map_or(Ok(None), |cut| Err(adds_nothing(&cut)));
     }
     let continued = || {
         proofs
@@ -193,6 +244,15 @@ fn prove_log(
             .filter(|(_, proof)| proof.is_ok())
             .map(|(base, _)| *base)
     };
+    // A later base may begin after the damage.
+    let base = continued().min_by_key(|base| Reverse(part(Some(base)).end()));
+    let cut = part(base).describe_cut();
+    let has_more = |(base, proof): &(&RestoreSource, _)| {
+        !base.is_snapshot() && *proof == Err(NoReplay::NothingLater)
+    };
+    if let Some(cut) = cut.as_ref().filter(|_| proofs.iter().any(has_more)) {
+        return Err(adds_nothing(cut));
+    }
     let data_dir = host.var("data_dir");
     // The member's database alone stays in the list, if it has keys.
     let purpose = if member.revision > Some(1) {
@@ -206,9 +266,11 @@ fn prove_log(
         to: format!("{data_dir}.{purpose}.db"),
         own_to: Some(host.scratch_file(purpose)),
         own_copy: Some(String::new()),
+        cut,
+        risk: member.limits.replay_risk(),
         ..ReplayPlan::default()
     };
-    match (continued().next(), first) {
+    match (base, first) {
         (Some(base), _) => {
             plan.name = format!("{} + {}", plan.name, base.name);
             plan.from_host.clone_from(&base.host);
@@ -218,7 +280,8 @@ fn prove_log(
             plan.own_copy = Some(host.scratch_file("base"));
         }
         (None, Some((base, Err(why)))) => {
-            return Err(format!("compared with {}, {why}", base.name));
+            let cut = phrase(". It ", part(Some(base)).describe_cut(), "");
+            return Err(format!("compared with {}, {why}{cut}", base.name));
         }
         _ if may_begin_empty && alone.is_ok() => {}
         _ => {
@@ -228,6 +291,7 @@ fn prove_log(
             );
         }
     }
+    let end = part(base).end().ok_or("it is missing")?;
     let newest = continued().max_by_key(|base| base.database.revision);
     let empty = Database {
         revision: 1,

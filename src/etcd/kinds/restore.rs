@@ -77,7 +77,7 @@ fields! {
             logs: Option<String> = default,
         },
         /// Write a snapshot with the later changes in the stopped member's log to `DATA_DIR.survived.db`. Outputs `name`, or
-        /// `problem` if the log has a gap or another history, or if etcd cannot replay it.
+        /// `problem` if the log has a gap or another history, or if etcd cannot replay it. A damaged log is replayed up to its damage.
         Replay {
             /// The snapshot or database, on this host. Empty if the log has every write.
             file: Text,
@@ -462,11 +462,11 @@ impl ActionImpl for EtcdRestore {
                 to,
                 logs,
             } => {
-                let commit = log_end::commit_argument(context, &host, logs.as_ref()).await?;
+                let ends = log_end::LogEnds::recorded(context, logs.as_ref());
                 let to = to
                     .as_ref()
                     .map_or_else(|| host.saved_path(), |to| to.0.clone());
-                crate::replay::run(context, &host, file.as_str(), name.as_str(), to, &commit).await
+                crate::replay::run(context, &host, file.as_str(), name.as_str(), to, &ends).await
             }
             Self::Own { user } => {
                 let printed = host

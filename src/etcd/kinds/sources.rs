@@ -40,7 +40,9 @@ fields! {
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
     /// - `unsearched`: a warning, only if a search for snapshots has failed. With nothing else to restore, the result is unknown
-    /// - `without_logs`: a warning, only if a log that may have later writes is not used. `unused_logs` lists them
+    /// - `without_logs`: a warning, only if a log that may have later writes is not used to its end, or if its replay may fail.
+    ///   `unused_logs` lists them
+    /// - `dead_end`: only if the list is empty, what is left and the way on
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop
     /// - `some`: `yes` if there is a snapshot
     /// - `from_elsewhere`: the name of a snapshot with other members, if no snapshot is ours
@@ -61,7 +63,8 @@ fields! {
         /// The register of `etcd_plan: choose`.
         pub chosen: Option<String> = default,
         /// Without `saved`: true if it also offers a snapshot with the later changes in the log of a damaged member. The output
-        /// `replay` then has that `host`, the entry's `name`, and the snapshot's `from_host`, `path` and `sha256`.
+        /// `replay` then has that `host`, the entry's `name`, and the snapshot's `from_host`, `path` and `sha256`. If the log is
+        /// damaged, `cut` says where.
         pub plans_replay: bool = default,
         /// With `plans_replay`: true if the log may also continue the database of a member, or begin with nothing. `replay` then
         /// has an empty `sha256`. Its `own_copy` and `own_to` are for `file` and `to` of `etcd_restore: replay`. `copy` and
@@ -122,6 +125,7 @@ outputs! {
         rank: usize,
         never_first: bool as Flag,
         last_resort: bool as Flag,
+        unlisted: bool as Flag,
         restore: RestoreValues,
     }
 
@@ -156,6 +160,7 @@ outputs! {
         without_logs: Option<String>,
         unsearched: Option<String>,
         from_elsewhere: Option<String>,
+        dead_end: Option<String>,
     }
 }
 
@@ -241,16 +246,9 @@ impl Probe for EtcdSources {
                             .or(survey.problems.first()),
                         ")",
                     );
-                    let place = context.hosts_of(&self.among).into_iter().find_map(|host| {
-                        Some(format!(
-                            "{} on {host}",
-                            Some(MemberHost::named(context, &host).ok()?.var("snapshots"))
-                                .filter(|dir| dir.starts_with('/'))?
-                        ))
-                    });
-                    let place = phrase(", such as ", place, "");
                     return Ok(Report::fails(format!(
-                        "nothing is left to restore{problems}. Copy a snapshot to the snapshot directory of a member{place}, and try again. Or abort, and start with --backup FILE"
+                        "nothing can be restored{problems}. {}",
+                        survey.describe_dead_end(context, &self.among)
                     )));
                 }
                 Vec::new()
@@ -275,6 +273,9 @@ impl Probe for EtcdSources {
             .chosen
             .as_ref()
             .and_then(|register| Choice::recorded(context, register));
+        if survey.sources.is_empty() {
+            survey.dead_end = Some(survey.describe_dead_end(context, &self.among));
+        }
         tokio::task::spawn_blocking(move || report(&survey, later, chosen.as_ref()))
             .await
             .map_err(error_text)
@@ -392,6 +393,9 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
             .enumerate()
             .map(|(rank, (judged, choice))| {
                 let mut entry = entry(rank, judged, choice, ranking.is_first_a_last_resort);
+                // The choice comes after the stop, when this data has another id.
+                entry.unlisted =
+                    ranking.is_split && !later.is_empty() && !judged.source.is_snapshot();
                 if judged.source.is_replay() {
                     entry.made_from = survey.replayed_from.clone();
                 }
@@ -405,6 +409,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         replay: survey.replay.clone(),
         unused_logs: survey.unused_logs.clone(),
         unsearched: survey.unsearched.clone(),
+        dead_end: survey.dead_end.clone(),
         without_logs: survey.describe_unused_logs(),
         from_elsewhere: snapshots()
             .next()
@@ -542,6 +547,7 @@ fn entry(
         rank,
         never_first: !judged.may_be_default,
         last_resort: is_last_resort,
+        unlisted: false,
         restore: RestoreValues {
             bump: judged.bump,
             title,

@@ -16,7 +16,7 @@ use actions::prelude::*;
 use etcd_formats::{
     database::ReadError,
     diagnosis::ComparedMembers,
-    member::{EtcdMemberFacts, ListedMember, MemberData, MemberState},
+    member::{EtcdMemberFacts, ListedMember, MemberData, MemberState, hosts_of},
 };
 use text::words::count;
 
@@ -45,6 +45,8 @@ pub struct SourceSurvey {
     pub unused_logs: Vec<UnusedLog>,
     /// The SHA-256 of the snapshot that a finished replay began with.
     pub replayed_from: Option<String>,
+    /// Only if there is no source.
+    pub dead_end: Option<String>,
 }
 
 impl SourceSurvey {
@@ -53,6 +55,8 @@ impl SourceSurvey {
         if !self.unused_logs.is_empty() {
             for judged in &mut ranking.sources {
                 judged.lacks = None;
+                judged.loss.ends_at_damage =
+                    judged.source.is_replay() && self.unused_logs.iter().all(|log| log.is_cut);
                 judged.loss.unused_logs = self.unused_logs.iter().map(|log| &log.host).joined(", ");
             }
         }
@@ -64,12 +68,46 @@ impl SourceSurvey {
         let groups = self.unused_logs.chunk_by(|one, other| one.why == other.why);
         let sentences = groups.filter_map(|logs| {
             let hosts = logs.iter().map(|log| &log.host).joined(", ");
-            Some(format!(
-                "The log of {hosts} is not used: {}.",
-                logs.first()?.why
-            ))
+            let UnusedLog { why, is_cut, .. } = logs.first()?;
+            Some(if *is_cut {
+                format!(
+                    "The log of {hosts} {why}. Its replay ends there, so later writes may be lost."
+                )
+            } else {
+                format!("The log of {hosts} is not used: {why}.")
+            })
         });
-        (!self.unused_logs.is_empty()).then(|| clean::line(sentences.joined(" ")))
+        let risk = self.replay.as_ref().and_then(|plan| plan.risk.clone());
+        Some(clean::line(sentences.chain(risk).joined(" "))).filter(|text| !text.is_empty())
+    }
+
+    /// What is left if nothing can be restored, and the way on.
+    pub(crate) fn describe_dead_end(&self, context: &Context<'_>, group: &str) -> String {
+        let damaged = self.members.iter().filter(|member| {
+            member.has_only_log || matches!(member.data, MemberData::Damaged | MemberData::Corrupt)
+        });
+        let files = (self.damaged.len() + self.unread.len()) as u64;
+        let left = [
+            Some(hosts_of(damaged))
+                .filter(|hosts| !hosts.is_empty())
+                .map(|hosts| format!("the damaged data of {hosts}")),
+            (files > 0).then(|| count(files, "unusable snapshot")),
+        ];
+        let left = left
+            .into_iter()
+            .flatten()
+            .reduce(|one, two| format!("{one}, and {two}"));
+        let directory = context.hosts_of(group).into_iter().find_map(|host| {
+            let directory = MemberHost::named(context, &host).ok()?.var("snapshots");
+            directory
+                .starts_with('/')
+                .then(|| format!("{directory} on {host}"))
+        });
+        format!(
+            "{}If you find a snapshot, {}start again with --backup FILE",
+            phrase("Keep what is left, which may still have keys: ", left, ". "),
+            phrase("copy it to ", directory, ", or "),
+        )
     }
 
     /// The search cannot tell a working copy with a fixed name from a snapshot.
@@ -304,10 +342,7 @@ impl SourceSurvey {
                 .iter()
                 .any(|member| member.host == name.as_str() && !member.data.is_gone());
             if could_start && let Some(why) = outputs.without_log {
-                self.unused_logs.push(UnusedLog {
-                    host: name.0.clone(),
-                    why,
-                });
+                self.unused_logs.push(UnusedLog::whole(name.0.clone(), why));
             }
             let kind = if outputs.replayed {
                 SourceKind::MemberData

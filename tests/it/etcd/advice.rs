@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{Drill, KEYS, installed};
+use super::{Drill, KEYS, clusters::RESTORE, installed};
 use crate::driver::plain::answered_seeing;
 use etcd_formats::last_error::LogFindings;
 
@@ -34,6 +34,15 @@ fn a_log_shows_panics_and_unreachable_peers_but_no_clean_stop() {
         let found = LogFindings::read(&[line]);
         assert!(found.peer_error.unwrap().ends_with("i/o timeout"));
         assert_eq!(found.last_error, None);
+    }
+    for line in [
+        r#"{"level":"warn","msg":"request cluster ID mismatch"}"#,
+        "2026-01-01 00:00:00.1 E | rafthttp: request cluster ID mismatch (got 1 want 2)",
+    ] {
+        assert!(
+            LogFindings::read(&[ready, line]).id_mismatch.is_some(),
+            "{line}"
+        );
     }
     let clean_stop = [
         r#"{"level":"info","msg":"received signal; shutting down"}"#,
@@ -102,6 +111,65 @@ fn members_that_cannot_reach_each_other_need_no_restore() {
         for m in m1 m2 m3; do : >$m/log; ./member start $m; done; for m in m1 m2 m3; do until_logged $m prober.detected; done"
     ));
     drill.assert_diagnosis(&["m1, m2, m3 run, but cannot reach each other", "refused"]);
+}
+
+#[test]
+#[ignore = "long"]
+fn members_with_new_addresses_are_restored() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    drill.shell(&format!(
+        r"{WAIT}; for m in m1 m2 m3; do ./member stop $m; done
+        sed -i -E '/PEER=|ALL=/s#//127[.0-9]*:#//127.0.0.2:#g' m?/settings; sed -i -E 's#(m[123]=http://)127[.0-9]*:#\1127.0.0.2:#' practice.yaml
+        for m in m1 m2 m3; do : >$m/log; ./member start $m; done; for m in m1 m2 m3; do until_logged $m prober.detected; done"
+    ));
+    drill.assert_diagnosis(&[
+        "call each other at their old addresses",
+        "m1 is at http://127.0.0.2:",
+    ]);
+    drill.complete("etcd-restore", RESTORE);
+    drill.assert_keys(KEYS);
+}
+
+#[test]
+#[ignore = "long"]
+fn three_clusters_of_one_member_need_a_choice() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    // A package has started each one before it had its settings.
+    drill.shell(
+        r"for m in m1 m2 m3; do ./member stop $m; rm -r $m/data; done; cp -p member own
+        sed -i -e 's#advertise-peer-urls .$PEER.#advertise-peer-urls http://localhost:2380#' -e 's#cluster .$ALL.#cluster $2=http://localhost:2380#' member
+        for m in m1 m2 m3; do ./member start $m; done",
+    );
+    drill.ctl("m1", &["put", "/orders/1", "x"]);
+    drill.ctl("m2", &["put", "/orders/2", "x"]);
+    drill.ctl("m2", &["put", "/orders/3", "x"]);
+    drill.ctl("m3", &["endpoint", "health"]);
+    drill.shell("mv own member; rm m3/snapshots/*; for m in m1 m2 m3; do ./member stop $m; ./member start $m; done");
+    for member in ["m1", "m2", "m3"] {
+        drill.ctl(member, &["endpoint", "health"]);
+    }
+    let (code, said) = drill.doctor();
+    assert!(
+        code != Some(0) && said.contains("3 separate clusters"),
+        "{said}"
+    );
+    drill.assert_diagnosis(&["m1: 1 key, revision 2. m2: 2 keys, revision 3. m3: no keys."]);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
+    assert!(
+        code != Some(0) && said.contains("has to be named") && drill.all_run(),
+        "{said}"
+    );
+    drill.complete(
+        "etcd-restore",
+        &RESTORE.replace("course: restore", "course: restore, source: data of m1"),
+    );
+    drill.assert_keys(1);
 }
 
 #[test]

@@ -129,7 +129,10 @@ impl Drill {
         command
             .env("ETCDCTL_ENDPOINTS", "http://127.0.0.1:1")
             .env("https_proxy", "http://127.0.0.1:1");
-        command.args(args).env("XDG_STATE_HOME", self.state());
+        command
+            .args(args)
+            .env("XDG_STATE_HOME", self.state())
+            .env("PATH", self.path());
         command
     }
 

@@ -111,6 +111,17 @@ fn a_later_term_outweighs_a_longer_log() {
         let (keys, said) = drill.restore_after(damage, "");
         assert_eq!(keys, ["/w/confirmed"], "{damage}: {said}");
     }
+    // The log of m1 is cut among those entries. That of m2 cannot be replayed, but its last file shows the later term.
+    let (keys, said) = drill.restore_after(
+        "damage m1 m2; rm -r m3/data; w=$(ls m1/data/member/wal/*.wal); at=$(grep -abo unconfirmed- $w | tail -n 1)
+        printf U | dd of=$w bs=1 seek=${at%:*} conv=notrunc; cd m2/data/member/wal; first=$(ls *.wal)
+        cp $first 0000000000000001-00000000000fffff.wal; dd if=/dev/zero of=$first bs=512 seek=3 count=1 conv=notrunc",
+        "",
+    );
+    assert!(
+        keys.is_empty() && said.contains("later writes may be lost"),
+        "{keys:?}: {said}"
+    );
 }
 
 #[test]
@@ -135,7 +146,7 @@ fn an_old_or_emptied_database_does_not_hide_the_log() {
     for (damage, input, count, says) in [
         (old, "", 35, "log of m1 + data of m1"),
         (old, ", source: data of m1", 5, "surviving data of m1"),
-        (&with_gap, "", 5, "The log of m1 is not used: it has a gap"),
+        (&with_gap, "", 5, "The log of m1 is not used: it is damaged"),
         (emptied, "", 35, "log of m1 + old"),
     ] {
         let (keys, said) = drill.restore_after(damage, input);

@@ -33,7 +33,8 @@ impl Drill {
         let said = self
             .run_runbook("etcd-restore", "inputs: { course: leave it }\n")
             .1
-            + &self.firstlight(&["brief", "last"]);
+            + &self.firstlight(&["brief", "last"])
+            + &self.firstlight(&["journal", "show", "last", "--json"]);
         texts
             .iter()
             .for_each(|text| assert!(said.contains(text), "{text}: {said}"));

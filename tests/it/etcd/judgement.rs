@@ -40,6 +40,18 @@ fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
                 "cut" => member.log.peer_error = Some("i/o timeout".to_owned()),
                 "without-m3" => member.list.truncate(2),
                 "alone" => member.list = vec![listed(id)],
+                "default" => {
+                    member.id = Some(7);
+                    member.list = vec![listed(7)];
+                }
+                "moved" => {
+                    member.entry = Some(ListedMember::from_entry(&format!(
+                        "m{id}=http://new{id}:2380"
+                    )))
+                }
+                "mismatch" => {
+                    member.log.id_mismatch = Some("request cluster ID mismatch".to_owned())
+                }
                 "other" => member.cluster_id = Some(2),
                 "damaged" => member.set_damage("its log is damaged".to_owned()),
                 "forced" => member.obstacles.push(Obstacle::ForceNewCluster),
@@ -173,7 +185,48 @@ fn each_state_has_its_way_on() {
         (
             "up 99 alone other, up 9, up 9",
             Course::Undecided,
-            "cannot tell",
+            "m1: revision 99. m2, m3: revision 9.",
+        ),
+        (
+            "up 9 default, up 1 default, up 1 default",
+            Course::Undecided,
+            "m1: revision 9. m2: no keys. m3: no keys.",
+        ),
+        (
+            "stopped 9 default, stopped 4 default, gone",
+            Course::Undecided,
+            "You choose which data stays",
+        ),
+        (
+            "up 9 alone, up 1 other, up 1 other",
+            Course::Undecided,
+            "m2, m3: no keys",
+        ),
+        ("up 4 default, up 9, up 9", Course::Replace, "Replace m1"),
+        (
+            "up 9 moved, up 9 moved, up 9 moved",
+            Course::Nothing,
+            "deleted",
+        ),
+        (
+            "up 9, up 9, leaderless 9 moved",
+            Course::Repair,
+            "m3 is at http://new3:2380, but stored as http://m3:2380. Correct that first, with `member update`",
+        ),
+        (
+            "silent 9 moved cut, silent 9 moved, silent 9",
+            Course::Restore,
+            "m2 is at http://new2:2380, but stored as http://m2:2380",
+        ),
+        (
+            "silent 9 moved cut, silent 9 cut, silent 9 cut",
+            Course::Repair,
+            "Check the firewall",
+        ),
+        (
+            "up 9 mismatch, up 9, silent",
+            Course::Repair,
+            "m1 has met a member of ANOTHER CLUSTER",
         ),
         ("up 99 b, up 9 a, up 9 a", Course::Undecided, "cannot tell"),
         (
@@ -198,6 +251,21 @@ fn each_state_has_its_way_on() {
         assert!(
             diagnosis.course == course && diagnosis.advice.contains(says),
             "{state}: {diagnosis:?}"
+        );
+    }
+}
+
+#[test]
+fn of_separate_clusters_with_keys_none_is_the_default() {
+    for (state, is_split) in [
+        ("up 9 default, up 1 default, up 1 default", false),
+        ("up 9 default, up 4 default, up 1 default", true),
+        ("up 9, up 9, up 4 default", false),
+    ] {
+        assert_eq!(
+            rank(&[], &members(state), &[]).is_split,
+            is_split,
+            "{state}"
         );
     }
 }

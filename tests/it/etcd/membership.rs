@@ -98,6 +98,27 @@ fn the_log_decides_who_votes_and_a_part_of_it_only_adds_voters() {
 }
 
 #[test]
+fn a_replay_begins_with_the_members_of_its_base() {
+    let run = |id| RaftChange::Update(id, etcd_formats::raft_state::Attributes::default());
+    let former = ListedMember { id: 9, ..listed(3) };
+    let replaced = [run(3), RaftChange::Remove(3), add(4, "m3", false), run(4)];
+    let successor = ListedMember { id: 4, ..listed(3) };
+    for (later, stored, expected) in [
+        (&[][..], vec![listed(1), listed(3)], &[1, 3][..]),
+        // A restore has left a member with the address that is added again.
+        (&replaced, vec![listed(1), listed(3), former], &[1, 3]),
+        // The database already has the change.
+        (&replaced, vec![listed(1), successor], &[1, 3]),
+        // etcd has refused the address.
+        (&[add(4, "m3", false)], vec![listed(1), listed(3)], &[1, 3]),
+    ] {
+        let members = etcd_formats::working_copy::members_before(later, &stored, 1);
+        let ids: Vec<_> = members.iter().map(|member| member.id).collect();
+        assert_eq!(ids, expected, "{later:?}");
+    }
+}
+
+#[test]
 fn unlisted_voters_count_with_the_excluded_hosts_and_without_replaced_ones() {
     let members = [EtcdMemberFacts {
         list: (1..=3).map(listed).collect(),

@@ -9,6 +9,7 @@ mod contents;
 mod identity;
 mod judgement;
 mod membership;
+mod old_clusters;
 mod plans;
 mod readiness;
 mod replay;
@@ -57,6 +58,12 @@ impl Drill {
 
     fn state(&self) -> PathBuf {
         self.0.path().join("state")
+    }
+
+    /// A program in the cluster's directory `bin` replaces the installed one.
+    fn path(&self) -> String {
+        let own = self.cluster().join("bin");
+        format!("{}:{}", own.display(), std::env::var("PATH").unwrap())
     }
 
     fn args<'a>(&self, dir: &'a str, more: &[&'a str]) -> Vec<&'a str> {

@@ -6,9 +6,11 @@ use super::{Drill, KEYS, clusters::RESTORE, installed};
 use crate::screen::{Terminal, program};
 
 impl Drill {
-    fn open_wizard(&self) -> Terminal {
+    pub(super) fn open_wizard(&self) -> Terminal {
         let args = ["start", "etcd-restore", "--cluster", &self.inventory()];
-        let mut terminal = Terminal::run(program(&args, &self.state()), (24, 80));
+        let mut command = program(&args, &self.state());
+        command.env("PATH", self.path());
+        let mut terminal = Terminal::run(command, (24, 80));
         terminal.wait("Enter accepts 3 consequences");
         terminal.press("\r");
         terminal

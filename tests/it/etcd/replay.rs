@@ -5,20 +5,20 @@ use std::fs;
 use super::{Drill, clusters::RESTORE, installed};
 use etcd_formats::{
     database::Database,
-    replay::{NoReplay, prove},
+    replay::{NoReplay, part_for, prove},
     wal::{RaftFiles, WalFile, WalReader, index_in_name},
 };
 
 impl Drill {
     /// Writes as Kubernetes does, with transactions.
-    fn write_keys(&self, keys: std::ops::Range<u32>, value: &str) {
+    pub(super) fn write_keys(&self, keys: std::ops::Range<u32>, value: &str) {
         self.ctl("m1", &["endpoint", "health"]);
         for key in keys {
             self.shell(&format!(r#". m1/settings; printf 'mod("/k/{key}") = "0"\n\nput /k/{key} {value}\n\n\n' | etcdctl --endpoints $CLIENT txn"#));
         }
     }
 
-    fn snapshot(&self) -> Database {
+    pub(super) fn snapshot(&self) -> Database {
         let path = self.cluster().join("m3/snapshots/nightly.db");
         self.ctl("m1", &["snapshot", "save", path.to_str().unwrap()]);
         Database::read(fs::File::open(path).unwrap()).unwrap()
@@ -29,7 +29,7 @@ impl Drill {
     }
 }
 
-fn read(log: &[u8]) -> Result<WalFile, usize> {
+fn read(log: &[u8]) -> WalFile {
     let mut reader = WalReader::for_replay();
     _ = log.chunks(70_000).all(|piece| reader.feed(piece));
     reader.finish()
@@ -95,7 +95,7 @@ fn a_log_with_a_gap_or_of_another_history_is_refused() {
     let snapshots: Vec<_> = names
         .filter_map(|file| index_in_name(file.unwrap().file_name().to_str()?, ".snap"))
         .collect();
-    let (whole, applied) = (read(&bytes).unwrap(), own.applied_index.unwrap());
+    let (whole, applied) = (read(&bytes), own.applied_index.unwrap());
     for (snapshot, missing, expected) in [
         (&own, 0..0, None),
         (&own, 0..10, None),
@@ -123,7 +123,54 @@ fn a_log_with_a_gap_or_of_another_history_is_refused() {
         };
         assert_eq!(prove(&files, Some(snapshot)).err(), expected, "{missing:?}");
     }
-    let sector = bytes.windows(5).position(|key| key == b"/k/20").unwrap() / 512 * 512;
+    let sector = bytes.windows(5).position(|key| key == b"/k/27").unwrap() / 512 * 512;
     bytes[sector..sector + 512].fill(0);
-    assert!(read(&bytes).is_err(), "zeros with entries after them");
+    let cut = RaftFiles {
+        snapshots,
+        log: vec![(0, read(&bytes))],
+        ..RaftFiles::default()
+    };
+    let part = part_for(&cut, Some(&own));
+    assert!(
+        part.is_cut && part.end() < whole.end,
+        "zeros with entries after them"
+    );
+    assert_eq!(prove(&cut, Some(&own)), Ok(()));
+    assert_eq!(prove(&cut, Some(&last)), Err(NoReplay::NothingLater));
+}
+
+#[test]
+fn a_replay_uses_the_files_between_two_faults() {
+    // The file that began at 30 is missing.
+    let log = [
+        (0, false),
+        (10, true),
+        (20, false),
+        (40, false),
+        (50, false),
+    ]
+    .map(|(first, is_damaged)| {
+        let file = WalFile {
+            is_damaged,
+            cluster_id: Some(1),
+            earlier_crc: first,
+            crc: first + 10,
+            ..WalFile::default()
+        };
+        (u64::from(first), file)
+    });
+    let files = RaftFiles {
+        log: log.into(),
+        ..RaftFiles::default()
+    };
+    for (index, used, is_cut) in [
+        (5, &[0, 10][..], true),
+        (19, &[0, 10], true),
+        (25, &[20], true),
+        (55, &[40, 50], false),
+    ] {
+        let part = files.part_at(index);
+        let firsts: Vec<_> = part.files.iter().map(|(first, _)| *first).collect();
+        assert_eq!((&firsts[..], part.is_cut), (used, is_cut), "{index}");
+    }
 }

@@ -217,7 +217,7 @@ fn a_torn_last_write_is_no_damage_of_the_log() {
         let (mut bytes, mut reader) = (log.clone(), WalReader::default());
         change(&mut bytes);
         let _ = bytes.chunks(13).all(|piece| reader.feed(piece));
-        reader.finish().is_ok()
+        !reader.finish().is_damaged
     };
     let key = log.windows(5).position(|bytes| bytes == b"/gone").unwrap();
     assert!(

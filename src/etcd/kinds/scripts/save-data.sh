@@ -1,12 +1,14 @@
 #!/bin/sh
-# save-data.sh TO COMMIT DATA [BASE INDEX]: writes the data of a stopped member to the file TO.
+# save-data.sh TO ENDING DATA [BASE LOGS START]: writes the data of a stopped member to the file TO.
 # The last writes are only in the write-ahead log, so etcd starts on a copy, isolated from the other members, and replays that log.
 # If it cannot, the database is used alone.
 #   TO      is replaced. If it is empty, the runbook uses fixed names, and files that have them already are kept
-#   COMMIT  empty, or an offset in the last file of the log and the escaped bytes of a record for that place
+#   ENDING  empty, or an offset in the last file of the log and the escaped bytes that replace the rest
 #   DATA    what the diagnosis said about the data
-#   BASE    takes the place of the database, and may be empty. etcd then starts from the file .snap with this INDEX
-to=$1 commit=$2 had=$3 base=${4:-} index=${5:-}
+#   BASE    takes the place of the database, and may be empty
+#   LOGS    the only files of the log that etcd may see
+#   START   empty, or the name and the escaped bytes of the only file .snap that it may see
+to=$1 ending=$2 had=$3 base=${4:-} used=${5:-} start=${6:-}
 . ./settings.sh
 . ./programs.sh
 . ./old-data.sh
@@ -21,16 +23,19 @@ if [ -z "$to" ]; then
 fi
 rm -f "$to" || exit 1
 rm -rf "$copy" || exit 1
-[ -n "$index" ] || [ -s "$DATA_DIR/member/snap/db" ] || exit 0
+[ -n "$used" ] || [ -s "$DATA_DIR/member/snap/db" ] || exit 0
 mkdir -m 700 "$copy" && cd "$copy" || exit 1
 # Only the etcd that starts here is stopped. Other members can run on this host.
 trap '[ -z "$pid" ] || kill "$pid" 2>/dev/null; cd /; rm -rf "$copy"' EXIT
 
 replay() {
   [ "$logs" = "$DATA_DIR/member/wal" ] || { rm -rf member/wal && cp -aL "$logs" member/wal; } || exit 1
-  if [ -n "$commit" ]; then
+  [ -z "$used" ] || for file in member/wal/*.wal; do
+    case " $used " in *" ${file##*/} "*) ;; *) rm "$file" || exit 1 ;; esac
+  done
+  if [ -n "$ending" ]; then
     last=$(find member/wal -name '*.wal' -size +0 | LC_ALL=C sort | tail -n 1)
-    truncate -s "${commit%% *}" "$last" && printf %b "${commit#* }" >>"$last" || exit 1
+    truncate -s "${ending%% *}" "$last" && printf %b "${ending#* }" >>"$last" || exit 1
   fi
   echo "replaying the write-ahead log …" >&2
   # This etcd has no certificates.
@@ -52,11 +57,12 @@ replay() {
 echo "copying the data …" >&2
 # Through a link, etcd would change the original.
 mkdir member || exit 1
-for part in snap wal; do
-  [ ! -e "$DATA_DIR/member/$part" ] || cp -aL "$DATA_DIR/member/$part" member/ || exit 1
-done
-if [ -n "$index" ]; then
-  mkdir -p member/snap && find member/snap -mindepth 1 -maxdepth 1 ! -name "*-$index.snap" -exec rm -rf {} + || exit 1
+[ ! -e "$DATA_DIR/member/wal" ] || cp -aL "$DATA_DIR/member/wal" member/ || exit 1
+if [ -z "$used" ]; then
+  cp -aL "$DATA_DIR/member/snap" member/ || exit 1
+else
+  mkdir member/snap || exit 1
+  [ -z "$start" ] || printf %b "${start#* }" >"member/snap/${start%% *}" || exit 1
 fi
 if [ -n "$base" ]; then
   case $(od -An -N2 -tx1 "$base" | tr -d ' ') in
@@ -76,7 +82,7 @@ else problem=''; fi
 started=$pid pid=''
 echo "without-log $problem"
 if [ -n "$problem" ]; then
-  [ -z "$index" ] || exit 0
+  [ -z "$used" ] || exit 0
   # A start that failed may have changed the copy.
   [ -z "$started" ] || cp "$DATA_DIR/member/snap/db" member/snap/db || exit 1
 fi
