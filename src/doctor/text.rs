@@ -78,7 +78,7 @@ fn write_sessions(check_up: &CheckUp, is_meant: impl Fn(&CheckRow) -> bool, page
         write_row(mark, row, &Vec::from_iter(row.host.as_deref()), page);
     }
     let explained = check_up.rows.iter().filter(|row| row.is_explained);
-    let checks = BTreeSet::from_iter(explained.map(|row| row.check));
+    let checks = explained.map(|row| row.check).collect::<BTreeSet<_>>();
     if !checks.is_empty() {
         let names: Vec<_> = checks.into_iter().map(CheckKind::label).collect();
         let text = format!(

@@ -38,6 +38,7 @@ pub struct SessionDefinition {
 /// The state of a session at one moment. Each change makes a new state, which shares its unchanged parts with the old
 /// one.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct State {
     pub session: Arc<SessionDefinition>,
     /// The person who opened or last resumed it, and the machine.

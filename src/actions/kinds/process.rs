@@ -72,7 +72,7 @@ impl Spec for Process {
                 visit(&[], Reference::Service(service));
             }
             Self::Running { service, .. } => {
-                visit(&["running", "service"], Reference::Service(service))
+                visit(&["running", "service"], Reference::Service(service));
             }
             Self::AbsentEverywhere { service, group } => {
                 visit(

@@ -201,7 +201,7 @@ impl State {
             last.insert(change.host.as_str(), change.is_start);
         }
         last.retain(|host, is_start| !*is_start && self.exclusion(&(*host).into()).is_none());
-        let hosts = Vec::from_iter(last.into_keys()).join(", ");
+        let hosts = last.into_keys().collect::<Vec<_>>().join(", ");
         Some(format!("The {service} stays stopped on {hosts}"))
     }
 

@@ -298,13 +298,7 @@ impl State {
             ProblemKind::SilentHost(host) => self.for_silent_host(step, host),
             ProblemKind::Outdated => vec![remedy(
                 Do::Rerun,
-                if self.own_stop().is_some() {
-                    "Start them again".to_owned()
-                } else if self.is_just_resumed && self.outdated_changes().nth(1).is_some() {
-                    "Repeat the outdated steps".to_owned()
-                } else {
-                    format!("Repeat “{}”", model.title)
-                },
+                self.rerun_title(model),
                 self.rerun_cost(model),
             )],
             ProblemKind::ServiceRuns { host, service } => vec![
@@ -392,6 +386,16 @@ impl State {
                 finding,
                 cause,
             } => self.for_gate(model, (host, *gate), *finding, cause.as_ref(), inventory),
+        }
+    }
+
+    fn rerun_title(&self, model: &Step) -> String {
+        if self.own_stop().is_some() {
+            "Start them again".to_owned()
+        } else if self.is_just_resumed && self.outdated_changes().nth(1).is_some() {
+            "Repeat the outdated steps".to_owned()
+        } else {
+            format!("Repeat “{}”", model.title)
         }
     }
 

@@ -224,7 +224,10 @@ impl<'a> Ahead<'a> {
             // Checks that predict something themselves run later.
             for action in self.actions(step, |action| !action.kind.predicts_steps()) {
                 if !unasked
-                    || !action.perhaps && action.kind().is_some_and(|kind| kind.changes_files())
+                    || !action.perhaps
+                        && action
+                            .kind()
+                            .is_some_and(runbook::kind::Kind::changes_files)
                 {
                     actions.push(LaterAction { unasked, ..action });
                 }

@@ -104,7 +104,7 @@ pub fn list(
     ];
     match &losses.so_far {
         Some(gone) if losses.happened().is_none() && losses.by_step.is_empty() => {
-            all.push(loss_so_far(gone, summary, losses))
+            all.push(loss_so_far(gone, summary, losses));
         }
         more => {
             all.extend(counted_loss(state, summary, losses, now));

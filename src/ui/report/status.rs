@@ -533,6 +533,7 @@ pub struct ExcludedHost {
 
 /// A change by this session.
 #[derive(Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct ChangeEntry {
     /// The step's title.
     pub step: String,

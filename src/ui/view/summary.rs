@@ -58,7 +58,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         .changed
         .iter()
         .filter(|entry| entry.moves_back && entry.is_undone);
-    let hosts = BTreeSet::from_iter(renamed.map(|entry| &entry.host));
+    let hosts: BTreeSet<_> = renamed.map(|entry| &entry.host).collect();
     if !hosts.is_empty() {
         let hosts = model::host_list(&Vec::from_iter(hosts));
         rows.push(Fact::new(

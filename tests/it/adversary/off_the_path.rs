@@ -43,7 +43,7 @@ impl Book {
 
 fn corrupt(test: impl Fn(&mut Simulation<'_>, &str)) {
     story([Some(Damaged); 3], |walk| {
-        test(walk, &answers(Scenario::CorruptLog))
+        test(walk, &answers(Scenario::CorruptLog));
     });
 }
 

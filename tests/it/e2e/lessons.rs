@@ -26,7 +26,7 @@ fn lessons(rig: &Rig) -> Vec<(String, String)> {
             if line.starts_with(char::is_uppercase) {
                 steps.push((line.to_owned(), String::new()));
             } else {
-                steps.last_mut().unwrap().1 += &format!("{line}\n");
+                steps.last_mut().unwrap().1.extend([line, "\n"]);
             }
         }
         state.apply(at, &Event::Continued).unwrap();

@@ -47,10 +47,10 @@ fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
                 "moved" => {
                     member.entry = Some(ListedMember::from_entry(&format!(
                         "m{id}=http://new{id}:2380"
-                    )))
+                    )));
                 }
                 "mismatch" => {
-                    member.log.id_mismatch = Some("request cluster ID mismatch".to_owned())
+                    member.log.id_mismatch = Some("request cluster ID mismatch".to_owned());
                 }
                 "other" => member.cluster_id = Some(2),
                 "damaged" => member.set_damage("its log is damaged".to_owned()),

@@ -41,7 +41,11 @@ impl Drill {
             let files = fs::read_dir(drill.cluster().join("m1/data/member").join(part)).unwrap();
             for name in files.map(|file| file.unwrap().file_name()) {
                 let index = etcd_formats::wal::index_in_name(name.to_str().unwrap(), ending);
-                assert!(index.is_none_or(|index| index > oldest), "{name:?}");
+                assert!(
+                    index.is_none_or(|index| index > oldest),
+                    "{}",
+                    name.display()
+                );
             }
         }
         drill
