@@ -51,6 +51,13 @@ conditions:
   replaces: { say: you replace one member, text: "{{ inputs.course }}", is: replace }
   adds-members: { say: you add members to the inventory, text: "{{ inputs.course }}", is: add }
   hands-over: { say: another session follows, any: [replaces, adds-members, { text: "{{ inputs.newer_data }}", is: start again }] }
+  lacks-revisions:
+    any:
+      - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
+      - { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }
+  may-lack-revisions:
+    say: a log was not replayed to its end
+    all: [{ not: lacks-revisions }, { text: "{{ outputs.found.without_logs }}", known: true }]
   # An excluded host has restored nothing, and does not count.
   revision-stays-low:
     say: etcd cannot tell its clients so
@@ -989,12 +996,7 @@ phases:
           every change until etcd reaches it again.
         expect: Every client that watches for changes or has a cache reads everything again.
         by_hand: restart them; for Kubernetes kube-apiserver, then kube-controller-manager, kube-scheduler and every kubelet
-        when:
-          all:
-            - any:
-                - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
-                - { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }
-            - revision-stays-low
+        when: { all: [lacks-revisions, revision-stays-low] }
         decision:
           headline: Restart the clients that watch {{ cluster.name }}
           means: >-
@@ -1005,6 +1007,17 @@ phases:
           - id: restarted
             text: I have restarted every client that watches {{ cluster.name }}, or there is none.
         confirm: key
+
+      - id: watchers-perhaps
+        title: Note that clients may have seen later writes
+        why: The lost part of a log may have had higher revisions, and this release of etcd's tools cannot raise the revision.
+        expect: A reminder on the last page.
+        by_hand: restart the clients that watch for changes
+        when: { all: [may-lack-revisions, revision-stays-low] }
+        danger: reads
+        reminder: Restart the clients that watch {{ cluster.name }}. They may have seen a higher revision, and would miss changes.
+        do:
+          - tally: { found: made, count: { marked: { marked: "yes" } } }
 
   - id: cleanup
     title: Clean up

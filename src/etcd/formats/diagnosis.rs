@@ -399,18 +399,16 @@ impl<'a> ComparedMembers<'a> {
                     describe_cut(&members, self.list().unwrap_or_default())
                 );
             }
+            let mut moved = self.moved_members();
+            moved.retain(|one| members.contains(&one.member));
+            if course == Course::Repair && !moved.is_empty() {
+                advice = format!(
+                    "{} Correct that with `member update`: after “do not restore”, the last page has the command.{}",
+                    Moved::describe(&moved),
+                    text_if(moved.len() < members.len(), format!(" {advice}"))
+                );
+            }
             found.push((course, self.headline_or(headline), advice));
-        }
-        let moved = self.moved_members();
-        if let Some((.., advice)) = found
-            .iter_mut()
-            .find(|(course, ..)| *course == Course::Repair)
-            .filter(|_| !moved.is_empty())
-        {
-            *advice = format!(
-                "{} Correct that first, with `member update`: after “do not restore”, the last page has the command. {advice}",
-                Moved::describe(&moved)
-            );
         }
         if self.members.iter().any(|member| member.is_full) {
             let after_replacements =

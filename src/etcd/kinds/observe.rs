@@ -268,7 +268,7 @@ fn compare_with_inventory(
         }
         if !found.shares_address(&meant) {
             member.notes.push(format!(
-                "etcd has the wrong peer address for it ({}). To correct it, run: etcdctl member update {:x} --peer-urls={}",
+                "etcd has the wrong peer address for it ({}). To correct it, run `etcdctl member update {:x} --peer-urls={}`",
                 found.peers.join(","), found.id, meant.peers.join(",")
             ));
         }

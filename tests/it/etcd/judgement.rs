@@ -211,7 +211,7 @@ fn each_state_has_its_way_on() {
         (
             "up 9, up 9, leaderless 9 moved",
             Course::Repair,
-            "m3 is at http://new3:2380, but stored as http://m3:2380. Correct that first, with `member update`",
+            "m3 is at http://new3:2380, but stored as http://m3:2380. Correct that with `member update`",
         ),
         (
             "silent 9 moved cut, silent 9 moved, silent 9",
