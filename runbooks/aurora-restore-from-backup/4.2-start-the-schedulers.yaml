@@ -27,7 +27,7 @@
   confirm: { type: "start {{ cluster.name }}" }
   planned: [{ when: runs_to_the_end }]
   idempotent: true
-  holds_until: still-run
+  holds_until: no-orphans
   undo: { unneeded: "a cluster needs its schedulers" }
   on_return: |-
     Only if all of the above has worked, restart its scheduler, also if it runs already:

@@ -24,8 +24,8 @@ fn a_dry_run_changes_nothing() {
     let rig = Rig::created(Scenario::CorruptLog, 3);
     let before = files(&rig);
     let answers = answers(Scenario::CorruptLog);
-    // The firewall of a cluster that is down cannot be asked.
-    let code = i32::from(Exit::Unknown.code());
+    // No scheduler could be started while the master is down, too.
+    let code = i32::from(Exit::Unhealthy.code());
     let ran = rig
         .run(&[
             "run",

@@ -205,7 +205,7 @@ fn a_recovery_in_the_wizard_survives_a_typo_and_a_kill() {
     let mut terminal = home.open((45, 140));
     terminal.wait("Unfinished session");
     terminal.press("\r");
-    terminal.wait("resumed");
+    terminal.wait("Checked again");
     terminal.follow_until(|text| shows_decision(text, "Overwrite the log"));
     terminal.leave_field();
     terminal.press("t");
@@ -238,7 +238,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
     terminal.code();
     // The cluster outlives the process that started it. The next process stops it at the end.
     let mut terminal = Terminal::run(program(&["resume", "last"], &home.state()), (24, 80));
-    terminal.wait("resumed");
+    terminal.wait("Checked again");
     let names: Vec<String> = flags.iter().map(|(name, _)| name.clone()).collect();
     let damaged: Vec<_> = names
         .iter()
