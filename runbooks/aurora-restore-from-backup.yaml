@@ -16,8 +16,17 @@
 # ------------------------------------------------------------------------------
 # 4 Clean up  undo temporary changes, start the schedulers, check the result
 #
+# In CAPITALS: the undo ends there.
+#
+# To approve a route, read the files that change something:
+#   every route      1.4, and 4.1 to 4.3
+#   official         the folder `official`
+#   direct           3.5 and 3.7
+#   recovered-log    3.5
+#   in `rare`        a-new-host, a-start-is-unsafe, a-training, one-replica-is-bad
+#                    and the-direct-start-fails
+#
 # The files below run from top to bottom. One without `route` is on every route.
-# A first reading can skip the folder `rare`. In CAPITALS: the undo ends there.
 # `firstlight manual procedure` compares the steps with Aurora's page, and
 # explains their keys.
 format: 1
@@ -40,11 +49,12 @@ phases:
     steps:
       - include: aurora-restore-from-backup/1.1-look-at-the-cluster.yaml
       - include: aurora-restore-from-backup/1.2-choose-how-to-recover.yaml
+      - include: aurora-restore-from-backup/1.3-check-before-the-stop.yaml
       - include: common/configuration-management.yaml
   - id: prepare
     title: Stop
     steps:
-      - include: aurora-restore-from-backup/1.3-stop-the-schedulers.yaml
+      - include: aurora-restore-from-backup/1.4-stop-the-schedulers.yaml
       - include: aurora-restore-from-backup/2.1-check-every-replica.yaml
       - include: aurora-restore-from-backup/2.2-recover-the-log-or-not.yaml
         when: can_recover_log
