@@ -129,7 +129,7 @@
 //! | folder in `src` | contents |
 //! |---|---|
 //! | [`cli`] | from arguments to exit code |
-//! | `system.rs`, `systems.rs` | what a system adds to the program, and the one list of systems |
+//! | `system.rs`, `systems.rs` | what a system adds to the program, and the one list of systems. Only `cli` uses that list, and hands it down |
 //! | `practice_clusters` | the life cycle of every practice cluster, and those that consist of scripts |
 //! | [`discover`], [`doctor`] | the general parts of these commands |
 //! | [`drills`] | observes sessions through `driver::Hooks`; the driver does not know it |

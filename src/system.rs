@@ -1,6 +1,11 @@
 //! What a system adds to the general commands. Each method returns `None` for a cluster of another system.
 
-use std::{fs::File, path::Path, pin::Pin, sync::Arc};
+use std::{
+    fs::File,
+    path::Path,
+    pin::Pin,
+    sync::{Arc, OnceLock},
+};
 
 use tokio::{runtime::Runtime, task::JoinHandle};
 
@@ -14,8 +19,43 @@ use crate::{
     drills::rules::DrillRules,
     practice_clusters::PracticeCluster,
 };
-use driver::{exit::Exit, run::RunningSession};
+use anyhow::Context as _;
+use driver::{Hooks, exit::Exit, run::RunningSession};
 use runbook::{inventory::Inventory, model::HostName};
+
+/// The systems of this program, and what they add to a session.
+pub struct Systems {
+    /// The first one that knows a cluster is asked.
+    pub all: &'static [&'static dyn System],
+    pub hooks: &'static Hooks,
+}
+
+static HANDED_DOWN: OnceLock<&Systems> = OnceLock::new();
+
+/// `cli` calls this first. An argument would not do, because the parsers of options and of drill records look up a
+/// system by its name.
+pub fn hand_down(systems: &'static Systems) {
+    HANDED_DOWN.get_or_init(|| systems);
+}
+
+fn handed_down() -> Option<&'static Systems> {
+    #[cfg(test)]
+    hand_down(&crate::systems::ALL);
+    HANDED_DOWN.get().copied()
+}
+
+pub fn all() -> &'static [&'static dyn System] {
+    handed_down().map_or(&[], |systems| systems.all)
+}
+
+pub fn named(name: &str) -> Option<&'static dyn System> {
+    all().iter().copied().find(|system| system.name() == name)
+}
+
+pub fn hooks() -> anyhow::Result<&'static Hooks> {
+    let systems = handed_down().context("a defect of firstlight: it knows no system")?;
+    Ok(systems.hooks)
+}
 
 /// A text in the binary that a command prints by its name: a page of the manual, or a schema.
 pub struct Document {

@@ -1,17 +1,33 @@
-//! The list of systems, and what the program adds to a session.
+//! The list of systems, and what the program adds to a session. Only `cli` uses this file.
 
 use crate::{
+    discover::DiscoverArgs,
     drills,
     practice_clusters::scripted::{PracticeSystem, SystemArgs},
-    system::System,
+    system::{System, Systems},
 };
 use driver::Hooks;
 
-/// The first one that knows a cluster is asked.
 pub static SYSTEMS: &[&dyn System] = &[&crate::etcd::Etcd, &crate::aurora_commands::Aurora];
 
-/// The options that the systems add to `discover`.
-pub type DiscoverOptions = crate::etcd::DiscoverOptions;
+/// The options of `discover`, with those that the systems add.
+#[derive(clap::Args)]
+pub struct DiscoverCommand {
+    #[command(flatten)]
+    general: DiscoverArgs,
+    #[command(flatten)]
+    etcd: crate::etcd::DiscoverOptions,
+}
+
+impl From<DiscoverCommand> for DiscoverArgs {
+    fn from(command: DiscoverCommand) -> Self {
+        Self {
+            members: command.etcd.etcd,
+            snapshots: command.etcd.snapshots,
+            ..command.general
+        }
+    }
+}
 
 /// The systems whose practice clusters are scripts, as subcommands of `practice`.
 #[derive(clap::Subcommand)]
@@ -28,9 +44,10 @@ impl ScriptedPractice {
     }
 }
 
-pub fn named(name: &str) -> Option<&'static dyn System> {
-    SYSTEMS.iter().copied().find(|system| system.name() == name)
-}
+pub static ALL: Systems = Systems {
+    all: SYSTEMS,
+    hooks: &HOOKS,
+};
 
 pub static HOOKS: Hooks = Hooks {
     watch_cluster: |running| SYSTEMS.iter().find_map(|system| system.watch(running)),

@@ -78,7 +78,7 @@ enum Command {
     #[command(visible_alias = "repaired")]
     Settle(settle::SettleArgs),
     /// Find a cluster's hosts and write its inventory.
-    Discover(discover::DiscoverArgs),
+    Discover(crate::systems::DiscoverCommand),
     /// Check a cluster's health and whether it could be restored.
     Doctor {
         /// The cluster's name, or the path of its inventory.
@@ -180,6 +180,7 @@ pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {
 
 /// Runs the program and returns its exit code.
 pub fn main() -> ExitCode {
+    crate::system::hand_down(&crate::systems::ALL);
     let code = match parse() {
         Ok(cli) => dispatch(cli).unwrap_or_else(|error| {
             tell!("firstlight: {error:#}");
@@ -229,7 +230,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,
         Command::Settle(args) => settle::run(args)?,
-        Command::Discover(args) => exit = discover::discover(&args, SYSTEMS)?,
+        Command::Discover(args) => exit = discover::discover(&args.into(), SYSTEMS)?,
         Command::Doctor {
             cluster,
             json,

@@ -78,7 +78,7 @@ pub fn for_man() -> Command {
 fn adjust_args(command: Command, global: &[Arg]) -> Command {
     let name = command.get_name();
     let is_interactive =
-        INTERACTIVE_COMMANDS.contains(&name) || crate::systems::named(name).is_some();
+        INTERACTIVE_COMMANDS.contains(&name) || crate::system::named(name).is_some();
     let reads_team_steps = ["plan", "run", "doctor"].contains(&name);
     let unused = global
         .iter()

@@ -44,8 +44,12 @@ pub struct DiscoverArgs {
     /// The file with the schedulers' flags on their hosts, if Firstlight does not find it.
     #[arg(long, value_name = "PATH", conflicts_with = "ansible")]
     pub flags_file: Option<String>,
-    #[command(flatten)]
-    pub systems: crate::systems::DiscoverOptions,
+    /// The hosts that a system's own option names.
+    #[arg(skip)]
+    pub members: Vec<String>,
+    /// Where their snapshots are.
+    #[arg(skip)]
+    pub snapshots: Option<String>,
     /// Take the hosts from the JSON of `ansible-inventory --list`, or from standard input with `-`. No host is contacted.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["zookeeper", "serverset", "scheduler"])]
     pub ansible: Option<PathBuf>,

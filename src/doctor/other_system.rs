@@ -146,7 +146,7 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
         .collect();
     rows.extend(runbook_checks::run(target, checks).await);
     rows.extend(super::plans::rows(target).await);
-    for system in crate::systems::SYSTEMS {
+    for system in crate::system::all() {
         if let Some(check) = system.side_check(target.doctor.inventory()) {
             let row = target.check(CheckKind::Ready, check).await;
             if row.state == CheckState::NotWell {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::rules::DrillRules;
 use crate::{
     practice_clusters::scripted::{HEALTHY, PracticeSystem, system_dir},
-    systems::{self, SYSTEMS},
+    system,
 };
 
 /// The system of a drill, or of a file with surprises, that names none.
@@ -57,7 +57,7 @@ const SEEDS: std::ops::Range<u64> = 1000..10_000;
 
 impl From<String> for DrillSystem {
     fn from(name: String) -> Self {
-        let shipped = systems::named(&name)
+        let shipped = system::named(&name)
             .and_then(|system| Some(Self::Shipped(name.clone(), system.drills()?)));
         shipped.unwrap_or_else(|| Self::Own(PracticeSystem::Own(PathBuf::from(name))))
     }
@@ -95,7 +95,11 @@ impl DrillSystem {
                 Ok(Self::Own(PracticeSystem::Own(system_dir(&dir)?)))
             }
             Self::Own(_) => {
-                let names: Vec<_> = SYSTEMS.iter().rev().map(|system| system.name()).collect();
+                let names: Vec<_> = system::all()
+                    .iter()
+                    .rev()
+                    .map(|system| system.name())
+                    .collect();
                 Err(anyhow!(
                     "use {}, or the directory of your own practice system",
                     names.join(", ")

@@ -36,7 +36,7 @@ use crate::{
             with_practice_cluster,
         },
     },
-    systems::HOOKS,
+    system::hooks,
 };
 use driver::{
     exit::{Exit, bad_input},
@@ -323,9 +323,9 @@ fn drive_session(
         return drive_headless(sessions, session, answers);
     }
     let id = session.id.clone();
-    let exit = run_session(sessions, session, Frontend::ChainedWizard, &HOOKS)?;
+    let exit = run_session(sessions, session, Frontend::ChainedWizard, hooks()?)?;
     print_resume_hint(exit, &id);
-    match driver::run::open_next(sessions, &id, &HOOKS)? {
+    match driver::run::open_next(sessions, &id, hooks()?)? {
         Some(next) => drive_session(sessions, next, None),
         None => Ok(exit),
     }
@@ -345,7 +345,7 @@ fn drive_headless(
         session,
         answers.clone(),
         EventFormat::Trace,
-        &HOOKS,
+        hooks()?,
     )?;
     while sessions.listing(&id).status == StoredStatus::Unfinished {
         let record = DrillRecord::for_session(sessions, &id)?.unwrap_or_default();
@@ -369,7 +369,7 @@ fn drive_headless(
             reopen(sessions, &id)?,
             answers.clone(),
             EventFormat::Trace,
-            &HOOKS,
+            hooks()?,
         )?;
     }
     Ok(exit)
@@ -431,9 +431,9 @@ fn write_debrief(sessions: &SessionStore, id: &str) -> anyhow::Result<()> {
         record.result = Some(result);
         let page = page::render(&record, &page);
         save_debrief(dir.path(), &record, &page)?;
-        driver::write_report::rewrite(sessions, id, &HOOKS);
+        driver::write_report::rewrite(sessions, id, hooks()?);
         for next in sessions.successors(id) {
-            driver::write_report::rewrite(sessions, &next, &HOOKS);
+            driver::write_report::rewrite(sessions, &next, hooks()?);
         }
         print(&format!("\n{page}"))?;
         tell!("debrief: {}", dir.path().join(DEBRIEF_FILE).display());

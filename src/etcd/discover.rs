@@ -39,7 +39,7 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
         members,
         notes,
         sudo_problems,
-    } = read_members(args, &args.systems.etcd, &mut connections)?;
+    } = read_members(args, &args.members, &mut connections)?;
     for problem in sudo_problems {
         tell!("firstlight: {problem}");
     }
@@ -207,12 +207,7 @@ fn draft(
     let ssh = ssh_settings(args, SshConfig::default());
     Ok(InventoryDraft {
         findings: notes,
-        ..draft_etcd_inventory(
-            &args.cluster,
-            members,
-            &ssh,
-            args.systems.snapshots.as_deref(),
-        )
+        ..draft_etcd_inventory(&args.cluster, members, &ssh, args.snapshots.as_deref())
     })
 }
 

@@ -47,7 +47,7 @@ impl System for Etcd {
     }
 
     fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
-        (!args.systems.etcd.is_empty()).then(|| discover::discover(args))
+        (!args.members.is_empty()).then(|| discover::discover(args))
     }
 
     fn backup(&self, command: &BackupCommand) -> Option<anyhow::Result<Exit>> {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use crate::{drills::surprise::Surprise, systems::SYSTEMS};
+use crate::{drills::surprise::Surprise, system};
 use scripted::RunningSystem;
 use session::SessionStart;
 
@@ -42,7 +42,7 @@ pub trait PracticeCluster: Send {
 pub fn open(dir: &Path) -> Option<Box<dyn PracticeCluster>> {
     match RunningSystem::open(dir) {
         Some(scripted) => Some(Box::new(scripted)),
-        None => SYSTEMS
+        None => system::all()
             .iter()
             .find_map(|system| system.practice_cluster(dir)),
     }

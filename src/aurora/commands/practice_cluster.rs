@@ -17,7 +17,7 @@ use crate::{
             with_practice_cluster,
         },
     },
-    systems::HOOKS,
+    system::hooks,
 };
 use driver::{
     exit::Exit,
@@ -48,7 +48,7 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
     let drive = |session: OpenSession| {
         if has_person {
             let id = session.id.clone();
-            return run_and_print_paths(&sessions, session, Frontend::Wizard, &HOOKS)
+            return run_and_print_paths(&sessions, session, Frontend::Wizard, hooks()?)
                 .inspect(|exit| print_resume_hint(*exit, &id));
         }
         let mut answers = scenario_answers(options.scenario)?;
@@ -58,7 +58,7 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
         // The number of tasks in the commit's phrase depends on what the replay saves.
         answers.copies_phrases = true;
         let format = event_format(args.headless && args.json, args.verbose);
-        headless::run_with_answers(&sessions, session, answers, format, &HOOKS)
+        headless::run_with_answers(&sessions, session, answers, format, hooks()?)
     };
     let dir = match &options.dir {
         Some(dir) => std::path::absolute(dir)?,

@@ -16,7 +16,7 @@ use super::{
         unfinished_in, with_practice_cluster,
     },
 };
-use crate::systems::HOOKS;
+use crate::system::hooks;
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, run as headless},
@@ -205,10 +205,10 @@ fn drive_session(
 ) -> Result<Exit> {
     if let Some(answers) = answers {
         let format = event_format(args.json, args.verbose);
-        return headless::run_with_answers(sessions, session, answers, format, &HOOKS);
+        return headless::run_with_answers(sessions, session, answers, format, hooks()?);
     }
     let (id, dir) = (session.id.clone(), session.dir.clone());
-    let exit = run_session(sessions, session, Frontend::Wizard, &HOOKS)?;
+    let exit = run_session(sessions, session, Frontend::Wizard, hooks()?)?;
     tell!("report:  {}", write_report::describe_paths(&dir));
     print_resume_hint(exit, &id);
     Ok(exit)

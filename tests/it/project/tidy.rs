@@ -30,6 +30,8 @@ const ONLY_IN: &[(&str, &[&str])] = &[
         ],
     ),
     ("cli", &["cli/", "lib.rs", "main.rs"]),
+    // `system.rs` names it only for the unit tests.
+    ("systems::", &["cli/", "system.rs"]),
     ("println!", &["driver/output.rs", "main.rs"]),
     ("print!", &["driver/output.rs", "main.rs"]),
     ("eprintln!", &["driver/output.rs", "main.rs"]),
