@@ -5,7 +5,7 @@ use runbook::{
     kind::{Kind, Reference},
     model::HostName,
 };
-use session::{Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs};
+use session::{Cause, EarlierOutputs};
 
 /// Returns the silent host among those that this kind has asked: its own, or those of a group that it names.
 pub fn silent_host(
@@ -20,8 +20,7 @@ pub fn silent_host(
             asked.extend(env.inventory.hosts_of(&group.into()));
         }
     });
-    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
-    asked.retain(|host| excluded.is_none_or(|excluded| !excluded.contains_key(host)));
+    asked.retain(|host| !known.excluded_hosts.contains_key(host));
     let host = asked
         .into_iter()
         .find(|host| env.hosts.get(host).is_some_and(|host| host.is_silent()))?;

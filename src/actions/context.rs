@@ -21,9 +21,7 @@ use runbook::{
     output::{EvidenceFile, Output},
     text::Text,
 };
-use session::{
-    ActionPrediction, Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Outcome, Report,
-};
+use session::{ActionPrediction, Cause, EarlierOutputs, Finding, Outcome, Report};
 
 /// Everything that one action or check can use.
 pub struct Context<'a> {
@@ -108,7 +106,7 @@ impl<'a> Context<'a> {
 
     /// Fails if a register lacks a member that the kind needs. The kind would read 0, `false` or an empty list.
     pub(crate) fn require_registers(&self, kind: &runbook::kind::Kind) -> Result<(), String> {
-        if self.has_register(session::OTHER_RELEASE_REGISTER) {
+        if self.earlier_outputs.is_of_other_release {
             return Ok(());
         }
         for needed in kind.needed_registers() {
@@ -185,16 +183,13 @@ impl<'a> Context<'a> {
             .flat_map(|group| &group.hosts)
             .map(|host| &host.name)
             .collect();
-        if let Some(writers) = self
-            .earlier_outputs
-            .get(&session::writers_register(register))
-        {
+        if let Some(writers) = self.earlier_outputs.writers.get(&Register::from(register)) {
             hosts = self
                 .env
                 .inventory
                 .all_hosts()
                 .map(|host| &host.name)
-                .filter(|host| writers.contains_key(host))
+                .filter(|host| writers.contains(*host))
                 .collect();
         }
         with_result.retain(|host| !hosts.contains(host));
@@ -224,20 +219,28 @@ impl<'a> Context<'a> {
 
     /// Returns the names of the excluded hosts.
     pub fn excluded_hosts(&self) -> Vec<String> {
-        self.hosts_in(EXCLUDED_HOSTS_REGISTER)
+        self.earlier_outputs
+            .excluded_hosts
+            .keys()
             .map(|host| host.0.clone())
             .collect()
     }
 
     pub fn is_excluded(&self, host: &HostName) -> bool {
-        self.hosts_in(EXCLUDED_HOSTS_REGISTER)
-            .any(|excluded| excluded == host)
+        self.earlier_outputs.excluded_hosts.contains_key(host)
+    }
+
+    /// Returns when this session stopped a service, if the kind has asked for that.
+    pub fn own_stops(&self) -> &'a [(i64, i64)] {
+        &self.earlier_outputs.own_stops
     }
 
     /// Returns a remark about excluded hosts, for the result of a check of a whole group; empty if there are
     /// none.
     pub fn excluded_hosts_note(&self) -> String {
-        self.results::<String>(EXCLUDED_HOSTS_REGISTER)
+        self.earlier_outputs
+            .excluded_hosts
+            .iter()
             .map(|(host, reason)| format!("; {host} was excluded: {reason}"))
             .collect()
     }

@@ -26,7 +26,6 @@ use crate::{
     prelude::*,
 };
 use hosts::{Host, Stat};
-use session::PATH_CREATOR_REGISTER;
 use text::digest::sha256_hex;
 
 /// Maximum number of entries to compare below a path; with more, only the inode is compared.
@@ -80,7 +79,7 @@ pub async fn find_data_owner(
     stat: Option<&Stat>,
     left_inode: Option<u64>,
 ) -> Result<DataOwner, ActionError> {
-    if let Some(keeper) = owning_action(context) {
+    if let Some(keeper) = context.earlier_outputs.path_creator.clone() {
         let standing = action_of(&keeper).data_owner(context, from, to).await?;
         if standing != DataOwner::Unknown {
             return Ok(standing);
@@ -278,16 +277,6 @@ async fn tree_digest(host: &dyn Host, path: &str) -> Option<String> {
         );
     }
     Some(sha256_hex(text.as_bytes()))
-}
-
-/// Returns the action of the runbook that knows what it creates at this path.
-fn owning_action(context: &Context<'_>) -> Option<Kind> {
-    Kind::deserialize(
-        context
-            .register(PATH_CREATOR_REGISTER)?
-            .get(context.host_name)?,
-    )
-    .ok()
 }
 
 /// Explains why nothing was moved back over somebody's data, and how to do it by hand.

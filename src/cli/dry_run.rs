@@ -201,7 +201,7 @@ async fn predict_step(
                 env,
                 host,
                 kind,
-                &state.group_registers(kind),
+                &state.hosts_meant_by(kind),
                 earlier,
                 timeout,
             )
@@ -214,10 +214,12 @@ async fn predict_step(
             },
             host: host.clone(),
             kind: kind.clone(),
-            earlier_outputs: outputs
-                .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
-                .chain(state.group_registers(kind))
-                .collect(),
+            earlier_outputs: session::EarlierOutputs {
+                registers: outputs
+                    .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
+                    .collect(),
+                ..state.hosts_meant_by(kind)
+            },
             delay_ms: 0,
             timeout_ms: step.timeout_ms,
         };

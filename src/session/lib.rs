@@ -44,10 +44,7 @@ pub use problems::problem::{Problem, ProblemKind};
 pub use problems::remedies::{Remedy, RemedyAction};
 pub use protocol::cause::Cause;
 pub use protocol::command::{Command, GivenAnswer};
-pub use protocol::effect::{
-    ActionRequest, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Effect,
-    OTHER_RELEASE_REGISTER, OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER,
-};
+pub use protocol::effect::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Effect};
 pub use protocol::event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
 pub use protocol::old_journals;
 pub use values::context::{RenderContext, is_advised, is_usable};
@@ -58,7 +55,6 @@ pub use asking::picks::last_resort_warning;
 pub use changes::irreversible::IrreversibleChange;
 pub use changes::service_changes::ServiceChange;
 pub use hosts::inventory_change::inventory_differences;
-pub use hosts::shared_hosts::{PEERS_REGISTER, writers_register};
 pub use outcome::losses::{FoundLoss, LossExtent, StepLoss};
 pub use outcome::uptime::{Outage, OutageStatus};
 pub use problems::waiver::UnknownCheck;
@@ -77,8 +73,8 @@ pub use protocol::ids::{AttemptId, UndoId};
 pub use runbook::need::Need;
 pub use state::{
     Attempt, CloseReason, DriftedGate, EndReason, GateObservation, GateOverride, GateState,
-    OperatorNote, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow, StepState,
-    StepStatus, UndoEntry, UndoStatus,
+    OperatorNote, Recheck, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow,
+    StepState, StepStatus, UndoEntry, UndoStatus,
 };
 pub use text::units::Stamp;
 pub use values::foresight::Foresight;

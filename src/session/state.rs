@@ -35,6 +35,15 @@ pub struct SessionDefinition {
     pub(super) phase_positions: Vec<(usize, usize)>,
 }
 
+/// A check of an earlier step that runs again.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Recheck {
+    /// Its step, host and number.
+    Gate(StepId, HostName, usize),
+    /// The step's watch, which only warns.
+    Warning(StepId),
+}
+
 /// The state of a session at one moment. Each change makes a new state, which shares its unchanged parts with the old
 /// one.
 #[derive(Debug, Clone)]
@@ -66,8 +75,8 @@ pub struct State {
     pub overrides: Vec<GateOverride>,
     /// Results of earlier steps that have changed.
     pub drift: Vec<DriftedGate>,
-    /// Checks of earlier steps that run again now: step, host, number.
-    pub rechecking: BTreeSet<(StepId, HostName, usize)>,
+    /// Checks of earlier steps that run again now.
+    pub rechecking: BTreeSet<Recheck>,
     /// When such a check last passed again.
     pub(crate) repassed_at: Arc<BTreeMap<(StepId, HostName, usize), Stamp>>,
     /// Services that this session started or stopped, oldest first.

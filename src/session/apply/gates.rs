@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::ApplyResult;
 use crate::{
-    Event, Finding, RenderedGate, Stamp,
+    Event, Finding, Recheck, RenderedGate, Stamp,
     state::{DriftedGate, GateObservation, GateOverride, GateState, RowStatus, State},
 };
 use runbook::{
@@ -122,7 +122,8 @@ impl State {
         seen: &str,
         at: Stamp,
     ) -> ApplyResult {
-        self.rechecking.remove(&(step.clone(), host.clone(), gate));
+        self.rechecking
+            .remove(&Recheck::Gate(step.clone(), host.clone(), gate));
         self.drift
             .retain(|drift| &drift.step != step || &drift.host != host || drift.gate != gate);
         if finding == Finding::Holds {
@@ -147,7 +148,8 @@ impl State {
     pub(super) fn begin_recheck(&mut self) {
         self.rechecking = self
             .gates_to_recheck()
-            .chain(self.warning_checks())
+            .map(|(step, host, gate)| Recheck::Gate(step, host, gate))
+            .chain(self.warning_checks().into_iter().map(Recheck::Warning))
             .collect();
     }
 

@@ -39,7 +39,8 @@ impl State {
                     !attempt.kind.is_read_only();
             }
         }
-        self.rechecking.retain(|(_, row, _)| row != host);
+        self.rechecking
+            .retain(|check| !matches!(check, crate::Recheck::Gate(_, row, _) if row == host));
         self.drift.retain(|drift| &drift.host != host);
         self.excluded_hosts.push(Exclusion {
             host: host.clone(),

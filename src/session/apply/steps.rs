@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{ApplyError, ApplyResult, lookup::unknown_step};
 use crate::{
-    Stamp,
+    Recheck, Stamp,
     problems::failed_answers::Failure,
     state::{CloseReason, State, StepRow, StepState, StepStatus},
 };
@@ -92,7 +92,8 @@ impl State {
         self.count_answer(id, Some(Failure::outdated(why)));
         self.serving_since = None;
         self.drift.retain(|drift| &drift.step != id);
-        self.rechecking.retain(|(step, _, _)| step != id);
+        self.rechecking
+            .retain(|(Recheck::Gate(step, ..) | Recheck::Warning(step))| step != id);
         self.mark_service_changes_for_repeat(id, hosts);
         self.reset_settling_rows(id, hosts);
         Ok(())

@@ -2,8 +2,6 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use serde_json::{Value, json};
-
 use crate::{Stamp, State};
 use runbook::{
     kind::{Kind, Role},
@@ -222,26 +220,7 @@ impl State {
             })
     }
 
-    /// When this session had stopped a service on each host: pairs of start and end in milliseconds UTC.
-    pub(crate) fn own_stops(&self) -> BTreeMap<HostName, Value> {
-        let mut stops: BTreeMap<HostName, Vec<(i64, i64)>> = BTreeMap::new();
-        for stop in self
-            .service_changes
-            .iter()
-            .filter(|change| !change.is_start)
-        {
-            stops
-                .entry(stop.host.clone())
-                .or_default()
-                .push((stop.started_at.utc_ms, stop.finished_at.utc_ms));
-        }
-        stops
-            .into_iter()
-            .map(|(host, times)| (host, json!(times)))
-            .collect()
-    }
-
-    /// The same for all hosts together.
+    /// When this session had stopped a service on a host: pairs of start and end in milliseconds UTC.
     pub fn stop_times(&self) -> Vec<(i64, i64)> {
         let stops = self
             .service_changes

@@ -199,7 +199,7 @@ impl DecisionDraft<'_> {
         }
         request.earlier_outputs = self.earlier_outputs_on(host, &request.kind);
         for guard in &request.guards {
-            request.earlier_outputs.extend(self.earlier_outputs(guard));
+            request.earlier_outputs.merge(self.earlier_outputs(guard));
         }
         Ok(request)
     }
@@ -232,7 +232,7 @@ impl DecisionDraft<'_> {
         self.record_start(&request, action_index, Some(entry.id), None, None)?;
         request.earlier_outputs = self.earlier_outputs_on(&request.host, &request.kind);
         for guard in &request.guards {
-            request.earlier_outputs.extend(self.earlier_outputs(guard));
+            request.earlier_outputs.merge(self.earlier_outputs(guard));
         }
         self.push_effect(Effect::Attempt(request));
         Ok(())

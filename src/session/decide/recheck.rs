@@ -103,13 +103,10 @@ impl DecisionDraft<'_> {
         gate: usize,
         report: &Report,
     ) -> DecideResult {
-        if gate == super::warnings::WATCH_INDEX {
-            return self.warning_checked(step, report);
-        }
-        let was_requested = self
-            .state
-            .rechecking
-            .contains(&(step.clone(), host.clone(), gate));
+        let was_requested =
+            self.state
+                .rechecking
+                .contains(&crate::Recheck::Gate(step.clone(), host.clone(), gate));
         let was_unknown = self.state.relevant_drift().any(|drift| {
             (&drift.step, &drift.host, drift.gate, drift.finding)
                 == (step, host, gate, Finding::Unknown)
@@ -147,7 +144,7 @@ impl DecisionDraft<'_> {
         for (step, host, gate) in gates {
             self.recheck_gate(&step, &host, gate, 0);
         }
-        for (step, ..) in self.state.warning_checks() {
+        for step in self.state.warning_checks() {
             self.check_warning(&step, 0);
         }
     }

@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use serde_json::json;
-
 use super::DecisionDraft;
 use crate::{
-    CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, OTHER_RELEASE_REGISTER,
-    OWN_STOPS_REGISTER, PATH_CREATOR_REGISTER, RenderContext, progress::gate::CHECK_TIMEOUT_MS,
+    CheckPurpose, CheckRequest, EarlierOutputs, RenderContext, progress::gate::CHECK_TIMEOUT_MS,
     state::SessionLifecycle, values::later_actions::needed_programs,
 };
 use runbook::{
@@ -40,7 +37,7 @@ impl DecisionDraft<'_> {
 
     /// The complete outputs of earlier steps that an action or a check needs.
     pub(super) fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
-        let mut outputs = self.state.group_registers(kind);
+        let mut outputs = self.state.hosts_meant_by(kind);
         for needed in kind.needed_registers() {
             let register = Register::from(needed.name);
             let by_host = self
@@ -51,22 +48,14 @@ impl DecisionDraft<'_> {
                 .unwrap_or_default();
             outputs.insert(register, Arc::unwrap_or_clone(by_host));
         }
-        if self.state.only_release.as_deref() != Some(env!("CARGO_PKG_VERSION"))
-            && !outputs.is_empty()
-        {
-            outputs.entry(OTHER_RELEASE_REGISTER.into()).or_default();
-        }
+        outputs.is_of_other_release =
+            self.state.only_release.as_deref() != Some(env!("CARGO_PKG_VERSION"));
         if kind.facts().needs_own_stops {
-            outputs.insert(Register::from(OWN_STOPS_REGISTER), self.state.own_stops());
+            outputs.own_stops = self.state.stop_times();
         }
-        if !self.state.excluded_hosts.is_empty() {
-            let reasons = self
-                .state
-                .excluded_hosts
-                .iter()
-                .map(|excluded| (excluded.host.clone(), excluded.reason.clone().into()));
-            outputs.insert(Register::from(EXCLUDED_HOSTS_REGISTER), reasons.collect());
-        }
+        outputs.excluded_hosts = (self.state.excluded_hosts.iter())
+            .map(|excluded| (excluded.host.clone(), excluded.reason.clone()))
+            .collect();
         outputs
     }
 
@@ -74,13 +63,8 @@ impl DecisionDraft<'_> {
     /// way.
     pub(super) fn earlier_outputs_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
         let mut outputs = self.earlier_outputs(kind);
-        if let Some(Role::Restores { to, .. }) = kind.role()
-            && let Some(creator) = self.path_creator(host, to.as_str())
-        {
-            outputs.insert(
-                Register::from(PATH_CREATOR_REGISTER),
-                [(host.clone(), json!(creator))].into(),
-            );
+        if let Some(Role::Restores { to, .. }) = kind.role() {
+            outputs.path_creator = self.path_creator(host, to.as_str());
         }
         outputs
     }

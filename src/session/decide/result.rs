@@ -101,6 +101,7 @@ impl DecisionDraft<'_> {
                 self.guard_rechecked(step, host, *guard, report)
             }
             CheckPurpose::Watch { step, host } => self.watch_checked(step, host, report),
+            CheckPurpose::Warning { step } => self.warning_checked(step, report),
             CheckPurpose::Recheck { step, host, gate } => {
                 self.gate_rechecked(step, host, *gate, report)
             }

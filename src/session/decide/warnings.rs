@@ -2,22 +2,17 @@
 
 use super::{DecideResult, DecisionDraft};
 use crate::{
-    CheckPurpose, Effect, Event, Finding, RenderContext, Report, State, shared_outputs::Warned,
+    CheckPurpose, Effect, Event, Finding, Recheck, RenderContext, Report, State,
+    shared_outputs::Warned,
 };
 use runbook::{
     kind::Kind,
-    model::{HostName, LOCAL, Step, StepId, WatchReaction},
+    model::{LOCAL, Step, StepId, WatchReaction},
     output::Output as _,
 };
 
-/// Stands for the watch among the gates of its step.
-pub(super) const WATCH_INDEX: usize = usize::MAX;
 /// Time until a warning is checked again, so that it goes away with its cause.
 const AGAIN_MS: u64 = 15_000;
-
-fn recheck_key(step: &StepId) -> (StepId, HostName, usize) {
-    (step.clone(), LOCAL.into(), WATCH_INDEX)
-}
 
 impl State {
     /// The check of a step's watch, if it may warn now. Before a resume or a stop, the step's own result is recent enough.
@@ -38,11 +33,11 @@ impl State {
         RenderContext::local(self).render_kind(&watch.kind).ok()
     }
 
-    pub(crate) fn warning_checks(&self) -> Vec<(StepId, HostName, usize)> {
+    pub(crate) fn warning_checks(&self) -> Vec<StepId> {
         self.runbook()
             .all_steps()
             .filter(|model| self.warning_check(model).is_some())
-            .map(|model| recheck_key(&model.id))
+            .map(|model| model.id.clone())
             .collect()
     }
 
@@ -56,7 +51,7 @@ impl State {
     }
 
     pub(crate) fn watched(&mut self, step: &StepId, warning: Option<&String>) {
-        self.rechecking.remove(&recheck_key(step));
+        self.rechecking.remove(&Recheck::Warning(step.clone()));
         match warning {
             Some(warning) => self.warnings.insert(step.clone(), warning.clone()),
             None => self.warnings.remove(step),
@@ -71,8 +66,7 @@ impl DecisionDraft<'_> {
             .runbook_step(id)
             .and_then(|model| self.state.warning_check(model))
         {
-            let (step, host, gate) = recheck_key(id);
-            let purpose = CheckPurpose::Recheck { step, host, gate };
+            let purpose = CheckPurpose::Warning { step: id.clone() };
             self.push_effect(Effect::Check(self.check_request(
                 purpose,
                 &LOCAL.into(),
@@ -83,7 +77,10 @@ impl DecisionDraft<'_> {
     }
 
     pub(super) fn warning_checked(&mut self, step: &StepId, report: &Report) -> DecideResult {
-        let was_requested = self.state.rechecking.contains(&recheck_key(step));
+        let was_requested = self
+            .state
+            .rechecking
+            .contains(&Recheck::Warning(step.clone()));
         let before = self.state.warnings.get(step).cloned();
         let warning = match report.finding {
             Finding::Holds => None,

@@ -1,51 +1,38 @@
 //! Says which group is meant, if a host is in several groups.
 
-use serde_json::json;
-
 use crate::{EarlierOutputs, State};
 use runbook::{
     kind::{Kind, Reference},
-    model::{GroupName, HostName, Register, Step, Target},
+    model::{GroupName, HostName, Step, Target},
 };
 
-/// A register with the hosts of the groups on which the runbook has this action, each with the name of its group. It
-/// only exists if a host is in several groups.
-pub const PEERS_REGISTER: &str = "session.peers";
-
-/// As [`PEERS_REGISTER`], with the hosts of the groups that write this register.
-pub fn writers_register(register: &str) -> Register {
-    Register(format!("session.writers.{register}"))
-}
-
 impl State {
-    /// Returns the registers with the hosts that a kind is about.
-    pub fn group_registers(&self, kind: &Kind) -> EarlierOutputs {
-        let mut registers = EarlierOutputs::new();
-        if !self.inventory().has_shared_hosts() {
-            return registers;
+    /// Returns the hosts that a kind is about, without any outputs.
+    pub fn hosts_meant_by(&self, kind: &Kind) -> EarlierOutputs {
+        let mut meant = EarlierOutputs::new();
+        let inventory = self.inventory();
+        if !inventory.has_shared_hosts() {
+            return meant;
         }
-        let mut add = |register, groups: Vec<&GroupName>| {
-            let hosts = groups.into_iter().flat_map(|group| {
-                let hosts = self.inventory().hosts_of(group);
-                hosts.into_iter().map(move |host| (host, json!(group)))
-            });
-            registers.insert(register, hosts.collect());
-        };
         for needed in kind.needed_registers() {
-            add(
-                writers_register(needed.name),
-                self.groups_of_steps(|step| step.has_register(needed.name)),
-            );
+            let groups = self.groups_of_steps(|step| step.has_register(needed.name));
+            let hosts = groups
+                .into_iter()
+                .flat_map(|group| inventory.hosts_of(group));
+            meant.writers.insert(needed.name.into(), hosts.collect());
         }
         kind.visit_references(&mut |_, reference| {
             if let Reference::RowVar(_) = reference {
                 let groups = self.groups_of_steps(|step| {
                     step.action_kinds().any(|other| other.name() == kind.name())
                 });
-                add(PEERS_REGISTER.into(), groups);
+                for group in groups {
+                    let hosts = inventory.hosts_of(group).into_iter();
+                    meant.peers.extend(hosts.map(|host| (host, group.clone())));
+                }
             }
         });
-        registers
+        meant
     }
 
     /// Returns the groups of a host that the runbook uses, or else all its groups.

@@ -1,32 +1,84 @@
 //! Requests of the session to its surroundings. The journal already has the events behind each request.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::{Deref, DerefMut},
+};
 
 use serde_json::Value;
 
 use crate::AttemptId;
 use runbook::{
     kind::Kind,
-    model::{HostName, Register, StepId},
+    model::{GroupName, HostName, Register, StepId},
 };
 
-/// Complete outputs of earlier steps, by register, host and member.
-pub type EarlierOutputs = BTreeMap<Register, BTreeMap<HostName, Value>>;
+/// The outputs in one register, by host and member.
+type ByHost = BTreeMap<HostName, Value>;
 
-/// A register with the times in which this session had stopped a service, so that checks of the logs do not report them
-/// as problems. Each host has a list of pairs: start and end in milliseconds UTC. No register of a runbook can have
-/// such a name.
-pub const OWN_STOPS_REGISTER: &str = "session.stops";
+/// What an action or a check gets from its session: the complete outputs of earlier steps, by register, and some facts.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct EarlierOutputs {
+    pub registers: BTreeMap<Register, ByHost>,
+    /// With the reasons. Checks of a group skip these hosts and say so.
+    pub excluded_hosts: BTreeMap<HostName, String>,
+    /// When this session stopped a service, so that checks of the logs report no problem for it: start and end in
+    /// milliseconds UTC.
+    pub own_stops: Vec<(i64, i64)>,
+    /// True if another release may have written the outputs. They can then lack newer members.
+    pub is_of_other_release: bool,
+    /// For an undo: the action that made the files in its way, so that it can recognize and replace them.
+    pub path_creator: Option<Kind>,
+    /// The hosts on which the runbook has this action, with their group. Empty unless a host is in several groups.
+    pub peers: BTreeMap<HostName, GroupName>,
+    /// The hosts of the groups that write each register. Empty unless a host is in several groups.
+    pub writers: BTreeMap<Register, BTreeSet<HostName>>,
+}
 
-/// A register with the excluded hosts and the reasons. Checks of a group skip these hosts and say so.
-pub const EXCLUDED_HOSTS_REGISTER: &str = "session.left_out";
+impl EarlierOutputs {
+    pub fn new() -> Self {
+        Self::default()
+    }
 
-/// It is there, and empty, if another release may have written the outputs. They can then lack newer members.
-pub const OTHER_RELEASE_REGISTER: &str = "session.other_release";
+    /// Adds what a guard of the same request needs.
+    pub(crate) fn merge(&mut self, other: Self) {
+        self.registers.extend(other.registers);
+        self.peers.extend(other.peers);
+        self.writers.extend(other.writers);
+        if self.own_stops.is_empty() {
+            self.own_stops = other.own_stops;
+        }
+    }
+}
 
-/// A register with the action that made the files which an undo finds in its way. The undo needs it to recognize and
-/// replace them.
-pub const PATH_CREATOR_REGISTER: &str = "session.keeper";
+impl<const N: usize> From<[(Register, ByHost); N]> for EarlierOutputs {
+    fn from(registers: [(Register, ByHost); N]) -> Self {
+        Self::from_iter(registers)
+    }
+}
+
+impl FromIterator<(Register, ByHost)> for EarlierOutputs {
+    fn from_iter<T: IntoIterator<Item = (Register, ByHost)>>(registers: T) -> Self {
+        Self {
+            registers: registers.into_iter().collect(),
+            ..Self::default()
+        }
+    }
+}
+
+impl Deref for EarlierOutputs {
+    type Target = BTreeMap<Register, ByHost>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.registers
+    }
+}
+
+impl DerefMut for EarlierOutputs {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.registers
+    }
+}
 
 /// A request of the session.
 #[derive(Debug, Clone, PartialEq)]
@@ -118,6 +170,8 @@ pub enum CheckPurpose {
     },
     /// It is the watch of a step.
     Watch { step: StepId, host: HostName },
+    /// It is the watch of a step that only warns.
+    Warning { step: StepId },
     /// To find out whether the result of an earlier step has changed.
     Recheck {
         step: StepId,

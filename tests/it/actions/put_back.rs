@@ -15,12 +15,10 @@ use actions::{
 use runbook::{
     inventory::Inventory,
     kind::Kind,
-    model::{HostName, LOCAL, Register, StepId},
+    model::{HostName, LOCAL, StepId},
     text::Text,
 };
-use session::{
-    ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome, PATH_CREATOR_REGISTER, Report,
-};
+use session::{ActionRequest, AttemptId, EarlierOutputs, Finding, Outcome, Report};
 use testing::replicas::directory;
 
 fn world() -> Environment {
@@ -41,18 +39,17 @@ async fn done(world: &Environment, kind: Kind) -> Report {
 }
 
 /// The earlier outputs that name the action that initializes logs at this path.
-fn keeper(host: &str, log: &Path) -> EarlierOutputs {
+fn keeper(log: &Path) -> EarlierOutputs {
     let keeper = json!({ "initialize_log": { "path": log, "with": "none", "user": "aurora" } });
-    [(
-        Register::from(PATH_CREATOR_REGISTER),
-        [(HostName::from(host), keeper)].into(),
-    )]
-    .into()
+    EarlierOutputs {
+        path_creator: Some(serde_json::from_value(keeper).unwrap()),
+        ..EarlierOutputs::new()
+    }
 }
 
 async fn done_on(world: &Environment, host: &str, kind: Kind) -> Report {
     let known = match typed(&kind) {
-        Typed::Files(Files::MoveBack { to, .. }) => keeper(host, Path::new(to.as_str())),
+        Typed::Files(Files::MoveBack { to, .. }) => keeper(Path::new(to.as_str())),
         _ => EarlierOutputs::new(),
     };
     let order = ActionRequest {
@@ -150,14 +147,7 @@ async fn undo_does_not_replace_a_log_that_someone_restored() {
             names
         };
         let (there, old) = (names(&log), names(&aside));
-        let foreseen = predict(
-            &world,
-            &HostName::from(LOCAL),
-            &back,
-            &keeper(LOCAL, &log),
-            &[],
-        )
-        .await;
+        let foreseen = predict(&world, &HostName::from(LOCAL), &back, &keeper(&log), &[]).await;
         let report = done(&world, back).await;
         match theirs {
             None => {

@@ -1,8 +1,6 @@
 //! The result of each check of the shipped runbook in the model. An unknown kind fails the test and
 //! is named: add it here.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
 use super::{
@@ -19,7 +17,7 @@ use aurora_kinds::{
     Presence, RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
 };
 use runbook::kind::Kind;
-use session::{Cause, EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report};
+use session::{Cause, EarlierOutputs, Finding, Report};
 
 /// The time of the one backup.
 const BACKUP_MS: i64 = 1_772_334_000_000;
@@ -57,9 +55,8 @@ pub fn run_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Earlier
     if cluster.lacks_host {
         known
             .to_mut()
-            .entry(EXCLUDED_HOSTS_REGISTER.into())
-            .or_default()
-            .insert(HOSTS[UNLISTED].into(), Value::Null);
+            .excluded_hosts
+            .insert(HOSTS[UNLISTED].into(), String::new());
     }
     answer_check(cluster, kind, host, &known)
 }
@@ -139,9 +136,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
                 .at_most
                 .as_ref()
                 .and_then(|most| most.as_str().parse().ok());
-            let left_out = known
-                .get(&EXCLUDED_HOSTS_REGISTER.into())
-                .map_or(0, BTreeMap::len);
+            let left_out = known.excluded_hosts.len();
             let strangers = group.among.is_some() && registered > HOSTS.len() - left_out;
             is(
                 !strangers && most.is_none_or(|most: usize| registered <= most),
@@ -202,11 +197,10 @@ fn ask_master(
     listing: Listing,
     known: &EarlierOutputs,
 ) -> Report {
-    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
+    let excluded = &known.excluded_hosts;
     let is_silent = |at: usize| {
         let machine = &cluster.machines[at];
-        !(machine.on && machine.answers
-            || excluded.is_some_and(|hosts| hosts.contains_key(&HOSTS[at].into())))
+        !(machine.on && machine.answers || excluded.contains_key(&HOSTS[at].into()))
     };
     let registered = cluster.registered.is_some();
     let says_yes = registered && cluster.leader.is_some_and(|at| !is_silent(at));
@@ -235,10 +229,10 @@ fn holds(outputs: Value) -> Report {
 }
 
 fn everywhere_down(cluster: &Cluster, known: &EarlierOutputs) -> Report {
-    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
+    let excluded = &known.excluded_hosts;
     let hosts = || {
         let hosts = HOSTS.iter().zip(&cluster.machines);
-        hosts.filter(|(name, _)| excluded.is_none_or(|hosts| !hosts.contains_key(&(**name).into())))
+        hosts.filter(|(name, _)| !excluded.contains_key(&(**name).into()))
     };
     if hosts().any(|(_, machine)| machine.process.is_some() && machine.answers) {
         return Report::fails("a scheduler runs");
@@ -278,11 +272,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
     {
         return Report::fails("a replica was open in a process while it was read");
     }
-    let is_out = HOSTS.map(|host| {
-        known
-            .get(&EXCLUDED_HOSTS_REGISTER.into())
-            .is_some_and(|out| out.contains_key(&host.into()))
-    });
+    let is_out = HOSTS.map(|host| known.excluded_hosts.contains_key(&host.into()));
     let read = [0, 1, 2].map(|at| found[at].filter(|_| !is_out[at]).map(log_of).ok_or(Unread));
     let (decision, meant) = judged(read, is_out);
     let contrary = meant
@@ -304,13 +294,10 @@ fn rebuilt_log(cluster: &Cluster, rebuilt: &RebuiltLog, known: &EarlierOutputs) 
         .get(&rebuilt.replicas.as_str().into())
         .and_then(|hosts| hosts.get(&rebuilt.around.as_str().into()));
     let log = around.and_then(log_of).filter(Log::is_good);
-    let newer = if known
-        .get(&EXCLUDED_HOSTS_REGISTER.into())
-        .is_some_and(|out| !out.is_empty())
-    {
-        "yes"
-    } else {
+    let newer = if known.excluded_hosts.is_empty() {
         "no"
+    } else {
+        "yes"
     };
     let begin = rebuilt.begin.as_str();
     let mut file = around.cloned().unwrap_or_default();
@@ -450,10 +437,9 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
 fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs) -> Report {
     let machine = &cluster.machines[at];
     let left_out = known
-        .get(&EXCLUDED_HOSTS_REGISTER.into())
-        .into_iter()
-        .flatten()
-        .filter_map(|(host, _)| host_index(host.as_str()));
+        .excluded_hosts
+        .keys()
+        .filter_map(|host| host_index(host.as_str()));
     let runs = |at: usize| cluster.machines[at].process.is_some() && cluster.machines[at].answers;
     if let Some(returned) = left_out
         .into_iter()
@@ -694,8 +680,8 @@ pub fn silence(host: &str) -> Report {
 }
 
 pub fn included(known: &EarlierOutputs) -> impl Iterator<Item = usize> {
-    let excluded = known.get(&EXCLUDED_HOSTS_REGISTER.into());
-    (0..3).filter(move |at| excluded.is_none_or(|hosts| !hosts.contains_key(&HOSTS[*at].into())))
+    let excluded = &known.excluded_hosts;
+    (0..3).filter(move |at| !excluded.contains_key(&HOSTS[*at].into()))
 }
 
 fn log_begin(begin: &aurora_kinds::LogBegin, known: &EarlierOutputs) -> Report {
@@ -703,11 +689,7 @@ fn log_begin(begin: &aurora_kinds::LogBegin, known: &EarlierOutputs) -> Report {
         .aside
         .as_ref()
         .map(|aside| known.get(&aside.as_str().into()));
-    let is_out = |host: &str| {
-        known
-            .get(&EXCLUDED_HOSTS_REGISTER.into())
-            .is_some_and(|out| out.contains_key(&host.into()))
-    };
+    let is_out = |host: &str| known.excluded_hosts.contains_key(&host.into());
     let all = HOSTS.iter().all(|host| match aside {
         Some(aside) => aside.is_some_and(|hosts| hosts.contains_key(&(*host).into())),
         None => !is_out(host),

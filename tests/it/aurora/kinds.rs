@@ -26,8 +26,7 @@ use runbook::{
     model::{HostName, LOCAL, Register, StepId},
 };
 use session::{
-    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs,
-    Finding, Outcome, Report,
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome, Report,
 };
 use testing::needs;
 
@@ -1022,11 +1021,7 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
         ),
     ] {
         let out: &[&str] = if aside.contains(&"out") { &["s3"] } else { &[] };
-        let known = EarlierOutputs::from([
-            (
-                Register::from(EXCLUDED_HOSTS_REGISTER),
-                found(out, &json!("its disk died")),
-            ),
+        let mut known = EarlierOutputs::from([
             (
                 Register::from("stopped"),
                 found(
@@ -1053,6 +1048,10 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
                 ),
             ),
         ]);
+        known.excluded_hosts.extend(
+            out.iter()
+                .map(|host| ((*host).into(), "its disk died".to_owned())),
+        );
         let asked = json!({ "log_begin": { "replicas": "stopped", "aside": "aside", "logs": "logs", "quorum": "quorum" } });
         let seen = run_check(&world, asked, &known).await;
         assert_eq!(

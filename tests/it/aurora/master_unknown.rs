@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::aurora::kinds::{Shared, run_check, scheduler_state, server, world};
 use actions::Environment;
 use runbook::model::{HostName, Register};
-use session::{EXCLUDED_HOSTS_REGISTER, EarlierOutputs, Finding, Report};
+use session::{EarlierOutputs, Finding, Report};
 
 /// A master, and the schedulers `s1` and `s2`. Each answers with status 404 until it gets a text.
 struct Site {
@@ -103,7 +103,10 @@ async fn tasks_are_unknown_until_every_agent_is_back() {
 #[tokio::test]
 async fn a_dead_leader_that_the_master_still_lists_is_not_registered() {
     let (site, nothing) = (Site::new(), EarlierOutputs::new());
-    let excluded = register(EXCLUDED_HOSTS_REGISTER, "s2", json!("it lost power"));
+    let mut excluded = EarlierOutputs::new();
+    excluded
+        .excluded_hosts
+        .insert("s2".into(), "it lost power".into());
     site.set_state(json!({ "frameworks": [framework("f", true)] }));
     for (gauges, registered, with_excluded) in [
         ([0, 0], "no", Finding::Holds),

@@ -19,7 +19,7 @@ use runbook::{
     kind::Kind,
     model::{HostName, Register, StepId},
 };
-use session::{ActionRequest, AttemptId, EarlierOutputs, OWN_STOPS_REGISTER, Outcome};
+use session::{ActionRequest, AttemptId, EarlierOutputs, Outcome};
 
 const LOGS: [(&str, &[u8]); 3] = [
     (
@@ -156,9 +156,6 @@ async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2]
     )
     .await;
     assert_eq!(in_later_session["leadership"], "stable");
-    known.insert(
-        Register::from(OWN_STOPS_REGISTER),
-        BTreeMap::from([(HostName::from("aurora3"), json!(stops))]),
-    );
+    known.own_stops = stops;
     [alone, told(&known).await]
 }

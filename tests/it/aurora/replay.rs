@@ -212,10 +212,7 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
     let dir = tempfile::tempdir().unwrap();
     let (world, mut known) = diagnosed_as(dir.path(), DISASTER, 0).await;
     write_recorded(&format!("{DISASTER}/undamaged"), &dir.path().join("s3"));
-    known.insert(
-        session::EXCLUDED_HOSTS_REGISTER.into(),
-        [("s3".into(), json!("dead"))].into(),
-    );
+    known.excluded_hosts.insert("s3".into(), "dead".into());
     let kind = |back: &str| {
         json!({ "recovery_plans": {
     "backups": "found", "replicas": "replicas", "master": silent_master(), "chosen": "plan", "back": back, "path_var": "log_dir",
@@ -290,10 +287,7 @@ async fn judged(world: &actions::Environment, known: &EarlierOutputs) -> serde_j
 }
 
 fn exclude_s3(known: &mut EarlierOutputs) {
-    known.insert(
-        session::EXCLUDED_HOSTS_REGISTER.into(),
-        [("s3".into(), json!("dead"))].into(),
-    );
+    known.excluded_hosts.insert("s3".into(), "dead".into());
     known
         .get_mut(&"replicas".into())
         .unwrap()

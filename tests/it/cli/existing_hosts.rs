@@ -73,11 +73,8 @@ fn exclusions_and_firewalls_go_by_the_groups_that_the_runbook_uses() {
         );
         let registers = sim
             .state
-            .group_registers(&sim.state.runbook().phases[0].steps[0].actions[0].kind);
-        assert_eq!(
-            json!(registers),
-            json!({ session::PEERS_REGISTER: { "a": "db", "b": "db" } })
-        );
+            .hosts_meant_by(&sim.state.runbook().phases[0].steps[0].actions[0].kind);
+        assert_eq!(json!(registers.peers), json!({ "a": "db", "b": "db" }));
     }
 }
 

@@ -121,10 +121,8 @@ async fn an_excluded_host_with_newer_data_blocks_the_start_until_it_was_offered(
         ("none", "585", Holds),
         ("s1", "492", Holds),
     ] {
-        let mut known = session::EarlierOutputs::from([(
-            session::EXCLUDED_HOSTS_REGISTER.into(),
-            [("s1".into(), json!("dead"))].into(),
-        )]);
+        let mut known = session::EarlierOutputs::new();
+        known.excluded_hosts.insert("s1".into(), "dead".into());
         let read = run_check(
             &world,
             json!({ "etcd_plan": { "returned": { "back": back, "revision": revision } } }),

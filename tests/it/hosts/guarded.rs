@@ -19,11 +19,10 @@ use hosts::{
 };
 use runbook::{
     inventory::load_inventory,
-    model::{HostName, Register, StepId},
+    model::{HostName, StepId},
 };
 use session::{
-    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EXCLUDED_HOSTS_REGISTER, EarlierOutputs,
-    Finding, Outcome,
+    ActionRequest, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Finding, Outcome,
 };
 
 /// A process with these words in its command line. Dropping it ends it.
@@ -269,7 +268,7 @@ async fn absent_everywhere_fails_if_an_excluded_host_runs_again() {
     let inventory = load_inventory("west.yaml", text.as_bytes())
         .unwrap_or_else(|problems| panic!("{problems}"));
     let world = Environment::with_stub(Arc::new(inventory), Secrets::default(), Some(stub()));
-    let out = BTreeMap::from([(HostName::from("b"), json!("its disk died"))]);
+    let out = BTreeMap::from([(HostName::from("b"), "its disk died".to_owned())]);
     let asked = || {
         CheckRequest {
         purpose: CheckPurpose::Happened { attempt: AttemptId(1) },
@@ -278,7 +277,7 @@ async fn absent_everywhere_fails_if_an_excluded_host_runs_again() {
             json!({ "process": { "absent_everywhere": { "service": "scheduler", "group": "schedulers" } } }),
         )
         .unwrap(),
-        earlier_outputs: EarlierOutputs::from([(Register::from(EXCLUDED_HOSTS_REGISTER), out.clone())]),
+        earlier_outputs: EarlierOutputs { excluded_hosts: out.clone(), ..EarlierOutputs::new() },
         delay_ms: 0,
         timeout_ms: 10_000,
     }

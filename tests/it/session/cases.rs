@@ -3,14 +3,11 @@
 use super::sim::{INVENTORY, Sim, World, report};
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Service};
-use runbook::{
-    Mode,
-    model::{HostName, Register},
-};
+use runbook::{Mode, model::HostName};
 use session::{
     ActionRequest, AttemptId, CheckPurpose, CheckRequest, Command, Event, Finding, GivenAnswer,
-    OWN_STOPS_REGISTER, Outcome, Refusal, Report, RowStatus, SessionLifecycle, StepDisplayStatus,
-    block_reasons, display_status,
+    Outcome, Refusal, Report, RowStatus, SessionLifecycle, StepDisplayStatus, block_reasons,
+    display_status,
 };
 
 const RUNBOOK: &str = r#"
@@ -1433,18 +1430,13 @@ phases:
 /// Records the stops that are passed to the `elections` action.
 #[derive(Default)]
 struct Judge {
-    stops: Vec<(HostName, serde_json::Value)>,
+    stops: Vec<(i64, i64)>,
 }
 
 impl World for Judge {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Elections(_)) {
-            let known = order
-                .earlier_outputs
-                .get(&Register::from(OWN_STOPS_REGISTER))
-                .cloned()
-                .unwrap_or_default();
-            self.stops = known.into_iter().collect();
+            self.stops.clone_from(&order.earlier_outputs.own_stops);
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
@@ -1460,16 +1452,9 @@ fn the_elections_action_gets_the_stops_of_the_session() {
     sim.begin();
     sim.run().unwrap();
     sim.settle(50);
-    let hosts: Vec<&str> = sim
-        .world
-        .stops
-        .iter()
-        .map(|(host, _)| host.as_str())
-        .collect();
-    assert_eq!(hosts, ["s1", "s2", "s3"]);
-    for (host, times) in &sim.world.stops {
-        let [[from, to]] = serde_json::from_value::<[[i64; 2]; 1]>(times.clone()).unwrap();
-        assert!(from <= to && to <= sim.now.utc_ms, "{host}: {times}");
+    assert_eq!(sim.world.stops.len(), 3);
+    for &(from, to) in &sim.world.stops {
+        assert!(from <= to && to <= sim.now.utc_ms, "{from} to {to}");
     }
 }
 

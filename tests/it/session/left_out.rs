@@ -10,8 +10,8 @@ use runbook::{
     model::{HostName, Register},
 };
 use session::{
-    ActionRequest, Availability, CheckRequest, Command, EXCLUDED_HOSTS_REGISTER, Event, Outcome,
-    Refusal, Report, RowStatus, SessionLifecycle, State, UndoStatus,
+    ActionRequest, Availability, CheckRequest, Command, Event, Outcome, Refusal, Report, RowStatus,
+    SessionLifecycle, State, UndoStatus,
 };
 
 const RUNBOOK: &str = r#"
@@ -233,9 +233,7 @@ fn actions_get_the_list_of_excluded_hosts() {
     sim.send(&exclude("s3")).unwrap();
     sim.run().unwrap();
     let told = sim.pending.iter().filter_map(|effect| match effect {
-        session::Effect::Attempt(order) => order
-            .earlier_outputs
-            .get(&Register::from(EXCLUDED_HOSTS_REGISTER)),
+        session::Effect::Attempt(order) => Some(&order.earlier_outputs.excluded_hosts),
         _ => None,
     });
     let told: Vec<_> = told
@@ -342,9 +340,7 @@ fn a_step_settles_no_change_on_an_excluded_host() {
 #[test]
 fn a_new_leader_is_found_if_the_old_one_is_excluded() {
     let leads = |check: &CheckRequest| {
-        let out = check
-            .earlier_outputs
-            .contains_key(&Register::from(EXCLUDED_HOSTS_REGISTER));
+        let out = !check.earlier_outputs.excluded_hosts.is_empty();
         let name = if out { "s1" } else { "s3" };
         let outputs = serde_json::json!({ "name": name, "url": "http://127.0.0.1:8081" });
         matches!(typed(&check.kind), Typed::Leader(_))

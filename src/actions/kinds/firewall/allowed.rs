@@ -124,14 +124,11 @@ pub async fn build_allow_list(
         ));
     };
     let mut candidates: Vec<(String, String)> = Vec::new();
-    let peers: Vec<_> = match context
-        .earlier_outputs
-        .get(&session::PEERS_REGISTER.into())
-        .filter(|peers| !peers.is_empty())
+    let peers: Vec<_> = match Some(&context.earlier_outputs.peers).filter(|peers| !peers.is_empty())
     {
         Some(peers) => inventory
             .all_hosts()
-            .filter_map(|peer| Some((peer, peers.get(&peer.name)?.as_str()?)))
+            .filter_map(|peer| Some((peer, peers.get(&peer.name)?.as_str())))
             .collect(),
         None => group
             .hosts

@@ -14,7 +14,6 @@ use logs::{
         verdict::{self, LeaderStability, ValueDigests},
     },
 };
-use session::OWN_STOPS_REGISTER;
 
 /// Returns the replica of each host that takes part, and what could not be compared. Hosts of the group without
 /// a result are unknown.
@@ -127,18 +126,9 @@ pub(crate) fn log_summaries(context: &Context<'_>, register: &str) -> Vec<HostLo
 /// Returns the leaderships in a log. If this session or a recent one stopped the leader, that is no sign of trouble.
 pub(crate) fn elections_in(context: &Context<'_>, outputs: &LogLinesOutputs) -> Vec<LeaderTerm> {
     let mut elections = outputs.elections.clone();
-    let stops = [own_stops(context), context.env.earlier_stops.clone()].concat();
+    let stops = [context.own_stops(), &context.env.earlier_stops].concat();
     logs::logscan::mark_stopped_leaders(&stops, &mut elections);
     elections
-}
-
-/// Returns when this session stopped schedulers: begin and end in milliseconds since the epoch.
-pub(crate) fn own_stops(context: &Context<'_>) -> Vec<(i64, i64)> {
-    context
-        .results::<Vec<Vec<i64>>>(OWN_STOPS_REGISTER)
-        .flat_map(|(_, stops)| stops)
-        .filter_map(|times| Some((*times.first()?, *times.last()?)))
-        .collect()
 }
 
 /// Combines the leadership in the logs with what was watched in ZooKeeper. If the logs show changes, a short

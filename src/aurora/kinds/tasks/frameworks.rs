@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     inventory_values::MASTER_URLS,
     leaders::roster::{build_roster, rendered_var},
-    log::earlier_outputs::{elections_in, own_stops, replica_summary},
+    log::earlier_outputs::{elections_in, replica_summary},
     tasks::master::fetch_shared,
 };
 use actions::{Environment, prelude::*};
@@ -389,7 +389,7 @@ impl Frameworks {
                         )
                     )
             });
-        let stop = stopped_after(registered, &own_stops(context))
+        let stop = stopped_after(registered, context.own_stops())
             .filter(|_| earlier.listed.get(&framework.id) == Some(&true));
         terms
             .filter_map(|term| term.ended_ms)

@@ -16,7 +16,6 @@ use crate::{
     backup_files::backup_cache::{self, Proof},
     frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
-    log::earlier_outputs::own_stops,
     losses::TaskLoss,
     outputs::{
         AffectedJob, AffectedOwner, AffectedRole, BackupEntry, CountedJob, ImpactFiles,
@@ -310,7 +309,7 @@ pub(crate) async fn fetch_live_side(context: &Context<'_>, url: &str) -> LiveSid
         Err(why) => LiveSide::without_answers(why),
     };
     live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
-    live.stopped_ms = own_stops(context).into_iter().map(|(from, _)| from).min();
+    live.stopped_ms = context.own_stops().iter().map(|(from, _)| *from).min();
     live
 }
 

@@ -17,7 +17,6 @@ use crate::{
     frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
     leaders::registration::{Registrations, leaving_time},
-    log::earlier_outputs::own_stops,
     tasks::frameworks::{ClusterFrameworks, assign_frameworks},
 };
 use actions::{declare::visit_group_references, prelude::*};
@@ -329,7 +328,7 @@ impl Master {
         }
         // A scheduler that registered after this session stopped all of them is alive, and not in the inventory.
         let registered_ms = framework.registered_ms.max(framework.reregistered_ms);
-        let stopped_ms = own_stops(context).into_iter().map(|(_, to)| to).min();
+        let stopped_ms = context.own_stops().iter().map(|(_, to)| *to).min();
         let is_new = stopped_ms.is_some() && registered_ms > stopped_ms;
         if self.registered.is_none() || has_dead_host && !is_new {
             return (false, STALE.to_owned());

@@ -255,11 +255,7 @@ impl World for Members {
             && let Some(offered) =
                 outputs_of(&order.earlier_outputs, Some(since))["back"].as_array()
         {
-            let excluded = order
-                .earlier_outputs
-                .get(&session::EXCLUDED_HOSTS_REGISTER.into())
-                .into_iter()
-                .flatten();
+            let excluded = order.earlier_outputs.excluded_hosts.iter();
             let mut unread = excluded
                 .filter(|(host, _)| !offered.contains(&json!(host)))
                 .map(|(host, _)| self.on(host.as_str()).clone());

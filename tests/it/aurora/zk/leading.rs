@@ -442,7 +442,7 @@ fn the_leadership_watch_detects_a_flapping_leader() {
             )]
             .into(),
         )];
-        let known = known.into_iter().chain(logs).collect();
+        let known = known.registers.into_iter().chain(logs).collect();
         let told = run_check(
             &world,
             json!({ "elections": { "logs": "logs", "watched": "watched" } }),
