@@ -3,6 +3,7 @@
 //! Values that depend on later steps are shown as in the runbook.
 
 use runbook::{
+    CountsFor,
     kind::Kind,
     model::{HostName, LOCAL, Step, Target},
     plan::describe,
@@ -109,7 +110,7 @@ pub async fn for_step(
             }
             let mut kind = match context.render_kind(&action.kind) {
                 // Even a check would reach one of the team's services.
-                Ok(kind) if step.id.is_of_team() || step.best_effort => {
+                Ok(kind) if !step.is_for_cluster() => {
                     predicted
                         .lines
                         .push(format!("{host}: would do this: {}", describe(&kind)));
@@ -176,7 +177,14 @@ pub async fn for_step(
             let prediction = predict(&host, &needed, &earlier.all).await;
             if prediction.possible == Finding::Fails {
                 let missing = prediction.details.join("; ");
-                predicted.fail(&host, &format!("a program is missing: {missing}"), runs);
+                let why = format!("a program is missing: {missing}");
+                if step.counts_for() == CountsFor::Warning {
+                    predicted
+                        .lines
+                        .push(format!("{host}: would only warn: {why}"));
+                } else {
+                    predicted.fail(&host, &why, runs);
+                }
             }
         }
     }

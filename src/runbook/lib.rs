@@ -53,6 +53,7 @@ mod watch;
 pub use checker::parse_duration_ms;
 pub use load::{CHANGES_NOTHING, load_runbook};
 pub use problem::{Problem, ProblemSeverity, Problems};
+pub use step::CountsFor;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -96,12 +96,24 @@ pub(crate) fn lint_argv(checker: &mut Checker<'_>, kind: &Kind, path: &DocPath) 
 }
 
 pub(crate) fn lint_remain(checker: &mut Checker<'_>, runbook: &Runbook) {
+    for (path, step) in crate::names::steps_with_paths(runbook) {
+        if step.on_return.is_some() && step.on == Target::Local {
+            checker.warn(
+                &path.key("on_return"),
+                "this is never shown, because the step runs on your own machine",
+                Some("move it to a step with `on`"),
+            );
+        }
+    }
+    let has_work_for_all = (runbook.all_steps())
+        .any(|step| step.on_return.is_some() && matches!(step.on, Target::Host(_)));
     for (group, needs) in &runbook.needs.groups {
         let steps: Vec<&Step> = runbook
             .all_steps()
             .filter(|step| step.on == Target::Group(group.clone()))
             .collect();
         if needs.remain.is_some()
+            && !has_work_for_all
             && steps.iter().any(|step| step.danger > Danger::Reads)
             && steps.iter().all(|step| step.on_return.is_none())
         {

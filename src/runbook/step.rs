@@ -5,7 +5,33 @@ use crate::{
     model::{Confirm, Danger, Register, Step, UndoPolicy},
 };
 
+/// What the result of a step counts for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CountsFor {
+    /// Later steps need it, or it says whether the cluster is up.
+    Cluster,
+    /// It is about a team's own service. A person can skip it, and it never says that the cluster is down or unknown.
+    Team,
+    /// A failure is a warning, and blocks no other step.
+    Warning,
+}
+
 impl Step {
+    pub fn counts_for(&self) -> CountsFor {
+        if self.best_effort {
+            CountsFor::Warning
+        } else if self.id.is_of_team() {
+            CountsFor::Team
+        } else {
+            CountsFor::Cluster
+        }
+    }
+
+    /// False for a step that reaches other services. No plan needs it, and no prediction runs any part of it.
+    pub fn is_for_cluster(&self) -> bool {
+        self.counts_for() == CountsFor::Cluster
+    }
+
     /// True if one phrase confirms this step, and the one that it stands for.
     pub fn has_phrase_of(&self, other: &Self) -> bool {
         matches!(self.confirm, crate::model::Confirm::Phrase(_))

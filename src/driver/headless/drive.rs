@@ -221,10 +221,14 @@ fn send_answer(input: &Input, given: GivenAnswer) -> DriverMove {
 
 /// The exit code of a finished session. If the cluster is down, that decides.
 pub fn final_exit(state: &State) -> Exit {
-    match state.cluster_health().map(|service| service.availability) {
-        Some(Availability::Down | Availability::Degraded) => return Exit::NotServing,
-        Some(Availability::Unknown) => return Exit::Unknown,
-        Some(Availability::Up) | None => {}
+    if let Some(health) = state.cluster_health() {
+        match health.availability {
+            Availability::Down => return Exit::NotServing,
+            Availability::Unknown => return Exit::Unknown,
+            _ if !health.unchecked.is_empty() => return Exit::Unknown,
+            Availability::Degraded => return Exit::NotServing,
+            Availability::Up => {}
+        }
     }
     match state.end_reason() {
         Some(EndReason::Abandoned { .. }) => Exit::Abandoned,

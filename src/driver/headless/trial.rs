@@ -11,7 +11,7 @@ use super::{AnswersDriver, AnswersFile, DriverMove, drive::describe_block};
 use crate::exit::Exit;
 use actions::{Environment, Sink, StopSignal, kinds::Wait};
 use engine::system_clock;
-use runbook::model::{Danger, Gate, Step, StepId};
+use runbook::model::{Danger, Gate, StepId};
 use session::{
     ActionRequest, Cause, CloseReason, Command, Effect, Event, Finding, GateObservation, Outcome,
     OutputStore, RenderContext, Report, RowStatus, State, StepRow, StepStatus, decide,
@@ -202,7 +202,7 @@ impl Trial {
             let begins = !matches!(event, Event::StepReady { .. });
             let is_untried = phase.always
                 || phase.serves
-                || is_for_others(model)
+                || !model.is_for_cluster()
                 || begins && model.danger > Danger::Reads;
             is_untried.then(|| step.clone())
         })
@@ -213,7 +213,7 @@ impl Trial {
         let has_own_guards = self
             .state
             .runbook_step(&step)
-            .is_some_and(|model| !is_for_others(model));
+            .is_some_and(|model| model.is_for_cluster());
         for effect in effects {
             if let Effect::Attempt(request) = effect
                 && has_own_guards
@@ -298,11 +298,6 @@ impl Trial {
             .map(|step| step.id.clone());
         self.refusal = self.refusal.take().or(refusal);
     }
-}
-
-/// True for a step that reaches a team's services, even if it only checks.
-fn is_for_others(model: &Step) -> bool {
-    model.id.is_of_team() || model.best_effort
 }
 
 fn start(env: &Arc<Environment>, effect: Effect, running: &mut JoinSet<Command>) {

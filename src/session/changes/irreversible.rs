@@ -195,7 +195,7 @@ impl State {
     fn was_changed_by_hand(&self) -> bool {
         self.steps_with_models().any(|(step, model)| {
             is_done_by_person(model)
-                && !model.id.is_of_team()
+                && model.is_for_cluster()
                 && step.rows.iter().any(|row| has_row_changed(model, row))
         })
     }

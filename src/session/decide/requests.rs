@@ -8,8 +8,9 @@ use crate::{
     state::SessionLifecycle, values::later_actions::needed_programs,
 };
 use runbook::{
+    CountsFor,
     kind::{Kind, Role},
-    model::{HostName, LOCAL, Register, StepId},
+    model::{HostName, LOCAL, Register, Step, StepId},
     template::render_known_kind,
 };
 
@@ -75,14 +76,20 @@ impl DecisionDraft<'_> {
         let row = self.state.row(id, host);
         let was_reported =
             row.is_some_and(|row| row.stop_cause() == Some(&crate::Cause::MissingPrograms));
+        let may_block = |step: &Step| step.counts_for() != CountsFor::Warning;
+        let mut all = self.state.steps_with_models();
+        let has_begun = all.any(|(step, model)| step.has_acted() && may_block(model))
+            || self.state.changes_by_watches().next().is_some();
         if was_reported
-            || self.state.has_run_a_change()
+            || has_begun
+            || !self.state.runbook_step(id).is_some_and(may_block)
             || self.state.lifecycle != SessionLifecycle::Running
         {
             return None;
         }
         let steps = self.state.runbook().all_steps();
-        let steps: Vec<_> = steps.skip_while(|step| &step.id != id).collect();
+        let later = steps.skip_while(|step| &step.id != id);
+        let steps: Vec<_> = later.filter(|step| may_block(step)).collect();
         let groups = self.state.inventory().groups.keys();
         let mut hosts: Vec<HostName> = groups
             .flat_map(|group| self.state.included_hosts(group))

@@ -285,7 +285,22 @@ impl State {
                     UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
                 )
             });
-        step.excludes_host(host) && step.has_acted() && !was_undone
+        (step.excludes_host(host) || self.has_work_for_neighbour(step, host))
+            && step.has_acted()
+            && !was_undone
+    }
+
+    /// True if a step on one other host of the same group says what this host needs.
+    fn has_work_for_neighbour(&self, step: &StepState, host: &HostName) -> bool {
+        let has_work = self.runbook_step(&step.id).is_some_and(|model| {
+            model.on_return.is_some() && matches!(model.on, runbook::model::Target::Host(_))
+        });
+        let groups = self.used_groups_of(host);
+        has_work
+            && step.rows.iter().any(|row| {
+                let mut own = self.inventory().groups_of(&row.host);
+                &row.host != host && own.any(|group| groups.contains(&group))
+            })
     }
 
     /// The excluded host on which a step would have to run, if it is for a single host.

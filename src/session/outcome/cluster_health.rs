@@ -6,6 +6,7 @@ use crate::{
     StepStatus,
 };
 use runbook::{
+    CountsFor,
     kind::{ReportRole, Role},
     model::{HostName, LOCAL, Step},
 };
@@ -30,6 +31,8 @@ pub struct ClusterHealth {
     pub availability: Availability,
     /// The checks of all hosts, in the runbook's order.
     pub checks: Vec<HealthCheck>,
+    /// The titles of a team's checks that have no result. They do not count for `availability`.
+    pub unchecked: Vec<String>,
     cluster: String,
 }
 
@@ -50,6 +53,19 @@ pub struct HealthCheck {
 impl ClusterHealth {
     /// The state of the cluster in a few words.
     pub fn headline(&self) -> String {
+        self.describe_availability() + &self.describe_unchecked()
+    }
+
+    /// An addition to a sentence about the cluster; empty if every check of a team has a result.
+    fn describe_unchecked(&self) -> String {
+        let titles = self.unchecked.iter();
+        titles
+            .map(|title| format!("; “{title}” has no result"))
+            .collect::<Vec<_>>()
+            .concat()
+    }
+
+    fn describe_availability(&self) -> String {
         let cluster = &self.cluster;
         match self.availability {
             Availability::Up => format!("{cluster} is UP"),
@@ -142,7 +158,12 @@ impl State {
         steps.peek()?;
         let mut checks = Vec::new();
         let mut step_results = Vec::new();
+        let mut unchecked = Vec::new();
         for (model, step) in steps {
+            let mut count = |result| match (model.counts_for(), result) {
+                (CountsFor::Team, Availability::Unknown) => unchecked.push(model.title.clone()),
+                _ => step_results.push(result),
+            };
             match &step.status {
                 StepStatus::Closed(CloseReason::NotNeeded { .. }) => {}
                 StepStatus::Closed(CloseReason::Done) if checked_nothing(model, step) => {}
@@ -150,14 +171,14 @@ impl State {
                 StepStatus::Closed(CloseReason::Done)
                     if model.degrades && step_availability(model, step) == Availability::Up => {}
                 StepStatus::Closed(CloseReason::Done) => {
-                    step_results.push(step_availability(model, step));
+                    count(step_availability(model, step));
                     checks.extend(step.rows.iter().flat_map(|row| health_checks(model, row)));
                 }
                 StepStatus::Closed(CloseReason::Skipped { .. })
                 | StepStatus::Locked
                 | StepStatus::Ready
                 | StepStatus::Active => {
-                    step_results.push(Availability::Unknown);
+                    count(Availability::Unknown);
                     checks.push(missing_check(model, step));
                 }
             }
@@ -176,6 +197,7 @@ impl State {
         Some(ClusterHealth {
             availability: availability.unwrap_or(Availability::Unknown),
             checks,
+            unchecked,
             cluster,
         })
     }
@@ -190,7 +212,7 @@ impl State {
                     && step_availability(model, step) != Availability::Up
             })
             .peekable();
-        failed.peek().is_some() && failed.all(|(model, _)| model.id.is_of_team())
+        failed.peek().is_some() && failed.all(|(model, _)| model.counts_for() == CountsFor::Team)
     }
 
     /// When checks first showed that the cluster serves, after the last start. `None` if none has, or before the end.
@@ -415,7 +437,7 @@ fn health_checks<'a>(model: &'a Step, row: &'a StepRow) -> impl Iterator<Item = 
                 description: gate_state.rendered.say.clone(),
                 finding,
                 // A team's check is about another service, which its result may not name.
-                message: if model.id.is_of_team() {
+                message: if model.counts_for() == CountsFor::Team {
                     format!("{}: {seen}", model.title)
                 } else {
                     seen

@@ -93,7 +93,9 @@ impl State {
             _ => None,
         });
         Some(match (health, ended) {
-            (Some(health), Some((at, length))) if health.availability != Availability::Up => {
+            (Some(health), Some((at, length)))
+                if health.availability != Availability::Up || !health.unchecked.is_empty() =>
+            {
                 format!(
                     "{}. It was down for {length}, until {at}.",
                     health.headline()

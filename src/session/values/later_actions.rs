@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::{RenderContext, State, StepState, state::StepStatus};
 use runbook::{
+    CountsFor,
     inventory::HostVars,
     kind::{Kind, LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible, WayPast},
     model::{Action, Condition, Danger, HostName, InputId, LOCAL, Step, Target},
@@ -22,7 +23,7 @@ pub(crate) fn fill_in(possible: &mut Possible, state: &State, host: &HostName) {
         host,
         plan: plan.as_ref(),
     };
-    let steps = if plan.is_some() {
+    let mut steps = if plan.is_some() {
         let steps = ahead.plan_steps();
         possible.actions = ahead.plan_actions(&steps);
         possible.checks = ahead.plan_checks(&steps);
@@ -37,6 +38,7 @@ pub(crate) fn fill_in(possible: &mut Possible, state: &State, host: &HostName) {
         possible.checks = expected.flat_map(|step| ahead.checks(step)).collect();
         steps
     };
+    steps.retain(|step| step.counts_for() != CountsFor::Warning);
     possible.programs = ahead.programs(&steps);
 }
 
@@ -156,9 +158,8 @@ impl<'a> Ahead<'a> {
         let state = self.state;
         let all = state.runbook().steps_with_phases();
         let required = all.filter(|(phase, step)| {
-            let is_optional = step.id.is_of_team()
-                || step.best_effort
-                || step.may_skip && (phase.always || phase.serves);
+            let is_optional =
+                !step.is_for_cluster() || step.may_skip && (phase.always || phase.serves);
             let is_over = state.step(&step.id).is_some_and(StepState::is_closed);
             !is_optional && !is_over && self.need_anywhere(step).is_expected()
         });

@@ -23,7 +23,7 @@ impl State {
         self.time_factor = factor.min(FACTOR_MAX);
         let runbook = Arc::make_mut(&mut Arc::make_mut(&mut self.session).runbook);
         for step in runbook.phases.iter_mut().flat_map(|phase| &mut phase.steps) {
-            if step.id.is_of_team() || step.best_effort {
+            if !step.is_for_cluster() {
                 continue;
             }
             step.timeout_ms *= self.time_factor;

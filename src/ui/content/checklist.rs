@@ -187,7 +187,7 @@ fn item<'a>(
     });
     let health = parts
         .iter()
-        .any(|(step, (phase, _))| phase.serves && !step.id.is_of_team())
+        .any(|(_, (phase, model))| phase.serves && model.is_for_cluster())
         .then(|| state.cluster_health())
         .flatten();
     let status = match (current, health.map(|health| health.availability)) {
@@ -195,8 +195,7 @@ fn item<'a>(
         _ if open.is_some() => StepDisplayStatus::Locked,
         // These steps are done whatever their result is.
         _ if parts.iter().any(|(step, (_, model))| {
-            (model.best_effort || step.id.is_of_team())
-                && display_status(state, step, now) == StepDisplayStatus::Failed
+            !model.is_for_cluster() && display_status(state, step, now) == StepDisplayStatus::Failed
         }) =>
         {
             StepDisplayStatus::Failed

@@ -211,12 +211,12 @@ fn write_durations(summary: &SessionSummary, doc: &mut Doc) {
 fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport) {
     let checks = &service.checks;
     let (mark, role) = match checks.availability {
-        Availability::Up => doc.theme.finding(Finding::Holds),
+        Availability::Up if checks.unchecked.is_empty() => doc.theme.finding(Finding::Holds),
         Availability::Down => doc.theme.finding(Finding::Fails),
         Availability::Unknown if !checks.has_passed_cluster_checks() => {
             doc.theme.finding(Finding::Unknown)
         }
-        Availability::Degraded | Availability::Unknown => ('!', TextRole::Warn),
+        Availability::Up | Availability::Degraded | Availability::Unknown => ('!', TextRole::Warn),
     };
     let down_for = status.summary.downtime.and_then(|outage| outage.length());
     let headline =
