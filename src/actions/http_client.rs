@@ -1,4 +1,4 @@
-//! Sends HTTP requests for actions, without redirects and proxies, and with limits for time and size.
+//! Sends HTTP requests for actions, without redirects, and with limits for time and size.
 
 use std::time::Duration;
 
@@ -12,16 +12,32 @@ const CONNECT_MAX: Duration = Duration::from_secs(5);
 /// Maximum size of a saved body.
 pub const BODY_BYTES_MAX: usize = 1024 * 1024;
 
+pub enum Proxy {
+    None,
+    /// The one that the usual environment variables name.
+    Environment,
+    At(String),
+}
+
 /// Creates the client for `http://` addresses.
-pub fn plain_client() -> Result<Client, String> {
-    http_builder()
-        .and_then(build_client)
+pub fn plain_client(proxy: &Proxy) -> Result<Client, String> {
+    // The proxy may have an `https://` address.
+    let builder = match proxy {
+        Proxy::None => http_builder(),
+        _ => https_builder(&Trust::Machine, None).or_else(|_| http_builder()),
+    };
+    builder
+        .and_then(|builder| build_client(builder, proxy))
         .map_err(|why| format!("cannot set up HTTP: {why}"))
 }
 
 /// Creates a client for `https://` addresses from PEM files. Without them, it trusts the machine's certificate
 /// authorities and has no client certificate.
-pub fn tls_client(ca: Option<&str>, cert_and_key: Option<(&str, &str)>) -> Result<Client, String> {
+pub fn tls_client(
+    ca: Option<&str>,
+    cert_and_key: Option<(&str, &str)>,
+    proxy: &Proxy,
+) -> Result<Client, String> {
     let trust = match ca {
         Some(ca) => Trust::Authorities(read_pem_file(ca)?),
         None => Trust::Machine,
@@ -33,7 +49,7 @@ pub fn tls_client(ca: Option<&str>, cert_and_key: Option<(&str, &str)>) -> Resul
         }),
         None => None,
     };
-    build_client(https_builder(&trust, identity.as_ref())?)
+    build_client(https_builder(&trust, identity.as_ref())?, proxy)
 }
 
 fn read_pem_file(file: &str) -> Result<Vec<u8>, String> {
@@ -95,9 +111,16 @@ pub async fn send(request: RequestBuilder) -> Result<Response, HttpError> {
     Ok(result)
 }
 
-fn build_client(builder: ClientBuilder) -> Result<Client, String> {
+fn build_client(builder: ClientBuilder, proxy: &Proxy) -> Result<Client, String> {
+    let builder = match proxy {
+        Proxy::None => builder.no_proxy(),
+        Proxy::Environment => builder,
+        // The address may contain a password.
+        Proxy::At(url) => {
+            builder.proxy(reqwest::Proxy::all(url).map_err(|_| "`proxy` is not a URL")?)
+        }
+    };
     let built = builder
-        .no_proxy()
         .redirect(Policy::none())
         .connect_timeout(CONNECT_MAX)
         // Each request gets its own connection, because a kept one may be dead without notice.

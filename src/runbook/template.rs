@@ -41,7 +41,7 @@ pub(crate) const ROOTS: [&str; 9] = [
     "session",
 ];
 /// The names below `session`.
-pub(crate) const SESSION_NAMES: [&str; 17] = [
+pub(crate) const SESSION_NAMES: [&str; 18] = [
     "status",
     "restarted",
     "unattended",
@@ -49,6 +49,7 @@ pub(crate) const SESSION_NAMES: [&str; 17] = [
     "local_backups",
     "id",
     "operator",
+    "current_operator",
     "mode",
     "started",
     "ending",

@@ -52,6 +52,8 @@ pub struct State {
     pub session: Arc<SessionDefinition>,
     /// The person who opened or last resumed it, and the machine.
     pub driver: String,
+    /// The same person alone.
+    pub(crate) current_operator: String,
     pub lifecycle: SessionLifecycle,
     /// Accepted consequences.
     pub acknowledged: Arc<BTreeSet<ItemId>>,

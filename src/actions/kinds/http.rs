@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    http_client::{self, BODY_BYTES_MAX, HttpError, Response},
+    http_client::{self, BODY_BYTES_MAX, HttpError, Proxy, Response},
     json_body::JsonBody,
     kinds::command::capture_outputs,
     prelude::*,
@@ -31,6 +31,9 @@ fields! {
         pub cert: Option<Text> = default,
         /// The key of `cert`, a PEM file on your machine.
         pub key: Option<Text> = default,
+        /// The URL of a proxy, or `environment` for the one in `HTTPS_PROXY` or `HTTP_PROXY`, except for the hosts in
+        /// `NO_PROXY`. Without it, no proxy is used.
+        pub proxy: Option<Text> = default,
         /// Without it, `GET`.
         #[serde(default)]
         pub method: Method,
@@ -42,7 +45,7 @@ fields! {
         pub json: Option<JsonBody> = default,
         /// Parameters that are encoded, and added to the `url`.
         pub query: BTreeMap<String, Text> = default,
-        /// Status codes that mean success. Without it, `[200]`.
+        /// Status codes that mean success. Without it, `[200]`; for an action with POST, PUT or DELETE, any from 200 to 299.
         pub status: Vec<u16> = default,
         /// A text that the answer must contain.
         pub contains: Option<Text> = default,
@@ -79,6 +82,15 @@ impl Http {
         }
     }
 
+    /// A service may answer a change with 201, 202 or 204.
+    fn accepts(&self, status: u16, is_action: bool) -> bool {
+        match self.status.as_slice() {
+            [] if is_action && self.method != Method::Get => (200..300).contains(&status),
+            [] => status == 200,
+            named => named.contains(&status),
+        }
+    }
+
     fn request_line(&self) -> String {
         format!("{} {}", self.method(), self.url)
     }
@@ -98,7 +110,12 @@ impl Spec for Http {
     }
 
     fn describe(&self) -> String {
-        let status = self.status.iter().joined_or(" or ", "200");
+        let usual = if self.method == Method::Get {
+            "200"
+        } else {
+            "2xx"
+        };
+        let status = self.status.iter().joined_or(" or ", usual);
         let query = self
             .query
             .iter()
@@ -118,7 +135,7 @@ impl Spec for Http {
     }
 
     fn private_fields(&self) -> &'static [&'static str] {
-        &["headers", "body", "json", "query"]
+        &["headers", "body", "json", "query", "proxy"]
     }
 
     fn url_field(&self) -> Option<&'static str> {
@@ -162,6 +179,11 @@ impl Spec for Http {
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.check_web_url(&self.url, &path.key("url"));
+        if let Some(proxy) = &self.proxy
+            && proxy.as_str() != FROM_ENVIRONMENT
+        {
+            checker.check_web_url(proxy, &path.key("proxy"));
+        }
         if self.body.is_some() && self.json.is_some() {
             checker.error(path, "`body` and `json` exclude each other; keep one");
         }
@@ -190,13 +212,15 @@ impl Spec for Http {
     }
 }
 
+const FROM_ENVIRONMENT: &str = "environment";
+
 /// Maximum number of lines of a body in a report's details.
 const DETAIL_LINES: usize = 20;
 
 impl ActionImpl for Http {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match send(context, self).await {
-            Ok(response) => Ok(evaluate_response(context, self, &response)),
+            Ok(response) => Ok(evaluate_response(context, self, &response, false)),
             Err(HttpError::NotSent(why) | HttpError::Lost(why)) => {
                 Err(format!("{}: {why}", self.request_line()))
             }
@@ -219,7 +243,7 @@ impl ActionImpl for Http {
             )),
         })?;
         context.sink.receive(Stream::Out, &response.body);
-        let report = evaluate_response(context, self, &response);
+        let report = evaluate_response(context, self, &response, true);
         if report.finding == Finding::Holds {
             Ok(report)
         } else {
@@ -259,12 +283,20 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
         .reveal_url(http.url.as_str())
         .map_err(|input| crate::Secrets::describe_missing(&input))?;
     let timeout = context.time_left().mul_f32(0.95);
+    let proxy = match &http.proxy {
+        None => Proxy::None,
+        Some(text) if text.as_str() == FROM_ENVIRONMENT => Proxy::Environment,
+        Some(text) => Proxy::At(context.reveal(text)?),
+    };
     let client = if url.starts_with("https://") {
         let [ca, cert, key] =
             [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
-        http_client::tls_client(ca, cert.zip(key))?
+        http_client::tls_client(ca, cert.zip(key), &proxy)?
     } else if url.starts_with("http://") {
-        context.env.http.clone()?
+        match proxy {
+            Proxy::None => context.env.http.clone()?,
+            _ => http_client::plain_client(&proxy)?,
+        }
     } else {
         return Err(format!(
             "{} is neither an http:// nor an https:// address",
@@ -296,7 +328,12 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
     })
 }
 
-fn evaluate_response(context: &Context<'_>, http: &Http, response: &Response) -> Report {
+fn evaluate_response(
+    context: &Context<'_>,
+    http: &Http,
+    response: &Response,
+    is_action: bool,
+) -> Report {
     let line = http.request_line();
     let redacted = context
         .env
@@ -304,13 +341,8 @@ fn evaluate_response(context: &Context<'_>, http: &Http, response: &Response) ->
         .redact_beginning(&response.body, response.is_truncated);
     let details = clean::lines(&redacted, DETAIL_LINES);
     let to = phrase(" to ", &response.location, "");
-    let status_ok = if http.status.is_empty() {
-        response.status == 200
-    } else {
-        http.status.contains(&response.status)
-    };
     let summary = format!("{line}: {}{to}", response.status);
-    if !status_ok {
+    if !http.accepts(response.status, is_action) {
         let first = details.iter().find(|line| !line.trim().is_empty());
         return Report::fails(summary + &phrase(": ", first, "")).with_details(details);
     }

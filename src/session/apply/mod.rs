@@ -400,6 +400,7 @@ impl State {
                     self.only_release = None;
                 }
                 self.has_old_writer = crate::protocol::old_journals::is_old(version);
+                self.current_operator.clone_from(operator);
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;
                 if let Some(lessons) = &mut self.lessons {

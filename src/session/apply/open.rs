@@ -48,6 +48,7 @@ impl State {
         Self {
             only_release: Some(session.opened.version.as_str().into()),
             has_old_writer: crate::protocol::old_journals::is_old(&session.opened.version),
+            current_operator: session.opened.operator.clone(),
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,
             session,

@@ -598,6 +598,7 @@ impl<'a> RenderContext<'a> {
             "id" => opened.session.clone(),
             "practice" => yes_or_no(opened.inventory.practice),
             "operator" => opened.operator.clone(),
+            "current_operator" => self.state.current_operator.clone(),
             "mode" => opened.mode.as_str().to_owned(),
             "started" => jiff::Timestamp::from_millisecond(self.state.session.opened_at.utc_ms)
                 .map(|at| at.to_string())
