@@ -88,7 +88,7 @@
 //! | prepared | a scheduler that is isolated from the Mesos master by its flags, so that it kills no tasks |
 //! | staged | a backup that the leader has loaded into memory, but not committed |
 //! | survivor | the last good copy of the replicated log |
-//! | point | a place in a runbook for a team's own steps |
+//! | point | a place in a runbook for a team's own steps. Those of `on_pause` are in no phase, and run after the session was left |
 //! | sweep | Aurora's first implicit reconciliation after a restore. It kills running tasks that Aurora does not know |
 //!
 //! Events, YAML keys and JSON members never change, so some have older words than the code around them, such as `seen`

@@ -24,6 +24,7 @@ pub mod input_file;
 pub mod intact_copy;
 mod live_output;
 pub mod locate;
+mod on_pause;
 pub mod output;
 pub mod own_access;
 pub mod own_runbooks;

@@ -393,14 +393,7 @@ async fn run_engine(
         locks,
     } = session;
     // Read the secrets before the first check that needs one.
-    let secrets = match frontend {
-        Frontend::Headless { answers, .. } => headless::read_secrets(answers)?,
-        Frontend::Wizard | Frontend::ChainedWizard => Secrets::default(),
-    };
-    secrets
-        .read_all(state.runbook())
-        .iter()
-        .for_each(crate::runbook_notes::note);
+    let secrets = read_secrets(frontend, state.runbook())?;
     let locks = locks.map(|locks| (locks.journal_copies(&dir), locks));
     let (handle, executor, engine) = match journal {
         Ok(journal) => {
@@ -417,13 +410,19 @@ async fn run_engine(
                 engine = engine.with_mirror(copies.clone());
             }
             let engine = tokio::spawn(async move {
-                engine.run().await;
+                let (state, journal) = engine.run_and_keep_journal().await;
+                let is_due = state.pause.is_some() && state.has_due_pause_steps();
+                is_due.then_some(state).zip(journal)
             });
             (handle, Some(executor), engine)
         }
         Err(why) => {
             let (observer, handle) = Observer::new(state, why, journal_reader(sessions, &id));
-            (handle, None, tokio::spawn(observer.run()))
+            let observing = tokio::spawn(async move {
+                observer.run().await;
+                None
+            });
+            (handle, None, observing)
         }
     };
     let warning = warn_of_other_sessions(hosts.as_ref(), &id).await;
@@ -442,13 +441,7 @@ async fn run_engine(
     let stops_here = running.warning.is_some() && is_covered && !confirm_warning().await;
     let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {
-        let resume = Command::Resume {
-            operator: locate::operator(),
-            machine: locate::machine(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            pid: std::process::id(),
-        };
-        running.handle.send(resume).await?;
+        running.handle.send(resume_command()).await?;
     }
     let goes_on_learning = running.state().has_lessons()
         && !stops_here
@@ -480,6 +473,19 @@ async fn run_engine(
         }
     };
     following.inspect(JoinHandle::abort);
+    let mut final_state = running.state();
+    let mut engine = Some(engine);
+    // Leaving has ended the engine.
+    if let Some(ended) = engine.take_if(|_| is_driver && final_state.pause.is_some())
+        && let Ok(Ok(Some((state, journal)))) = timeout(Duration::from_secs(1), ended).await
+        && let (Some(_), Some(hosts)) = (exit, &hosts)
+    {
+        let mirror = locks.as_ref().map(|(copies, _)| copies.clone() as _);
+        final_state = Box::pin(crate::on_pause::run(
+            state, journal, &running, hosts, mirror,
+        ))
+        .await;
+    }
     if let Some(report) = report {
         report.finish().await;
     }
@@ -488,19 +494,46 @@ async fn run_engine(
     {
         print_notices(hosts.remove_session_files(&id).await);
     }
-    let final_state = running.state();
     if is_driver && exit.is_some() {
-        print_notices(Vec::from_iter(
-            final_state.describe_absence().map(text::clean::line),
-        ));
+        print_what_stays(&final_state);
     }
     drop(running.handle);
     // The engine ends when the session was left. Actions that it still waits for have an unknown result.
-    drop(timeout(Duration::from_secs(1), engine).await);
+    if let Some(engine) = engine {
+        drop(timeout(Duration::from_secs(1), engine).await);
+    }
     if let Some((copies, locks)) = locks {
         locks.release(&copies, &running.dir, &final_state).await;
     }
     Ok(exit)
+}
+
+fn read_secrets(frontend: &Frontend, runbook: &Runbook) -> Result<Secrets> {
+    let secrets = match frontend {
+        Frontend::Headless { answers, .. } => headless::read_secrets(answers)?,
+        Frontend::Wizard | Frontend::ChainedWizard => Secrets::default(),
+    };
+    secrets
+        .read_all(runbook)
+        .iter()
+        .for_each(crate::runbook_notes::note);
+    Ok(secrets)
+}
+
+/// Says what stays on the cluster and at the team's services while nobody drives the session.
+fn print_what_stays(state: &State) {
+    let of_team = (!state.is_over()).then(|| state.describe_team_changes());
+    let notices = [state.describe_absence(), of_team.flatten()];
+    print_notices(notices.into_iter().flatten().map(text::clean::line));
+}
+
+fn resume_command() -> Command {
+    Command::Resume {
+        operator: locate::operator(),
+        machine: locate::machine(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        pid: std::process::id(),
+    }
 }
 
 /// A session whose engine runs, as the wizard, line mode and an answers file see it.

@@ -110,7 +110,12 @@ impl Engine {
 
     /// Runs until a view leaves, or until all views are gone. Actions that are still running then have an unknown
     /// result for the next process.
-    pub async fn run(mut self) -> State {
+    pub async fn run(self) -> State {
+        self.run_and_keep_journal().await.0
+    }
+
+    /// The same, but also returns the journal with its lock, if this process may still write it.
+    pub async fn run_and_keep_journal(mut self) -> (State, Option<Journal>) {
         let mut clocks = interval(CLOCK_CHECK_INTERVAL);
         clocks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut previous = (self.clock)();
@@ -142,7 +147,8 @@ impl Engine {
                 }
             }
         }
-        self.state
+        let journal = (self.access == WriteAccess::Writable).then_some(self.journal);
+        (self.state, journal)
     }
 
     fn handle_request(&mut self, request: CommandRequest) {

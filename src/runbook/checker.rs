@@ -89,6 +89,19 @@ impl<'a> Checker<'a> {
             .is_some_and(|node| path.0.iter().try_fold(node, YamlNode::child).is_some())
     }
 
+    /// The keys that the file itself has in the map at this path.
+    pub(crate) fn keys_in_file(&self, path: &DocPath) -> Vec<String> {
+        let node = self
+            .node
+            .and_then(|node| path.0.iter().try_fold(node, YamlNode::child));
+        match node.map(|node| &node.content) {
+            Some(crate::locate::YamlContent::Map(entries)) => {
+                entries.iter().map(|entry| entry.key.clone()).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the path of the first scalar with this text below `path`, or else `path`.
     pub(crate) fn path_of(&self, text: &str, path: &DocPath) -> DocPath {
         let below = self

@@ -90,6 +90,8 @@ pub struct Runbook {
     pub points: Option<crate::team::Points>,
     /// Firstlight writes this, so that a session keeps the team's file.
     pub team_steps: Option<crate::team::TeamFile>,
+    #[serde(skip)]
+    pub pause_steps: Vec<Step>,
     /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
 }

@@ -184,6 +184,9 @@ pub fn make_plan(
     RunbookPlan { blocks, text }
 }
 
+/// The heading of a team's steps for a pause.
+pub(crate) const ON_PAUSE: &str = "If the session is left unfinished";
+
 fn step_heading(number: &str, step: &Step) -> String {
     let heading = format!("{number} {}", step.title);
     match step.danger {
@@ -269,6 +272,12 @@ impl<'a> Planner<'a> {
                     self.push_field("runs", "also after an abort or an early end".to_owned());
                 }
             }
+        }
+        if !runbook.pause_steps.is_empty() {
+            self.blocks.push(Block::Heading(2, ON_PAUSE.to_owned()));
+        }
+        for step in &runbook.pause_steps {
+            self.push_step(step.title.clone(), step);
         }
         if !runbook.commands.is_empty() {
             self.blocks.push(Block::Heading(

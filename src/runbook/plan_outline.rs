@@ -73,6 +73,13 @@ pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownVa
         }
         lines.extend(label);
     }
+    if !runbook.pause_steps.is_empty() {
+        lines.push(crate::plan::ON_PAUSE.to_owned());
+    }
+    for step in &runbook.pause_steps {
+        let text = describe(step, runbook.need(step, &context).expectation());
+        lines.extend(wrap_hanging(&" ".repeat(column), &indent, &text, WIDTH));
+    }
     clean::text(&(lines.join("\n") + "\n"))
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use super::model::UNDO_STEP_ID;
+use super::{model::UNDO_STEP_ID, team};
 
 /// The longest id that is made from a text, without the number that makes it unique.
 const ID_CHARS_MAX: usize = 40;
@@ -19,12 +19,18 @@ const LONG_FORM: [&str; 5] = ["id", "why", "expect", "by_hand", "danger"];
 pub(super) fn fill_in(runbook: &mut Value) {
     fill_items(runbook, "consequences");
     fill_ids(list(runbook, "phases").collect(), "title", "phase");
+    let is_of_team = runbook.get("id") == Some(&json!(team::file::ID));
     let mut steps = Vec::new();
     for phase in list(runbook, "phases") {
         let serves = phase.get("serves") == Some(&Value::Bool(true));
+        let is_for_pause =
+            is_of_team && phase.get("id") == Some(&json!(team::Point::OnPause.key()));
         for step in list(phase, "steps") {
             fill_items(step, "checklist");
             if let Value::Object(step) = step {
+                if is_for_pause {
+                    step.entry("best_effort").or_insert(true.into());
+                }
                 fill_best_effort(step);
                 fill_danger_and_confirm(step, serves);
             }

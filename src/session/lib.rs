@@ -35,6 +35,7 @@ pub use asking::confirmations::{
 pub use asking::plans;
 pub use asking::questions::{OpenInput, Question, StepQuestion};
 pub use changes::aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
+pub use changes::on_pause::{PauseAction, PauseRun};
 pub use changes::side_action::{OpenOffer, SideAction};
 pub use decide::{Decision, Refusal, decide};
 pub use hosts::excluded_hosts::{Exclusion, FollowUp};

@@ -89,6 +89,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    /// From leaving the session until its resume.
+    pub pause: Option<crate::PauseRun>,
     /// Where actions have saved data that would have been lost.
     pub saved_paths: Vec<(HostName, String)>,
     /// The hosts whose service was stopped before leaving, until the session starts it again.

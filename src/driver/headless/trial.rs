@@ -11,7 +11,7 @@ use super::{AnswersDriver, AnswersFile, DriverMove, drive::describe_block};
 use crate::exit::Exit;
 use actions::{Environment, Sink, StopSignal, kinds::Wait};
 use engine::system_clock;
-use runbook::model::{Danger, Gate, StepId};
+use runbook::model::{Danger, Gate, Step, StepId};
 use session::{
     ActionRequest, Cause, CloseReason, Command, Effect, Event, Finding, GateObservation, Outcome,
     OutputStore, RenderContext, Report, RowStatus, State, StepRow, StepStatus, decide,
@@ -213,7 +213,7 @@ impl Trial {
         let has_own_guards = self
             .state
             .runbook_step(&step)
-            .is_some_and(|model| model.is_for_cluster());
+            .is_some_and(Step::is_for_cluster);
         for effect in effects {
             if let Effect::Attempt(request) = effect
                 && has_own_guards

@@ -7,7 +7,7 @@ use crate::{
     checker::Checker,
     lint::lint_source,
     locate::{YamlContent, YamlEntry, YamlNode, parse_structure},
-    model::{Runbook, UndoPolicy},
+    model::{Danger, Runbook, Step, UndoPolicy},
     names::steps_with_paths,
     problem::{DocPath, FilePosition, PathSegment, Problems, did_you_mean, one_of},
 };
@@ -34,7 +34,21 @@ const FORBIDDEN_KEYS: [&str; 9] = [
     "excludes",
     "abandon",
 ];
-const ID: &str = "firstlight-team-steps";
+/// Nobody is there to answer a step for a pause, and nothing waits for its checks.
+const KEYS_ON_PAUSE: [&str; 11] = [
+    "id",
+    "title",
+    "why",
+    "expect",
+    "by_hand",
+    "on",
+    "when",
+    "do",
+    "timeout",
+    "danger",
+    "best_effort",
+];
+pub(crate) const ID: &str = "firstlight-team-steps";
 
 impl Runbook {
     pub fn is_team_file(&self) -> bool {
@@ -157,6 +171,36 @@ fn list_entry(key: &str, position: FilePosition, items: Vec<YamlNode>) -> YamlEn
 }
 
 impl Checker<'_> {
+    fn check_pause_step(&mut self, step: &Step, path: &DocPath) {
+        for key in self.keys_in_file(path) {
+            let key = key.as_str();
+            if !KEYS_ON_PAUSE.contains(&key) && !FORBIDDEN_KEYS.contains(&key) {
+                self.error_with_advice(
+                    &path.key(key),
+                    format!("a step in `on_pause` cannot have `{key}`"),
+                    "remove this key",
+                );
+            }
+        }
+        if !step.best_effort {
+            self.error_with_advice(
+                &path.key("best_effort"),
+                "every step in `on_pause` has `best_effort`",
+                "remove this key",
+            );
+        }
+        if step
+            .changes()
+            .any(|kind| kind.min_danger().0 > Danger::Changes)
+        {
+            self.error_with_advice(
+                &path.key("do"),
+                "a step in `on_pause` cannot delete anything by itself",
+                "to lift a silence, write `do: [undo: everything]`",
+            );
+        }
+    }
+
     pub(crate) fn check_team_rules(&mut self, team: &Runbook) {
         if !team.is_team_file() {
             return;
@@ -171,7 +215,11 @@ impl Checker<'_> {
                     );
                 }
             }
-            if step.runs_undo() {
+            let is_for_pause = phase.id.as_str() == Point::OnPause.key();
+            if is_for_pause {
+                self.check_pause_step(step, &path);
+            }
+            if step.runs_undo() && !is_for_pause {
                 self.error(
                     &path.key("do"),
                     "a team's step cannot undo everything. Its own `undo` runs at the end",

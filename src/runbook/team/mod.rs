@@ -1,4 +1,4 @@
-//! A team's own steps, at four points of a runbook.
+//! A team's own steps, at five points of a runbook.
 //!
 //! The team's file is loaded as a small runbook of its own (`file`), so it can name no step, answer or register of the
 //! other one. Its names then get a prefix (`own_names`), and its steps go to their points. A session keeps the file in the
@@ -60,14 +60,17 @@ pub enum Point {
     AfterStart,
     LastChecks,
     AtEnd,
+    /// Its steps are in no phase, but in `Runbook::pause_steps`.
+    OnPause,
 }
 
 impl Point {
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 5] = [
         Self::BeforeStop,
         Self::AfterStart,
         Self::LastChecks,
         Self::AtEnd,
+        Self::OnPause,
     ];
 
     /// Its key in a team's file, which is also the id of its phase.
@@ -77,6 +80,7 @@ impl Point {
             Self::AfterStart => "after_start",
             Self::LastChecks => "last_checks",
             Self::AtEnd => "at_end",
+            Self::OnPause => "on_pause",
         }
     }
 }
@@ -100,6 +104,10 @@ pub(crate) fn insert_steps(runbook: &mut Runbook) -> Result<(), Problems> {
             Point::BeforeStop => Some(&points.before_stop),
             Point::AfterStart => Some(&points.after_start),
             Point::LastChecks | Point::AtEnd => None,
+            Point::OnPause => {
+                runbook.pause_steps = steps;
+                continue;
+            }
         };
         if !steps.is_empty() {
             add_to_outline(runbook, next, &steps);

@@ -389,7 +389,13 @@ impl State {
                 }
             }
             Event::Learning => self.lessons.get_or_insert_default().is_on = true,
-            Event::Left { why: _ } => {}
+            Event::Left { why: _ } => self.pause = Some(crate::PauseRun::default()),
+            Event::PauseActionStarted { attempt, what, .. } => {
+                self.pause_action_started(*attempt, what)?;
+            }
+            Event::PauseActionFinished { what, report } => {
+                self.pause_action_finished(what, report, at)?;
+            }
             Event::Resumed {
                 operator,
                 machine,
@@ -409,6 +415,7 @@ impl State {
                 }
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
+                self.pause = None;
                 self.attempts.values_mut().for_each(|attempt| {
                     (attempt.host_was_asked, attempt.was_checked) = (false, false);
                 });

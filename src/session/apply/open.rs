@@ -83,6 +83,7 @@ impl State {
             lessons: None,
             repassed_at: Arc::default(),
             side_actions: Vec::new(),
+            pause: None,
             saved_paths: Vec::new(),
             stopped_at_leave: BTreeSet::new(),
             is_just_resumed: false,

@@ -4,6 +4,7 @@ pub mod absence;
 pub mod aside;
 pub(crate) mod best_effort;
 pub mod irreversible;
+pub mod on_pause;
 pub mod service_changes;
 pub mod side_action;
 pub mod undo;

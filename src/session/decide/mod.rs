@@ -110,7 +110,15 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
             _ => return Err(Refusal::Over),
         }
     }
-    draft.execute(command)?;
+    match command {
+        Command::Finished { attempt, outcome } if state.is_pause_attempt(*attempt) => {
+            draft.finish_pause_action(outcome)?;
+            return Ok(draft.into_decision());
+        }
+        // The resume starts all checks again.
+        Command::ClockJumped { .. } if state.pause.is_some() => return Ok(draft.into_decision()),
+        _ => draft.execute(command)?,
+    }
     if matches!(
         command,
         Command::ReplaceInventory { .. }
@@ -119,7 +127,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
     ) {
         // Effects are left to the process that resumes the session.
         draft.effects.clear();
-    } else {
+    } else if *command != Command::RunPauseSteps {
         draft.advance()?;
         draft.continue_watches(command);
     }
@@ -260,6 +268,7 @@ impl<'a> DecisionDraft<'a> {
             Command::Continue => self.emit_unless(!self.state.is_paused, Event::Continued),
             Command::Secure => self.secure(),
             Command::Leave { why } => self.emit(Event::Left { why: why.clone() }),
+            Command::RunPauseSteps => self.run_pause_steps(),
             Command::ExcludeHost { host, reason } => self.exclude_host(host, reason),
             Command::IncludeHost { host, reason } => self.include_host(host, reason),
             Command::MarkRepaired { host, how } => self.mark_repaired(host, how),

@@ -62,7 +62,7 @@ impl DecisionDraft<'_> {
 
     /// As [`Self::earlier_outputs`], for an action on a host. An undo also gets the action that made the files in its
     /// way.
-    pub(super) fn earlier_outputs_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
+    pub(crate) fn earlier_outputs_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
         let mut outputs = self.earlier_outputs(kind);
         if let Some(Role::Restores { to, .. }) = kind.role() {
             outputs.path_creator = self.path_creator(host, to.as_str());

@@ -87,6 +87,9 @@ impl State {
 
     /// One line for a message. It calls the cluster up only after the last checks.
     pub(crate) fn short_status(&self) -> String {
+        if let Some(status) = self.pause_status() {
+            return status;
+        }
         let cluster = &self.inventory().cluster;
         let is_checked = self
             .steps_with_phases()

@@ -137,6 +137,8 @@ pub enum Command {
     Secure,
     /// The process ends, and the session can be resumed.
     Leave { why: String },
+    /// After leaving: run the steps of the point `on_pause`.
+    RunPauseSteps,
     /// Another process resumes the session.
     Resume {
         /// The person who resumes it.

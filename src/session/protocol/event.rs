@@ -353,6 +353,17 @@ pub enum Event {
         succeeded: bool,
         seen: String,
     },
+    /// An action of a team's step for a pause is about to run.
+    PauseActionStarted {
+        attempt: AttemptId,
+        what: crate::PauseAction,
+        kind: Kind,
+    },
+    /// That action has ended, or could not begin.
+    PauseActionFinished {
+        what: crate::PauseAction,
+        report: crate::Report,
+    },
     /// The session is paused.
     #[serde(rename = "held")]
     Paused,

@@ -55,6 +55,7 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
             }
         );
         let is_automatic = follows_own_note
+            || matches!(event, Event::PauseActionFinished { .. })
             || matches!(event, Event::SideActionFinished { host, .. } if own_stops.remove(host));
         if let Event::Resumed { operator, .. } | Event::InventoryReplaced { operator, .. } = event {
             driver = operator;
@@ -311,6 +312,9 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
 
 fn describe_side_action(state: &State, event: &Event) -> Option<String> {
     match event {
+        Event::PauseActionFinished { what, report } => {
+            Some(state.describe_pause_result(what, report))
+        }
         Event::SideActionStarted { kind, .. } => {
             let favour = state.favours().find(|favour| favour.kind == *kind)?;
             Some(format!("Asked a colleague {}", favour.say))

@@ -290,6 +290,12 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::SideActionFinished { host, seen, .. } => {
             format!("{host}: it did not succeed: {seen}")
         }
+        Event::PauseActionStarted { what, kind, .. } => {
+            format!("started on {}: {}", what.host, kind.describe())
+        }
+        Event::PauseActionFinished { what, report } => {
+            names.state().describe_pause_result(what, report)
+        }
         Event::Paused => format!("{by} paused: nothing new is started"),
         Event::Continued => format!("{by} continued"),
         Event::Left { why } => format!("{by} left: {why}"),

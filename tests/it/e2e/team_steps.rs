@@ -53,10 +53,15 @@ impl Services {
                     .read_to_string(&mut request)
                     .unwrap();
                 kept.lock().unwrap().push(request);
+                let status = if head[0].starts_with("POST") {
+                    201
+                } else {
+                    200
+                };
                 // Some servers repeat the path.
                 write!(
                     &stream,
-                    "HTTP/1.0 200 OK\r\n\r\n{{\"id\": 7, \"asked\": {:?}}}",
+                    "HTTP/1.0 {status} OK\r\n\r\n{{\"id\": 7, \"asked\": {:?}}}",
                     head[0]
                 )
                 .unwrap();
@@ -225,4 +230,62 @@ fn values_arrive_as_they_are() {
     services.assert_got(&[
         r#"POST /?q=a+%22b%22+%26+c {"a":["a \"b\" & c",1,"1",true],"b":["s1","s2"]}"#,
     ]);
+}
+
+/// Runs a step with one request, and returns the result.
+fn request(rig: &Rig, keys: &str) -> super::rig::Ran {
+    let runbook = format!(
+        "{{ format: 1, id: own, title: T, phases: [{{ title: P, steps: [{{ title: S, best_effort: true, do: [http: {{ {keys} }}] }}] }}] }}"
+    );
+    let answers = "{ format: 1, runbook: own, mode: recovery, plan: practice }";
+    rig.run(&[
+        "run",
+        &rig.file("own.yaml", &runbook),
+        "--cluster",
+        &rig.file("shop.yaml", "{ format: 1, cluster: { name: shop, practice: true }, groups: { all: { hosts: [{ name: s1, reach: local }] } } }"),
+        "--answers",
+        &rig.file("answers.yaml", answers),
+    ])
+    .expect(0)
+}
+
+#[test]
+fn a_request_goes_through_its_proxy_and_succeeds_with_201_unless_a_status_is_named() {
+    let (rig, proxy) = (Rig::bare(), Services::start());
+    let keys = format!(
+        "method: POST, url: 'http://chat.invalid/a', proxy: '{}'",
+        proxy.url
+    );
+    assert!(!request(&rig, &keys).err.contains("has failed"));
+    assert!(
+        request(&rig, &format!("{keys}, status: [200]"))
+            .err
+            .contains("has failed")
+    );
+    proxy.assert_got(&["POST http://chat.invalid/a"; 2]);
+}
+
+#[test]
+fn a_run_that_gives_up_lifts_the_silence_and_tells_the_chat() {
+    let (rig, services) = (Rig::bare(), Services::start());
+    let runbook = "{ format: 1, id: own, title: T, points: { before_stop: stop, after_start: last }, phases: [{ title: P, steps: [\
+        { title: Stop, danger: changes, confirm: key, idempotent: true, undo: { unneeded: so }, do: [command: { argv: ['false'] }] },\
+        { title: Last, danger: reads }] }] }";
+    let answers = "{ format: 1, runbook: own, mode: recovery, plan: practice, run: { all: true } }";
+    let ran = rig.run(&[
+        "run",
+        &rig.file("own.yaml", runbook),
+        "--cluster",
+        &rig.file("shop.yaml", "{ format: 1, cluster: { name: practice, practice: true }, groups: { all: { hosts: [{ name: s1, reach: local }] } } }"),
+        "--answers",
+        &rig.file("answers.yaml", answers),
+        "--team-steps",
+        &services.team_file(&rig, &services.url),
+    ]);
+    let ran = ran.expect(7);
+    services.assert_got(&[SENT[0], SENT[1], SENT[3], "is PAUSED at “Stop”"]);
+    for text in [ran.err, rig.report()] {
+        assert!(text.contains("“Call for help” has run"), "{text}");
+    }
+    assert_no_record_has_the_secret(&rig);
 }

@@ -33,7 +33,7 @@ fn joined(runbook: &str, team: &str) -> String {
 
 #[test]
 fn every_shipped_runbook_has_the_points_outside_its_outage() {
-    assert!(example().lines().count() <= 25);
+    assert!(example().lines().count() <= 28);
     assert_eq!(lint("team.yaml", example().as_bytes()).to_string(), "");
     // Shipped runbooks have these names, too.
     let team = example().to_owned()
@@ -260,4 +260,163 @@ fn an_old_or_hidden_copy_is_named() {
     std::fs::create_dir_all(rig.path("config/firstlight/runbooks")).unwrap();
     let hidden = rig.file(&format!("config/firstlight/runbooks/{name}.yaml"), &copy);
     assert!(rig.run(&["plan", name]).expect(0).err.contains(&hidden));
+}
+
+/// Leaves the session, and returns the requests of its steps for a pause.
+fn sent_at_pause(sim: &mut Sim<Silent>) -> Vec<String> {
+    let before = sim.done.len();
+    sim.send(&Command::Leave {
+        why: "tired".to_owned(),
+    })
+    .unwrap();
+    sim.pending.clear();
+    drop(sim.send(&Command::RunPauseSteps));
+    while sim.run_one_effect() {}
+    sim.done[before..]
+        .iter()
+        .map(|(.., kind)| kind.describe())
+        .collect()
+}
+
+fn take_over(sim: &mut Sim<Silent>) {
+    sim.send(&Command::Resume {
+        operator: "bob".into(),
+        machine: "m".into(),
+        version: "0".into(),
+        pid: 1,
+    })
+    .unwrap();
+    sim.settle(100);
+}
+
+#[test]
+fn a_pause_lifts_the_silence_once_and_tells_the_chat_each_time() {
+    let mut sim = at_the_stop(Silent("nobody"));
+    assert!(
+        sim.state
+            .describe_team_changes()
+            .unwrap()
+            .contains("“Silence the pager”")
+    );
+    let sent = sent_at_pause(&mut sim);
+    assert_eq!(sent.len(), 2, "{sent:?}");
+    assert!(
+        sent[0].starts_with("DELETE https://pager.example/silences/7"),
+        "{sent:?}"
+    );
+    assert!(sent[1].contains("is PAUSED at “Stop”"), "{sent:?}");
+    assert_eq!(sim.replay().describe_team_changes(), None);
+    take_over(&mut sim);
+    assert_eq!(sim.current().as_deref(), Some("stop"));
+    assert_eq!(sent_at_pause(&mut sim), sent[1..]);
+    let operators = "{{ session.operator }} {{ session.current_operator }}".into();
+    let names = session::RenderContext::local(&sim.state).display(&operators);
+    assert_eq!(names, format!("{} bob", sim.state.session.opened.operator));
+}
+
+#[test]
+fn a_failed_step_for_a_pause_blocks_no_other_and_leaves_the_change_open() {
+    let mut sim = at_the_stop(Silent("DELETE"));
+    assert_eq!(sent_at_pause(&mut sim).len(), 2);
+    assert!(sim.replay().describe_team_changes().is_some());
+}
+
+#[test]
+fn a_pause_before_the_first_point_or_after_the_end_sends_nothing() {
+    let mut sim = Sim::new(&joined(SMALL, example()), Mode::Recovery, Silent("nobody"));
+    sim.begin();
+    assert_eq!(sent_at_pause(&mut sim), [""; 0]);
+    let mut sim = at_the_stop(Silent("nobody"));
+    for _ in 0..2 {
+        sim.run().unwrap();
+        sim.settle(100);
+    }
+    assert_eq!(sent_at_pause(&mut sim), [""; 0]);
+}
+
+#[test]
+fn a_step_for_a_pause_asks_nothing_and_deletes_nothing_by_itself() {
+    for (keys, says) in [
+        (
+            "best_effort: false, do: [http: { url: 'http://a' }]",
+            "has `best_effort`",
+        ),
+        (
+            "checklist: [Call], do: [http: { url: 'http://a' }]",
+            "cannot have `checklist`",
+        ),
+        (
+            "do: [http: { method: DELETE, url: 'http://a' }]",
+            "`do: [undo: everything]`",
+        ),
+    ] {
+        let text = format!("format: 1\non_pause:\n  - {{ title: Own, {keys} }}");
+        let problems = lint("team.yaml", text.as_bytes()).to_string();
+        assert!(problems.contains(says), "{problems}");
+    }
+}
+
+/// Its programs are missing, and the shop gives no result.
+struct Unequipped;
+
+impl World for Unequipped {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
+        assert!(
+            !serde_json::json!(order.guards)
+                .to_string()
+                .contains("team-mail")
+        );
+        Outcome::Done(Report::passes("done"))
+    }
+
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        if check.kind.describe().contains("shop") {
+            return Report::unknown("the token is missing");
+        }
+        Report::passes("up")
+    }
+}
+
+#[test]
+fn neither_a_program_nor_a_check_of_the_team_counts_for_the_cluster() {
+    let runbook = "format: 1\nid: own\ntitle: T\npoints: { before_stop: stop, after_start: serves }\nphases:\n\
+        - { title: P, steps: [{ title: Stop, danger: changes, confirm: key, undo: { unneeded: so }, do: [command: { argv: [halt] }] }] }\n\
+        - { title: Q, always: true, serves: true, steps: [{ title: Serves, gates: [http: { url: 'http://a' }] }] }\n";
+    let team = "format: 1\n\
+        before_stop: [{ title: Tell, best_effort: true, do: [http: { method: POST, url: 'http://chat' }] }]\n\
+        last_checks: [{ title: Check the shop, gates: [{ http: { url: 'http://shop' }, within: 1s }] }]\n\
+        at_end: [{ title: Mail, best_effort: true, do: [command: { argv: [team-mail, '{{ session.status }}'] }] }]\n";
+    let mut sim = Sim::new(&joined(runbook, team), Mode::Recovery, Unequipped);
+    sim.begin();
+    sim.settle(100);
+    sim.run().unwrap();
+    sim.settle(200);
+    let mail = sim.done.last().unwrap().2.describe();
+    assert!(
+        mail.contains("is UP; “Check the shop” has no result"),
+        "{mail}"
+    );
+    assert_eq!(driver::headless::final_exit(&sim.state).code(), 16);
+}
+
+#[test]
+fn the_work_for_a_returning_host_is_shown_if_only_another_host_has_changed() {
+    let runbook = "format: 1\nid: own\ntitle: T\nneeds: { groups: { schedulers: { remain: 1 } } }\nphases: [{ title: P, steps: [\
+        { title: Promote, on: { host: s1 }, danger: changes, confirm: key, undo: { none: it stays }, \
+          do: [command: { argv: [promote] }], on_return: Keep the old primary stopped. }] }]\n";
+    let mut sim = Sim::new(runbook, Mode::Recovery, Silent("nobody"));
+    sim.begin();
+    sim.send(&Command::ExcludeHost {
+        host: "s2".into(),
+        reason: "it is dead".to_owned(),
+    })
+    .unwrap();
+    sim.settle(20);
+    assert_eq!(sim.state.follow_ups().len(), 0);
+    sim.run().unwrap();
+    sim.settle(100);
+    assert_eq!(
+        sim.state.follow_ups()[0].tasks,
+        ["Keep the old primary stopped."]
+    );
 }
