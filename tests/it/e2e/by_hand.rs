@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{
     cluster_checks::Before,
     dead_host::apply_command,
-    rig::{RECOVERY_TIMEOUT, Ran, Rig, answers_text, get, wait_for},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, answers_text, get, wait_for, without_commit},
 };
 use crate::screen::{Terminal, program};
 use aurora_kinds::client::{ClientOptions, SchedulerClient};
@@ -43,7 +43,7 @@ fn task_counts(rig: &Rig) -> Vec<u64> {
 fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
-    let answers = answers_text(Scenario::CorruptLog).replace("kill 6 tasks", "kill no task");
+    let answers = without_commit(&answers_text(Scenario::CorruptLog));
     rig.start_recovery(&rig.file("answers.yaml", &answers))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
@@ -129,7 +129,7 @@ fn aside(log: &Path) -> PathBuf {
 /// `somebody` to `count` of the logs, abandons the session, and returns the output.
 fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usize) -> Ran {
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
-    let stops = text.replace("overwrite practice", "do not overwrite practice");
+    let stops = without_commit(&text);
     rig.start_recovery(&rig.file("stops.yaml", &stops))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);

@@ -14,7 +14,7 @@ use rustix::process::Signal;
 use super::{
     cluster_checks::{Before, log_lines},
     dead_host::apply_command,
-    rig::{RECOVERY_TIMEOUT, Ran, Rig, Running, answers_text},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, Running, answers_text, without_commit},
 };
 use crate::typed::{Typed, typed};
 use practice::Scenario;
@@ -289,7 +289,7 @@ fn abandon_survives_a_kill_at_each_cleanup_action() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
-    let wrong = text.replace("overwrite ", "do not overwrite ");
+    let wrong = without_commit(&text);
     assert_ne!(
         rig.start_recovery(&rig.file("wrong.yaml", &wrong))
             .wait(RECOVERY_TIMEOUT)

@@ -523,3 +523,8 @@ pub fn add_flags(cluster: &Cluster, flags: &str) {
         std::fs::write(file, text.replace(extra, &format!("{extra}{flags} "))).unwrap();
     }
 }
+
+/// Gives the commit's phrase a wrong number, so that a run ends there with the code 4.
+pub fn without_commit(answers: &str) -> String {
+    answers.replace(" and kill ", " and kill 99")
+}

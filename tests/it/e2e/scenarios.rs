@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::{
     cluster_checks::{Before, leftovers, log_lines},
-    rig::{RECOVERY_TIMEOUT, Rig, answers, answers_text},
+    rig::{RECOVERY_TIMEOUT, Rig, answers, answers_text, without_commit},
 };
 use aurora::log_entry::Reassembler;
 use engine::journal::SessionStore;
@@ -234,11 +234,6 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
     assert_eq!(outputs(&rig, "happened")["as_predicted"], "yes");
     assert_verdict(&rig, "healthy", "no");
     rig.verify();
-}
-
-/// Gives the commit a wrong phrase, so that a run ends there with the code 4.
-fn without_commit(answers: &str) -> String {
-    answers.replace(" and kill ", " and kill 99")
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{
     cluster_checks::Before,
     dead_host::{apply_command, force_election, remove_locks},
-    rig::{RECOVERY_TIMEOUT, Ran, Rig, answers, answers_text, wait_for},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig, answers, answers_text, wait_for, without_commit},
     scenarios::outputs,
 };
 use logs::replog::inspect;
@@ -266,7 +266,7 @@ fn a_start_does_not_delete_what_is_left_of_a_log() {
     let log = rig.cluster().layout().home("s3").log_dir();
     damage::remove_current(&log).unwrap();
     let text = answers_text(Scenario::CorruptLog);
-    let asked = text.replace("kill 6 tasks", "kill none yet");
+    let asked = without_commit(&text);
     rig.start_recovery(&rig.file("asked.yaml", &asked))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
