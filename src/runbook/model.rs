@@ -218,7 +218,7 @@ pub struct PlannedPhrase {
     /// It counts only if this is known to be true. A later question has the answer of the file here, or is empty.
     pub when: Condition,
     /// The numbers that the phrase will probably accept, the best one first. A file with another number gets a warning.
-    /// `none` refuses a file whose phrase has any number.
+    /// `none` refuses a file whose phrase has any number; after a resume, it warns.
     pub numbers: Option<Text>,
 }
 

@@ -37,8 +37,8 @@ pub(super) fn refusal(state: &State, answers: &AnswersFile) -> Option<String> {
             return None;
         };
         let (runbook, context) = (state.runbook(), RenderContext::local(state));
-        let takes_no_number = plan.and_then(|plan| plan.numbers.as_ref()).is_some_and(|numbers| numbers.as_str() == NO_NUMBER);
-        if takes_no_number && numbers(written).next().is_some() {
+        // The count was tried at the session's start. Before a resume, someone may have repaired the cause.
+        if is_uncountable(written, plan) && state.resumed_at.is_none() {
             return Some(format!(
                 "step `{}` will not accept \u{201c}{written}\u{201d}, because that number cannot be counted here. Repair the cause, which `firstlight doctor` names, or write \u{201c}{}\u{201d} below `type:`",
                 model.id,
@@ -55,10 +55,22 @@ pub(super) fn refusal(state: &State, answers: &AnswersFile) -> Option<String> {
     })
 }
 
-/// Says that a later phrase ends with another number than the plan predicts.
+/// True if the phrase has a number, although the plan found nothing to count with.
+fn is_uncountable(written: &str, plan: Option<&PlannedPhrase>) -> bool {
+    let expected = plan.and_then(|plan| plan.numbers.as_ref());
+    expected.is_some_and(|text| text.as_str() == NO_NUMBER) && numbers(written).next().is_some()
+}
+
+/// Says that a later phrase ends with a number that the plan does not predict.
 pub(super) fn warning(state: &State, answers: &AnswersFile) -> Option<String> {
     let known = WithLaterAnswers { state, answers };
     known.needed_phrases().into_iter().find_map(|(model, written, plan)| {
+        if is_uncountable(written, plan) {
+            return Some(format!(
+                "the phrase of step `{}` has a number that could not be counted when the session began. If it still cannot, the run stops at that step",
+                model.id
+            ));
+        }
         let predicted = template::render(plan?.numbers.as_ref()?, &known).ok()?;
         let (best, number) = (numbers(&predicted).next()?, numbers(written).last()?);
         numbers(&predicted).all(|other| other != number).then(|| {

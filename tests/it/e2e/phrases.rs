@@ -138,3 +138,19 @@ fn a_bare_number_counts_and_another_one_gets_a_warning() {
     );
     assert!(has_confirmed(&rig, "move-aside") && !has_confirmed(&rig, "commit"));
 }
+
+/// The resume starts the practice cluster, and with it the master.
+#[test]
+#[ignore = "long"]
+fn a_number_that_was_refused_without_a_master_counts_after_its_repair() {
+    let rig = Rig::created(Scenario::WipedLog, 1);
+    let ran = run_with(&rig, Scenario::WipedLog, &[]).expect(4);
+    assert!(ran.err.contains("cannot be counted here"), "{}", ran.err);
+    assert!(!has_confirmed(&rig, "stop-schedulers"));
+
+    let answers = rig.path("answers.yaml").display().to_string();
+    let resumed = rig.start(&["resume", &rig.id(), "--answers", &answers]);
+    let ran = resumed.wait(RECOVERY_TIMEOUT).expect(0);
+    assert!(ran.err.contains("could not be counted"), "{}", ran.err);
+    assert!(has_confirmed(&rig, "commit"));
+}

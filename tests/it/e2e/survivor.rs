@@ -150,7 +150,8 @@ fn surviving_log_with_a_gap_is_recovered() {
 
 /// Runs the recovery, with the phrase that names the host whose log is the basis of the new one.
 pub fn recover(rig: &Rig, text: &str) -> Ran {
-    rig.start_recovery(&rig.file("asked.yaml", &text.replace("copy the log of s1", "not yet")))
+    let asked = text.replace("copy the log of s1", "copy the log of nobody");
+    rig.start_recovery(&rig.file("asked.yaml", &asked))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let host = outputs(rig, "final")["host"].as_str().unwrap().to_owned();
