@@ -105,6 +105,8 @@ pub struct State {
     pub(crate) was_seen_serving: Option<bool>,
     /// The failed actions of steps with `best_effort`, each as a warning.
     pub(crate) given_up: Vec<(StepId, String)>,
+    /// The team's steps whose changes a pause has undone.
+    pub(crate) undone_at_pause: Vec<StepId>,
     /// When a passing gate last found it serving.
     pub gate_saw_serving_at: Option<Stamp>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,
@@ -721,9 +723,13 @@ impl State {
 
     /// Number of changes that are still in place, without those of failed actions.
     pub fn open_change_count(&self) -> usize {
+        self.counted_changes().count()
+    }
+
+    /// The changes of [`Self::open_change_count`].
+    pub fn counted_changes(&self) -> impl Iterator<Item = &UndoEntry> {
         self.open_changes()
             .filter(|entry| !entry.is_partial && !self.was_tried_again(entry))
-            .count()
     }
 
     /// Changes that were not undone, because someone else has put something in their place, newest first.

@@ -92,6 +92,7 @@ impl State {
             was_seen_serving: None,
             gate_saw_serving_at: None,
             given_up: Vec::new(),
+            undone_at_pause: Vec::new(),
             watch_stops: Vec::new(),
             foresight: None,
             has_taken_offer: false,

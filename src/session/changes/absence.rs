@@ -114,7 +114,8 @@ impl State {
             .join(", ");
         Some(match self.guarded() {
             _ if open.is_empty() => {
-                "Starts are blocked, so it stays down until you resume this session.".to_owned()
+                "Starts are blocked, so the cluster stays down until you resume this session."
+                    .to_owned()
             }
             _ if was_blocked => format!(
                 "Starts were blocked on {open}. Something has changed since, and MAY HAVE REMOVED THE BLOCK."

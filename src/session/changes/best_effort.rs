@@ -2,7 +2,7 @@
 
 use crate::{
     ApplyError, Finding, Outcome, Report,
-    state::{Attempt, RowStatus, State, UndoStatus},
+    state::{Attempt, RowStatus, State, StepState, UndoStatus},
 };
 use runbook::model::StepId;
 
@@ -60,12 +60,26 @@ impl State {
         Ok(())
     }
 
+    /// True if such a step may have changed something, but lacks the answer that its undo needs.
+    pub(crate) fn has_lost_undo(&self, step: &StepState) -> bool {
+        let mut rows = step.rows.iter();
+        self.is_best_effort(&step.id)
+            && rows.any(|row| row.has_acted && matches!(row.status, RowStatus::Stopped { .. }))
+    }
+
     /// The warnings about one such step. A row stops if a value is missing, for example for its undo.
     pub fn failures_of(&self, id: &StepId) -> Vec<String> {
         let Some(step) = self.step(id).filter(|_| self.is_best_effort(id)) else {
             return Vec::new();
         };
         let stopped = step.rows.iter().filter_map(|row| match &row.status {
+            // The warning about its action has the cause.
+            RowStatus::Stopped { .. } if self.given_up.iter().any(|(step, _)| step == id) => {
+                Some(format!(
+                    "Check “{}” by hand, and undo it if needed.",
+                    self.step_title(id)
+                ))
+            }
             RowStatus::Stopped { why, .. } => Some(format!(
                 "Check “{}” by hand, and undo it if needed: {why}",
                 self.step_title(id)

@@ -57,13 +57,40 @@ impl State {
         })
     }
 
-    /// Names the changes of a team's steps that are still in place, such as a pager's silence.
+    /// Names the changes of a team's steps that are still in place, such as a pager's silence, or that may be.
     pub fn describe_team_changes(&self) -> Option<String> {
-        let open = self.open_changes().filter(|entry| entry.step.is_of_team());
-        let mut titles: Vec<_> = open.map(|entry| self.step_title(&entry.step)).collect();
+        let open = self.team_titles(self.open_changes().map(|entry| &entry.step));
+        let lacks_undo = self.steps.iter().filter(|step| self.has_lost_undo(step));
+        let unknown = self.team_titles(lacks_undo.map(|step| &step.id));
+        let sentences = [
+            open.map(|list| format!("NOT UNDONE until the session ends: {list}.")),
+            unknown.map(|list| format!("MAY BE IN PLACE, so check by hand: {list}.")),
+        ];
+        Some(sentences.into_iter().flatten().joined(" ")).filter(|text| !text.is_empty())
+    }
+
+    /// Says what becomes of the team's steps if the driver leaves now.
+    pub fn describe_team_on_leave(&self) -> Option<String> {
+        if !self.has_due_pause_steps() {
+            return self.describe_team_changes();
+        }
+        let steps = self.runbook().pause_steps.iter();
+        let list = steps.map(|step| format!("“{}”", step.title)).joined(", ");
+        Some(format!("If you leave, these steps run: {list}."))
+    }
+
+    /// Names the team's steps that a pause has undone. A resume does not repeat them.
+    pub fn describe_undone_at_pause(&self) -> Option<String> {
+        let list = self.team_titles(self.undone_at_pause.iter())?;
+        Some(format!("Undone at the pause, and not repeated: {list}."))
+    }
+
+    fn team_titles<'a>(&self, steps: impl Iterator<Item = &'a StepId>) -> Option<String> {
+        let of_team = steps.filter(|step| step.is_of_team());
+        let mut titles: Vec<_> = of_team.map(|step| self.step_title(step)).collect();
         titles.dedup();
         let list = titles.iter().map(|title| format!("“{title}”")).joined(", ");
-        (!list.is_empty()).then(|| format!("NOT UNDONE until the session ends: {list}."))
+        (!list.is_empty()).then_some(list)
     }
 
     /// `None` unless the session was left.
@@ -192,11 +219,14 @@ impl State {
             return Ok(());
         }
         if let Some(entry) = what.undoes {
-            self.undo_mut(entry)?.status = UndoStatus::Undone {
+            let entry = self.undo_mut(entry)?;
+            entry.status = UndoStatus::Undone {
                 at,
                 message: report.seen.clone(),
                 replaced: None,
             };
+            let step = entry.step.clone();
+            self.undone_at_pause.push(step);
         }
         let action = (self.pause_step(&what.step)).and_then(|step| step.actions.get(what.action));
         if let Some(register) = action.and_then(|action| action.register.clone()) {

@@ -21,6 +21,7 @@ pub fn news(state: &State) -> Vec<Fact> {
     if state.passed_point_of_no_return().is_some() && losses.facts().has_owners {
         before.push(losses.say(Topic::Amount) + ".");
     }
+    before.extend(state.describe_undone_at_pause());
     let since = match since {
         SinceInterruption::NothingToCheck | SinceInterruption::OwnStop => None,
         SinceInterruption::Checking => Some("Firstlight is checking what has changed."),

@@ -114,13 +114,18 @@ fn consequences(state: &State) -> String {
     } else {
         format!("Running now:\n{running}Enter or Ctrl-C: wait until this has ended, start nothing new, then leave.")
     });
-    match state.open_change_count() {
+    match state
+        .counted_changes()
+        .filter(|entry| !entry.step.is_of_team())
+        .count()
+    {
         0 => {}
         1 => lines.push("1 change of this session is still on the cluster.".to_owned()),
         count => lines.push(format!(
             "{count} changes of this session are still on the cluster."
         )),
     }
+    lines.extend(state.describe_team_on_leave());
     lines.extend(messages::left_stopped(state).filter(|_| down.is_none()));
     if state.inventory().practice && state.has_changed_anything() {
         lines.push("If you began with `practice` or `drill`, the cluster stops, too. A resume then repeats some steps.".to_owned());

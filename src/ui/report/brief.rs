@@ -279,13 +279,13 @@ fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
 fn describe_completed(state: &State) -> String {
     let mut titles = Vec::new();
     for (step, model) in steps(state) {
-        // After an early end, undone steps do not count.
+        // Undone steps do not count after an early end. Nor do a team's, while the session lasts.
         let mut changes = state
             .undo
             .iter()
             .filter(|entry| entry.step == step.id)
             .peekable();
-        let is_undone = state.end_reason().is_some()
+        let is_undone = (state.end_reason().is_some() || step.id.is_of_team() && !state.is_over())
             && changes.peek().is_some()
             && changes.all(|entry| matches!(entry.status, UndoStatus::Undone { .. }));
         if step.status == DONE

@@ -298,6 +298,10 @@ fn a_pause_lifts_the_silence_once_and_tells_the_chat_each_time() {
             .unwrap()
             .contains("“Silence the pager”")
     );
+    assert_eq!(
+        sim.state.describe_team_on_leave().unwrap(),
+        "If you leave, these steps run: “Lift the silence”, “Call for help”."
+    );
     let sent = sent_at_pause(&mut sim);
     assert_eq!(sent.len(), 2, "{sent:?}");
     assert!(
@@ -308,6 +312,10 @@ fn a_pause_lifts_the_silence_once_and_tells_the_chat_each_time() {
     assert_eq!(sim.replay().describe_team_changes(), None);
     take_over(&mut sim);
     assert_eq!(sim.current().as_deref(), Some("stop"));
+    assert_eq!(
+        sim.replay().describe_undone_at_pause().unwrap(),
+        "Undone at the pause, and not repeated: “Silence the pager”."
+    );
     assert_eq!(sent_at_pause(&mut sim), sent[1..]);
     let operators = "{{ session.operator }} {{ session.current_operator }}".into();
     let names = session::RenderContext::local(&sim.state).display(&operators);
@@ -319,6 +327,16 @@ fn a_failed_step_for_a_pause_blocks_no_other_and_leaves_the_change_open() {
     let mut sim = at_the_stop(Silent("DELETE"));
     assert_eq!(sent_at_pause(&mut sim).len(), 2);
     assert!(sim.replay().describe_team_changes().is_some());
+}
+
+#[test]
+fn a_pause_names_a_silence_whose_request_got_no_answer() {
+    let mut sim = at_the_stop(Silent("pager"));
+    sent_at_pause(&mut sim);
+    assert_eq!(
+        sim.replay().describe_team_changes().unwrap(),
+        "MAY BE IN PLACE, so check by hand: “Silence the pager”."
+    );
 }
 
 #[test]
