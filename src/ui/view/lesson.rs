@@ -48,11 +48,7 @@ pub fn write_page(state: &State, doc: &mut Doc) {
     if let Some(item) = item.outline.filter(|item| !item.without.is_empty()) {
         doc.labelled("without it  ", TextRole::Warn, &item.without);
     }
-    doc.gap();
-    doc.text(
-        TextRole::Dim,
-        "Type nothing now. By hand, with your own value for each $NAME:",
-    );
+    let mut heading = Some("Type nothing now. By hand, with your own value for each $NAME:");
     for step in item
         .main_steps()
         .filter(|step| state.will_run(step) != Some(false))
@@ -61,6 +57,10 @@ pub fn write_page(state: &State, doc: &mut Doc) {
         let Some((commands, hosts)) = groups.first() else {
             continue;
         };
+        if let Some(heading) = heading.take() {
+            doc.gap();
+            doc.text(TextRole::Dim, heading);
+        }
         let place = match (model::host_list(hosts), groups.len()) {
             (hosts, _) if hosts == LOCAL || hosts.starts_with('<') => String::new(),
             (hosts, 1) => format!(", on {hosts}"),

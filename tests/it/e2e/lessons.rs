@@ -22,7 +22,8 @@ fn lessons(rig: &Rig) -> Vec<(String, String)> {
             continue;
         }
         let text = ui::lesson_text(&state, 200);
-        for line in text.split_once("$NAME:\n").unwrap().1.lines() {
+        assert!(!text.ends_with("$NAME:"), "{text}");
+        for line in text.split_once("$NAME:\n").unwrap_or_default().1.lines() {
             if line.starts_with(char::is_uppercase) {
                 steps.push((line.to_owned(), String::new()));
             } else {
