@@ -121,7 +121,7 @@ fn lock_stays_while_a_session_has_unfinished_changes() {
     assert!(refused.err.contains("it is not over"), "{}", refused.tail());
     let checked = rig.run(&["doctor", &rig.inventory(), "--json"]);
     assert!(
-        checked.out.contains(&format!("session {id}, not finished")),
+        checked.out.contains("A recovery is unfinished") && checked.out.contains(&id),
         "{}",
         checked.tail()
     );

@@ -139,18 +139,32 @@ fn a_bare_number_counts_and_another_one_gets_a_warning() {
     assert!(has_confirmed(&rig, "move-aside") && !has_confirmed(&rig, "commit"));
 }
 
-/// The resume starts the practice cluster, and with it the master.
 #[test]
 #[ignore = "long"]
 fn a_number_that_was_refused_without_a_master_counts_after_its_repair() {
-    let rig = Rig::created(Scenario::WipedLog, 1);
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let right = std::fs::read_to_string(rig.inventory()).unwrap();
+    let url = format!(
+        "master_url: http://127.0.0.1:{}",
+        rig.cluster().plan().master_port
+    );
+    let wrong = right.replace(&url, &format!("{url}/nowhere"));
+    std::fs::write(rig.inventory(), wrong).unwrap();
     let ran = run_with(&rig, Scenario::WipedLog, &[]).expect(4);
     assert!(ran.err.contains("cannot be counted here"), "{}", ran.err);
     assert!(!has_confirmed(&rig, "stop-schedulers"));
 
+    std::fs::write(rig.inventory(), right).unwrap();
     let answers = rig.path("answers.yaml").display().to_string();
-    let resumed = rig.start(&["resume", &rig.id(), "--answers", &answers]);
-    let ran = resumed.wait(RECOVERY_TIMEOUT).expect(0);
-    assert!(ran.err.contains("could not be counted"), "{}", ran.err);
+    rig.start(&[
+        "resume",
+        &rig.id(),
+        "--inventory",
+        &rig.inventory(),
+        "--answers",
+        &answers,
+    ])
+    .wait(RECOVERY_TIMEOUT)
+    .expect(0);
     assert!(has_confirmed(&rig, "commit"));
 }

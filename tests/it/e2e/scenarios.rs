@@ -394,9 +394,14 @@ fn adopted_tasks_survive_a_restore_without_any_log() {
 fn a_replay_is_built_again_after_a_take_over() {
     let rig = Rig::up(Scenario::BrokenSnapshot, 3);
     let all = without_commit(&answers_text(Scenario::BrokenSnapshot));
+    // It looks like the name of a replayed backup, so it is refused only after the replay.
+    let dirs = ["s1", "s2", "s3"].map(|host| rig.cluster().layout().home(host).backup_dir());
+    let mut backups = dirs.iter().flat_map(|dir| std::fs::read_dir(dir).unwrap());
+    let name = backups.next().unwrap().unwrap().file_name();
+    let wrong = format!("backup: {}-none", name.display());
     let undecided = rig.file(
         "undecided.yaml",
-        &all.replace("backup: recommended", "backup: /none"),
+        &all.replace("backup: recommended", &wrong),
     );
     let first = rig.start_recovery(&undecided).wait(RECOVERY_TIMEOUT);
     assert!(

@@ -78,7 +78,7 @@ fn an_old_release_ends_well_while_its_unknown_tasks_still_run() {
     assert!(unknown.iter().any(|id| !lost.contains(id)), "{lost:?}");
     let report = rig.report();
     assert!(
-        report.contains("Check later that the unknown tasks are gone")
+        report.contains("Later, run \\`firstlight doctor practice")
             && report.contains("by the GC executor"),
         "{report}"
     );

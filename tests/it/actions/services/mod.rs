@@ -307,7 +307,7 @@ async fn runit_stops_blocks_and_starts_a_service() {
         bench
             .done(bench.hold("scheduler", OURS))
             .await
-            .contains("the start of scheduler is blocked")
+            .contains("only holds back its own starts")
     );
     bench.done(bench.hold("scheduler", OURS)).await;
     let mark = fs::read_to_string(bench.marker_path()).unwrap();
