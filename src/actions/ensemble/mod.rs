@@ -1,12 +1,13 @@
 //! Reads a ZooKeeper ensemble.
 //!
-//! Each check opens its own session, and nothing is ever written. Each read follows a sync, so that a slow
+//! Each check opens a new session, and nothing is ever written. Each read follows a sync, so that a slow
 //! server does not return old data. If a server is down, hangs or is something else, the next one is tried in
 //! parallel after a short time. An ensemble without a quorum accepts no session, which is an error and never
 //! means "nobody".
 
 mod connect;
 mod follow;
+mod together;
 
 pub use follow::follow;
 
@@ -31,7 +32,7 @@ const NODE_BYTES_MAX: usize = 64 * 1024;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How to connect to an ensemble.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnsembleAccess {
     /// Its servers.
     pub ensemble: Ensemble,
@@ -111,7 +112,7 @@ impl EnsembleReader {
         let client = with_wait_message(
             &format!("ZooKeeper at {connect}"),
             timeout,
-            connect::open_session(access, timeout),
+            together::open_session(access, timeout),
         )
         .await;
         tracing::debug!(server = connect, is_open = client.is_ok(), took = ?started.elapsed(), "ZooKeeper session");
