@@ -119,13 +119,14 @@ impl DecisionDraft<'_> {
         let RowStatus::Verifying { since } = row.status else {
             return Ok(());
         };
-        if self.state.waits_for_returned_host(id) {
+        // After a resume, the last check could otherwise end the session with results from before the interruption.
+        let awaits_rechecks = phase.serves && !self.state.rechecking.is_empty();
+        if awaits_rechecks || self.state.waits_for_returned_host(id) {
             return Ok(());
         }
         let is_waiting_useless = phase.serves && self.state.is_waiting_useless(step);
         let was_rechecked = is_waiting_useless
             || phase.serves
-                && self.state.rechecking.is_empty()
                 && self.state.first_invalidated_step().is_none()
                 && (row.rechecked_at.is_some() || !self.state.relies_on_any_gate());
         let mut evidence = Vec::new();

@@ -181,7 +181,28 @@ fn killed_after(fresh: &Sim<Cluster>, effects: usize) -> Option<Sim<Cluster>> {
         answered += usize::from(sim.run_one_effect());
     }
     sim.pending.clear();
-    Some(sim)
+    (!sim.state.is_over()).then_some(sim)
+}
+
+#[test]
+fn a_resume_at_the_last_check_sees_that_the_schedulers_have_ended() {
+    let mut sim = Sim::new(aurora_runbook(), Mode::Recovery, Cluster::new());
+    sim.begin();
+    for _ in 0..10_000 {
+        if sim.current().as_deref() == Some("no-orphans") {
+            break;
+        }
+        if sim.waits_for_a_person() {
+            sim.tick_all();
+            sim.run().unwrap();
+        }
+        sim.run_one_effect();
+    }
+    sim.pending.clear();
+    sim.world.each(|machine| machine.up = false);
+    sim.send(&resume_command()).unwrap();
+    sim.settle(500);
+    assert_eq!(sim.current().as_deref(), Some("start-normal"));
 }
 
 /// Schedulers and their flags change while the session is unattended. It still ends, and they run with their original
