@@ -726,8 +726,14 @@ impl State {
         self.counted_changes().count()
     }
 
+    /// The same without the changes of a team's steps, which are at the team's own services.
+    pub fn cluster_change_count(&self) -> usize {
+        let changes = self.counted_changes();
+        changes.filter(|entry| !entry.step.is_of_team()).count()
+    }
+
     /// The changes of [`Self::open_change_count`].
-    pub fn counted_changes(&self) -> impl Iterator<Item = &UndoEntry> {
+    fn counted_changes(&self) -> impl Iterator<Item = &UndoEntry> {
         self.open_changes()
             .filter(|entry| !entry.is_partial && !self.was_tried_again(entry))
     }

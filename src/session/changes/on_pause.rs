@@ -62,11 +62,14 @@ impl State {
         let open = self.team_titles(self.open_changes().map(|entry| &entry.step));
         let lacks_undo = self.steps.iter().filter(|step| self.has_lost_undo(step));
         let unknown = self.team_titles(lacks_undo.map(|step| &step.id));
-        let sentences = [
-            open.map(|list| format!("NOT UNDONE until the session ends: {list}.")),
-            unknown.map(|list| format!("MAY BE IN PLACE, so check by hand: {list}.")),
-        ];
-        Some(sentences.into_iter().flatten().joined(" ")).filter(|text| !text.is_empty())
+        let mut sentences = Vec::new();
+        if let Some(list) = open {
+            sentences.push(format!("NOT UNDONE until the session ends: {list}."));
+        }
+        if let Some(list) = unknown {
+            sentences.push(format!("MAY BE IN PLACE, so check by hand: {list}."));
+        }
+        (!sentences.is_empty()).then(|| sentences.join(" "))
     }
 
     /// Says what becomes of the team's steps if the driver leaves now.
@@ -74,9 +77,14 @@ impl State {
         if !self.has_due_pause_steps() {
             return self.describe_team_changes();
         }
-        let steps = self.runbook().pause_steps.iter();
-        let list = steps.map(|step| format!("“{}”", step.title)).joined(", ");
-        Some(format!("If you leave, these steps run: {list}."))
+        let steps = &self.runbook().pause_steps;
+        let titles = steps.iter().map(|step| format!("“{}”", step.title));
+        let mut text = format!("If you leave, these steps run: {}.", titles.joined(", "));
+        let mut actions = steps.iter().flat_map(|step| &step.actions);
+        if !actions.any(|action| action.kind.is_undo()) {
+            text += &text::compose::prefixed("\n", self.describe_team_changes());
+        }
+        Some(text)
     }
 
     /// Names the team's steps that a pause has undone. A resume does not repeat them.

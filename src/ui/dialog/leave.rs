@@ -114,11 +114,7 @@ fn consequences(state: &State) -> String {
     } else {
         format!("Running now:\n{running}Enter or Ctrl-C: wait until this has ended, start nothing new, then leave.")
     });
-    match state
-        .counted_changes()
-        .filter(|entry| !entry.step.is_of_team())
-        .count()
-    {
+    match state.cluster_change_count() {
         0 => {}
         1 => lines.push("1 change of this session is still on the cluster.".to_owned()),
         count => lines.push(format!(

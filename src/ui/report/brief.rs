@@ -17,7 +17,7 @@ use runbook::{
     Mode,
     inventory::Reach,
     kind::{ReportRole, loss::Topic},
-    model::{Confirm, Danger, Step},
+    model::{Confirm, Danger, Step, StepId},
 };
 use session::shared_outputs::EntryName;
 use session::{
@@ -142,6 +142,10 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         );
     }
     if !summary.over {
+        out += &line(
+            "your team",
+            state.describe_team_changes().unwrap_or_default(),
+        );
         out += &line("take over", takeover_instructions(state, driven));
     }
     out + &line("record", format!("firstlight report {session}"))
@@ -276,21 +280,23 @@ fn has_changed(state: &State, model: &Step, row: &StepRow) -> bool {
             && actions.any(|action| context.applies_if_known(action.when.as_ref()) != Some(false))
 }
 
+/// True if a step has made changes, and all of them are undone.
+fn is_undone(state: &State, step: &StepId) -> bool {
+    let changes = || state.undo.iter().filter(|entry| &entry.step == step);
+    changes().next().is_some()
+        && changes().all(|entry| matches!(entry.status, UndoStatus::Undone { .. }))
+}
+
 fn describe_completed(state: &State) -> String {
     let mut titles = Vec::new();
     for (step, model) in steps(state) {
-        // Undone steps do not count after an early end. Nor do a team's, while the session lasts.
-        let mut changes = state
-            .undo
-            .iter()
-            .filter(|entry| entry.step == step.id)
-            .peekable();
-        let is_undone = (state.end_reason().is_some() || step.id.is_of_team() && !state.is_over())
-            && changes.peek().is_some()
-            && changes.all(|entry| matches!(entry.status, UndoStatus::Undone { .. }));
+        // The cleanup of a whole recovery also undoes steps, but those stay in the list.
+        let is_paused_team_step = step.id.is_of_team() && !state.is_over();
+        let is_taken_back =
+            (state.end_reason().is_some() || is_paused_team_step) && is_undone(state, &step.id);
         if step.status == DONE
             && model.danger > Danger::Reads
-            && !is_undone
+            && !is_taken_back
             && step.rows.iter().any(|row| has_changed(state, model, row))
         {
             titles.push(super::decisions::done_title(state, model));
@@ -523,7 +529,7 @@ fn describe_risks(
                 .map(|change| format!("still in place, not undone by Firstlight: {change}")),
         );
     }
-    match state.open_change_count() {
+    match state.cluster_change_count() {
         0 => {}
         count
             if state

@@ -7,25 +7,11 @@ use super::{
     stories::{answers, story},
     walk::Simulation,
 };
-use crate::session::sim::{Healthy, Sim};
+use crate::session::sim::Healthy;
 use driver::exit::Exit;
 use practice::Scenario;
-use session::{Cause, Command, Outcome, Refusal, Stamp, State};
-use ui::{ScriptedSession, ScriptedWizard};
-
-impl ScriptedSession for Sim<Healthy> {
-    fn state(&self) -> &State {
-        &self.state
-    }
-
-    fn now(&self) -> Stamp {
-        self.now
-    }
-
-    fn send(&mut self, command: &Command) -> Result<(), Refusal> {
-        self.send(command)
-    }
-}
+use session::{Cause, Command, Outcome};
+use ui::ScriptedWizard;
 
 impl Simulation<'_> {
     pub(super) fn resume(&mut self) {

@@ -4,6 +4,7 @@ use crate::{
     e2e::rig::Rig,
     session::sim::{Sim, World},
 };
+use ratatui::crossterm::event::KeyCode;
 use runbook::{
     Mode, load_runbook,
     plan::plan_digest,
@@ -11,6 +12,7 @@ use runbook::{
     team::{TeamFile, file::lint},
 };
 use session::{ActionRequest, CheckRequest, Command, Outcome, Report};
+use ui::ScriptedWizard;
 
 const SMALL: &str = "format: 1\nid: own\ntitle: T\npoints: { before_stop: stop, after_start: last }\n\
     phases: [{ title: P, steps: [{ title: Choose, danger: reads }, { title: Stop }, { title: Last }] }]\n";
@@ -133,7 +135,11 @@ impl World for Silent {
 }
 
 fn at_the_stop(world: Silent) -> Sim<Silent> {
-    let mut sim = Sim::new(&joined(SMALL, example()), Mode::Recovery, world);
+    at_the_stop_with(example(), world)
+}
+
+fn at_the_stop_with(team: &str, world: Silent) -> Sim<Silent> {
+    let mut sim = Sim::new(&joined(SMALL, team), Mode::Recovery, world);
     sim.begin();
     sim.run().unwrap();
     sim.settle(100);
@@ -162,7 +168,10 @@ fn the_stop_shows_the_checks_from_before_the_steps_of_the_team() {
 #[test]
 fn a_dead_pager_blocks_neither_the_stop_nor_the_end() {
     for (dead, says) in [
-        ("pager", "Check “Silence the pager” by hand"),
+        (
+            "pager",
+            "Check “Silence the pager” by hand, and undo it if needed.",
+        ),
         ("DELETE", "Undo “Silence the pager” by hand"),
     ] {
         let mut sim = at_the_stop(Silent(dead));
@@ -320,6 +329,37 @@ fn a_pause_lifts_the_silence_once_and_tells_the_chat_each_time() {
     let operators = "{{ session.operator }} {{ session.current_operator }}".into();
     let names = session::RenderContext::local(&sim.state).display(&operators);
     assert_eq!(names, format!("{} bob", sim.state.session.opened.operator));
+}
+
+#[test]
+fn the_question_before_leaving_names_the_silence_unless_a_step_lifts_it() {
+    let keeping = example().replace("- { title: Lift the silence", "# ");
+    for (team, stays) in [(example(), false), (&keeping, true)] {
+        let mut sim = at_the_stop_with(team, Silent("nobody"));
+        let mut wizard = ScriptedWizard::default();
+        wizard.press(&mut sim, &[KeyCode::Char('q')]);
+        let screen = wizard.screen(&mut sim);
+        assert!(screen.contains("If you leave, these steps run"), "{screen}");
+        assert_eq!(screen.contains("NOT UNDONE"), stays, "{screen}");
+        assert!(!screen.contains("still on the cluster"), "{screen}");
+    }
+}
+
+#[test]
+fn the_brief_and_the_resume_say_whether_the_pager_is_silent() {
+    let mut sim = at_the_stop(Silent("nobody"));
+    let brief = ui::report::brief(&sim.state, sim.now, true);
+    assert!(
+        brief.contains("your team  NOT UNDONE until the session ends: “Silence the pager”."),
+        "{brief}"
+    );
+    assert!(!brief.contains("on the cluster"), "{brief}");
+    sent_at_pause(&mut sim);
+    let brief = ui::report::brief(&sim.state, sim.now, false);
+    assert!(!brief.contains("Silence the pager"), "{brief}");
+    take_over(&mut sim);
+    let screen = ScriptedWizard::default().screen(&mut sim);
+    assert!(screen.contains("and not repeated"), "{screen}");
 }
 
 #[test]

@@ -398,3 +398,17 @@ pub fn report(kind: &Kind, host: &str) -> Report {
     };
     Report::new(Finding::Holds, format!("{} holds", kind.name())).with_outputs(outputs)
 }
+
+impl<W: World> ui::ScriptedSession for Sim<W> {
+    fn state(&self) -> &State {
+        &self.state
+    }
+
+    fn now(&self) -> Stamp {
+        self.now
+    }
+
+    fn send(&mut self, command: &Command) -> Result<(), Refusal> {
+        self.send(command)
+    }
+}
