@@ -1,9 +1,9 @@
 //! Reads a ZooKeeper ensemble.
 //!
-//! Each check opens a new session, and nothing is ever written. Each read follows a sync, so that a slow
-//! server does not return old data. If a server is down, hangs or is something else, the next one is tried in
-//! parallel after a short time. An ensemble without a quorum accepts no session, which is an error and never
-//! means "nobody".
+//! Nothing is ever written. Each check gets a new session, which checks that begin together share.
+//! Each read follows a sync, so that a slow server does not return old data. If a server is down, hangs or is
+//! something else, the next one is tried in parallel after a short time. An ensemble without a quorum accepts no
+//! session, which is an error and never means "nobody".
 
 mod connect;
 mod follow;

@@ -72,25 +72,21 @@ impl State {
         let Some(step) = self.step(id).filter(|_| self.is_best_effort(id)) else {
             return Vec::new();
         };
-        let stopped = step.rows.iter().filter_map(|row| match &row.status {
-            // The warning about its action has the cause.
-            RowStatus::Stopped { .. } if self.given_up.iter().any(|(step, _)| step == id) => {
-                Some(format!(
-                    "Check “{}” by hand, and undo it if needed.",
-                    self.step_title(id)
-                ))
-            }
-            RowStatus::Stopped { why, .. } => Some(format!(
-                "Check “{}” by hand, and undo it if needed: {why}",
-                self.step_title(id)
-            )),
-            _ => None,
-        });
         let failed = self.given_up.iter().filter(|(step, _)| step == id);
-        failed
-            .map(|(_, warning)| warning.clone())
-            .chain(stopped)
-            .collect()
+        let mut warnings: Vec<_> = failed.map(|(_, warning)| warning.clone()).collect();
+        let is_cause_told = !warnings.is_empty();
+        let check = format!(
+            "Check “{}” by hand, and undo it if needed",
+            self.step_title(id)
+        );
+        for row in &step.rows {
+            match &row.status {
+                RowStatus::Stopped { .. } if is_cause_told => warnings.push(format!("{check}.")),
+                RowStatus::Stopped { why, .. } => warnings.push(format!("{check}: {why}")),
+                _ => {}
+            }
+        }
+        warnings
     }
 
     /// The same for all steps.

@@ -48,7 +48,7 @@ pub fn write_page(state: &State, doc: &mut Doc) {
     if let Some(item) = item.outline.filter(|item| !item.without.is_empty()) {
         doc.labelled("without it  ", TextRole::Warn, &item.without);
     }
-    let mut heading = Some("Type nothing now. By hand, with your own value for each $NAME:");
+    let mut has_heading = false;
     for step in item
         .main_steps()
         .filter(|step| state.will_run(step) != Some(false))
@@ -57,9 +57,13 @@ pub fn write_page(state: &State, doc: &mut Doc) {
         let Some((commands, hosts)) = groups.first() else {
             continue;
         };
-        if let Some(heading) = heading.take() {
+        if !has_heading {
+            has_heading = true;
             doc.gap();
-            doc.text(TextRole::Dim, heading);
+            doc.text(
+                TextRole::Dim,
+                "Type nothing now. By hand, with your own value for each $NAME:",
+            );
         }
         let place = match (model::host_list(hosts), groups.len()) {
             (hosts, _) if hosts == LOCAL || hosts.starts_with('<') => String::new(),
