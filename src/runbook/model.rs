@@ -290,11 +290,11 @@ pub struct Step {
     pub confirm: Confirm,
     /// An earlier wording of the phrase. It is accepted too, so that existing answers files stay valid.
     pub former_phrase: Option<Text>,
-    /// Phrases with which an answers file has agreed to more harm than the step does now. A person cannot use them.
+    /// Phrases that agree to more harm than the step does. An answers file may have one instead; a person cannot.
     #[serde(default)]
     pub wider_phrases: Vec<WiderPhrase>,
-    /// The plans that need the phrase, although the step's condition is decided later. With one of them, an answers file
-    /// whose phrase cannot fit ends before the first change.
+    /// For a step whose condition is decided late: the plans that need its phrase. If an answers file chooses one and has a
+    /// wrong phrase, the run ends before the first change.
     #[serde(default)]
     pub planned: Vec<PlannedPhrase>,
     /// What a person can do while this step waits. Hidden while one of its values is unknown.
@@ -526,7 +526,7 @@ pub struct Gate {
     /// False if nobody can override it while it fails. If its result is unknown, only a person can, and no answers file.
     /// Without it, true.
     pub may_override: Option<bool>,
-    /// For a check that does not pass by itself: what is probably wrong. If it fails, a person is asked to repair that, and
+    /// The likely cause, for a check that waiting cannot fix. If it fails, a person is asked to repair that, and
     /// does not wait for `within`.
     pub needs_repair: Option<Repair>,
 }

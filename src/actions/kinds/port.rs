@@ -32,7 +32,7 @@ fields! {
         },
         /// Firstlight's clients get a connection: directly, or else through ssh.
         Reached(Text),
-        /// They will get one once the program runs. A refused connection is no problem, but a missing route is.
+        /// Firstlight's clients will reach the program once it runs. A refused connection passes, and a missing route fails.
         Reachable {
             /// The URL that your machine uses.
             url: Text,

@@ -169,9 +169,15 @@ impl<'a> Page<'a> {
                 }
             }
         }
-        for (name, verb, keys) in with_keys {
+        for &(name, verb, keys) in &with_keys {
             self.heading(&format!("{kind}: {name}"), &description(verb));
-            self.keys(keys, &|_| true);
+            let is_long = properties(keys).is_some_and(|keys| keys.len() > 2);
+            match with_keys.iter().find(|(.., other)| *other == keys) {
+                Some((first, ..)) if is_long && *first != name => {
+                    self.line(&format!("It has the keys of `{kind}: {first}`."));
+                }
+                _ => self.keys(keys, &|_| true),
+            }
         }
     }
 

@@ -66,8 +66,8 @@ fields! {
             rename_other: bool = default,
         },
         /// Copy the contents of a directory into an empty or new one. The files get their names only after their digests
-        /// were checked. Equal files stay as they are; anything else in the target is refused. So are sockets and devices in
-        /// the source, and more than 100,000 names. It shows its progress, and an abort stops it. Without `tar` on both
+        /// were checked. Equal files stay as they are; anything else in the target is refused. The source may have no socket or
+        /// device, and at most 100,000 names. It shows its progress, and an abort stops it. Without `tar` on both
         /// hosts, it is much slower, and refuses links. A link keeps its target. GNU tar also keeps sparse files and the extended
         /// attributes `user.*`. ACLs and security labels are not copied. Output `to`.
         CopyDir {

@@ -14,7 +14,7 @@ const NAMED_MAX: usize = 3;
 
 fields! {
     /// Compares the jobs, tasks, quotas and cron jobs of the newest backup with those at the stop. It always passes,
-    /// because users may have changed them since. What Aurora or a person has since done to tasks is no difference.
+    /// because users may have changed them since. Later changes of tasks by Aurora or a person do not count.
     ///
     /// Outputs `same`: `yes`, `no` or `unknown`, and the result in words as `text`.
     pub struct SameState {

@@ -29,20 +29,20 @@ fields! {
     /// Replaces the logs of a group. Use `stage`, then `move_aside` of `files`, then `install`, each in a step of its own:
     /// a new log next to two old ones can kill every task. Every action can be repeated.
     pub enum NewLog {
-        /// Copy it next to the replica's directory, or into it if that is a mount point.
+        /// Copy the new log next to the replica's directory, or into it if that is a mount point.
         Stage(LogPlace),
-        /// Delete that copy.
+        /// Delete the staged copy.
         Discard(LogPlace),
         /// Rename the copy into place; in a mount point file by file, `CURRENT` last. It refuses while another state is in
         /// place on any host. A log without a state, as Puppet may initialize it, is renamed and kept.
         Install(LogPlace),
-        /// Take it out again. It stays, and is reported, if a scheduler has changed the state on any host.
+        /// Undo `install`. The log stays, and is reported, if a scheduler has changed the state on any host.
         Remove(LogPlace),
         /// Check: each file of the copy has its SHA-256.
         Staged(LogPlace),
-        /// Check: it is in place. The log of a backup may also have what a leader has written since.
+        /// Check: the new log is in place. The log of a backup may also have what a leader has written since.
         Installed(LogPlace),
-        /// Check: the same on every host of the group.
+        /// Check: as `installed`, on every host of the group.
         InstalledEverywhere(LogPlace),
     }
 }

@@ -84,7 +84,8 @@ fields! {
         pub frameworks: Option<String> = default,
         /// True if it also reads what `save_deleted` of `files` has saved of each log. Without `chosen`, it warns of such files.
         pub deleted: bool = default,
-        /// `{{ session.unattended }}`. With `yes`, those files only add changes to a backup that was the recommended plan.
+        /// `{{ session.unattended }}`. With `yes`, the files of `deleted` only add changes to a backup that was the
+        /// recommended plan.
         pub unattended: Option<Text> = default,
     }
 }

@@ -96,7 +96,7 @@ fields! {
             cluster: Text,
             /// The number of tasks that must be staged; `none` if nothing may be staged.
             tasks: Option<Text> = default,
-            /// The number of active ones among them. It counts instead through `aurora_admin`, which lists no others.
+            /// The number of active ones. It replaces `tasks` if the calls use `aurora_admin`, which lists no others.
             active: Option<Text> = default,
             /// The `digest` of an earlier check: the same tasks must still be staged.
             digest: Option<Text> = default,

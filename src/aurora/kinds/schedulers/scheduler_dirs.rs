@@ -11,7 +11,7 @@ use runbook::{
 fields! {
     /// The directories of a scheduler, and what its user may do in them.
     pub enum SchedulerDirs {
-        /// Check: always passes. Output `missing`: the directories to create, if the recovery cannot do without.
+        /// Check: always passes. Output `missing`: the directories that the recovery has to create.
         Look(Dirs),
         /// Create the missing ones for the user. Those that exist stay as they are.
         Create(Dirs),

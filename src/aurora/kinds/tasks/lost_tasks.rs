@@ -26,7 +26,7 @@ const LISTED_MAX: usize = 1000;
 
 fields! {
     /// Names the tasks that ran at an earlier `master`, and no longer run. It waits for nothing. A task is no loss if
-    /// the leader says that cron, a failure, a person, or work that no restore has resumed has ended it.
+    /// the leader says that cron, a failure or a person has ended it, or an update or a drain that no restore has resumed.
     ///
     /// Outputs: `so_far`, a sentence for the last page, and `so_far_jobs`. Both are missing if `outcome` has counted
     /// every lost task. It always passes: without a result, the sentence begins with "unknown".
