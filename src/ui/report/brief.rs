@@ -471,15 +471,12 @@ fn describe_next_decision(state: &State, model: &Step) -> String {
         decision.means.as_ref().map(|means| context.display(means)),
     );
     let costs = prefixed(" ", context.render_known_lines(decision.costs.as_ref()));
-    let facts = crate::content::decision::facts(state, decision);
-    let facts = facts
-        .iter()
-        .map(|fact| format!(". {}: {}", fact.label, fact.text))
-        .joined("");
-    format!(
-        "{}{typed}{means}{costs}{facts}",
-        headline.trim_end_matches('.')
-    )
+    let mut text = format!("{}{typed}{means}{costs}", headline.trim_end_matches('.'));
+    for fact in crate::content::decision::facts(state, decision) {
+        let before = text.trim_end().trim_end_matches('.');
+        text = format!("{before}. {}: {}", fact.label, fact.text);
+    }
+    text
 }
 
 /// Describes what will be lost, and what stays changed, if the session continues or stops here.

@@ -1,7 +1,7 @@
 //! The brief and the report must not show facts that later steps have outdated.
 
 use crate::{
-    session::sim::{Sim, World, report},
+    session::sim::{Healthy, Sim, World, report},
     typed::{Typed, typed},
 };
 use actions::kinds::Files;
@@ -236,4 +236,18 @@ fn a_command_for_an_excluded_host_has_its_own_line() {
     );
     let line = sim.state.follow_ups()[0].describe();
     assert!(line.contains("”: `sudo mv "), "{line}");
+}
+
+#[test]
+fn the_facts_of_the_next_decision_follow_one_full_stop() {
+    let runbook = "format: 1\nid: own\ntitle: T\nphases: [{ title: P, steps: [{ title: Stop, decision: \
+        { headline: Stop it, means: Nothing answers., facts: [{ as: First, text: Pause it. }, { as: Plan, text: copy }] } }] }]\n";
+    let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
+    sim.begin();
+    sim.settle(20);
+    let text = brief(&sim.state, sim.now, true);
+    assert!(
+        text.contains("Stop it: Nothing answers. First: Pause it. Plan: copy"),
+        "{text}"
+    );
 }
