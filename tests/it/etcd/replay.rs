@@ -123,7 +123,8 @@ fn a_log_with_a_gap_or_of_another_history_is_refused() {
         };
         assert_eq!(prove(&files, Some(snapshot)).err(), expected, "{missing:?}");
     }
-    let sector = bytes.windows(5).position(|key| key == b"/k/27").unwrap() / 512 * 512;
+    // A whole sector of entries follows. Zeros in the last one would look like the log's end.
+    let sector = (whole.bytes / 512 - 2) * 512;
     bytes[sector..sector + 512].fill(0);
     let cut = RaftFiles {
         snapshots,
