@@ -12,6 +12,8 @@ use engine::journal::JournalRecord;
 use runbook::{
     model::{Danger, Input, InputKind, LOCAL, Step, StepId},
     plan::describe_on,
+    template,
+    text::Text,
 };
 use session::{Event, RecordedAnswer, RenderContext, State, StepState};
 use text::compose::JoinExt;
@@ -409,10 +411,25 @@ pub(super) fn choice_label(state: &State, input: &Input, text: String) -> String
     let InputKind::Choice(choices) = &input.kind else {
         return text;
     };
-    let chosen = choices.iter().find(|choice| choice.value == text);
-    chosen.map_or(text, |choice| {
-        RenderContext::local(state).choice_label(choice)
-    })
+    let Some(choice) = choices.iter().find(|choice| choice.value == text) else {
+        return text;
+    };
+    // A computed name describes the offer on the page. An answers file has not seen it, and may choose otherwise later.
+    if is_answered_by_file(state, input) && choice.shown.as_ref().is_some_and(is_computed) {
+        return text;
+    }
+    RenderContext::local(state).choice_label(choice)
+}
+
+fn is_answered_by_file(state: &State, input: &Input) -> bool {
+    let Some((Some(model), _)) = state.runbook().input(&input.id) else {
+        return false;
+    };
+    state.step(&model.id).is_some_and(|step| step.is_unattended)
+}
+
+fn is_computed(text: &Text) -> bool {
+    template::names(text.as_str()).is_ok_and(|names| !names.is_empty())
 }
 
 fn new_fact(about: &str, seen: String) -> DecisionFact {

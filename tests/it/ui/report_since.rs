@@ -251,3 +251,25 @@ fn the_facts_of_the_next_decision_follow_one_full_stop() {
         "{text}"
     );
 }
+
+#[test]
+fn an_answers_file_is_not_said_to_have_chosen_the_offer_on_the_page() {
+    let runbook = "format: 1\nid: own\ntitle: T\nphases: [{ title: P, steps: [{ title: Choose, danger: reads, inputs: \
+        [{ id: course, title: What, type: choice, choices: [{ choice: restore, shown: 'the best of {{ session.mode }}' }] }] }, \
+        { title: Stop }] }]\n";
+    for (unattended, decided) in [(false, "the best of recovery"), (true, "restore")] {
+        let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
+        sim.begin();
+        sim.answer_input("course", "restore").unwrap();
+        sim.send(&Command::Run {
+            step: "choose".into(),
+            typed: None,
+            shown: "shown".to_owned(),
+            seen_seq: sim.state.seq,
+            unattended,
+        })
+        .unwrap();
+        let text = brief(&sim.state, sim.now, true);
+        assert!(text.contains(&format!("Choose: {decided}\n")), "{text}");
+    }
+}
