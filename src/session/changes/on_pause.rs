@@ -108,7 +108,9 @@ impl State {
         let title = self.step_title(&self.current_step()?.id);
         let status =
             format!("the {mode} of {cluster} is PAUSED at “{title}”, and nobody drives it");
-        Some(status + &text::compose::prefixed(". ", self.describe_uptime()))
+        let facts = [self.describe_uptime(), self.describe_team_changes()];
+        let facts = facts.into_iter().flatten().joined(" ");
+        Some(format!("{status}. {facts}").trim_end().to_owned())
     }
 
     /// One line for the result of an action.

@@ -318,6 +318,7 @@ fn a_pause_lifts_the_silence_once_and_tells_the_chat_each_time() {
         "{sent:?}"
     );
     assert!(sent[1].contains("is PAUSED at “Stop”"), "{sent:?}");
+    assert!(!sent[1].contains("NOT UNDONE"), "{sent:?}");
     assert_eq!(sim.replay().describe_team_changes(), None);
     take_over(&mut sim);
     assert_eq!(sim.current().as_deref(), Some("stop"));
@@ -365,7 +366,12 @@ fn the_brief_and_the_resume_say_whether_the_pager_is_silent() {
 #[test]
 fn a_failed_step_for_a_pause_blocks_no_other_and_leaves_the_change_open() {
     let mut sim = at_the_stop(Silent("DELETE"));
-    assert_eq!(sent_at_pause(&mut sim).len(), 2);
+    let sent = sent_at_pause(&mut sim);
+    assert_eq!(sent.len(), 2);
+    assert!(
+        sent[1].contains("NOT UNDONE until the session ends: “Silence the pager”."),
+        "{sent:?}"
+    );
     assert!(sim.replay().describe_team_changes().is_some());
 }
 
