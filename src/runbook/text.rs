@@ -50,7 +50,7 @@ impl Text {
         &self.0
     }
 
-    pub(crate) fn has_placeholder(&self) -> bool {
+    pub fn has_placeholder(&self) -> bool {
         self.0.contains("{{")
     }
 }

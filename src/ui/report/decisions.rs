@@ -12,7 +12,6 @@ use engine::journal::JournalRecord;
 use runbook::{
     model::{Danger, Input, InputKind, LOCAL, Step, StepId},
     plan::describe_on,
-    template,
     text::Text,
 };
 use session::{Event, RecordedAnswer, RenderContext, State, StepState};
@@ -414,8 +413,9 @@ pub(super) fn choice_label(state: &State, input: &Input, text: String) -> String
     let Some(choice) = choices.iter().find(|choice| choice.value == text) else {
         return text;
     };
-    // A computed name describes the offer on the page. An answers file has not seen it, and may choose otherwise later.
-    if is_answered_by_file(state, input) && choice.shown.as_ref().is_some_and(is_computed) {
+    // A label with a placeholder names the recommended plan. An answers file can choose another one in a later step.
+    if is_answered_by_file(state, input) && choice.shown.as_ref().is_some_and(Text::has_placeholder)
+    {
         return text;
     }
     RenderContext::local(state).choice_label(choice)
@@ -426,10 +426,6 @@ fn is_answered_by_file(state: &State, input: &Input) -> bool {
         return false;
     };
     state.step(&model.id).is_some_and(|step| step.is_unattended)
-}
-
-fn is_computed(text: &Text) -> bool {
-    template::names(text.as_str()).is_ok_and(|names| !names.is_empty())
 }
 
 fn new_fact(about: &str, seen: String) -> DecisionFact {
