@@ -106,11 +106,11 @@ impl State {
         self.pause.as_ref()?;
         let (mode, cluster) = (self.session.opened.mode.as_str(), &self.inventory().cluster);
         let title = self.step_title(&self.current_step()?.id);
-        let status =
-            format!("the {mode} of {cluster} is PAUSED at “{title}”, and nobody drives it");
-        let facts = [self.describe_uptime(), self.describe_team_changes()];
-        let facts = facts.into_iter().flatten().joined(" ");
-        Some(format!("{status}. {facts}").trim_end().to_owned())
+        let mut status =
+            format!("the {mode} of {cluster} is PAUSED at “{title}”, and nobody drives it.");
+        status += &text::compose::prefixed(" ", self.describe_uptime());
+        status += &text::compose::prefixed(" ", self.describe_team_changes());
+        Some(status)
     }
 
     /// One line for the result of an action.
