@@ -33,6 +33,8 @@ pub enum Release {
     Sixth,
     /// Commit `5e5213f7`, version 0.7.0.
     Seventh,
+    /// Commit `951719c6`, version 0.8.0.
+    Eighth,
 }
 
 /// The keys that each release added to the runbook language.
@@ -78,7 +80,7 @@ macro_rules! packed {
 }
 
 /// The shipped runbooks of each release, with their scripts.
-const RUNBOOKS: [(Release, &str, &[u8]); 19] = [
+const RUNBOOKS: [(Release, &str, &[u8]); 22] = [
     packed!(First, "b8edef4", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "aurora-restore-from-backup"),
     packed!(Second, "f5f1d8a5", "etcd-restore"),
@@ -98,10 +100,13 @@ const RUNBOOKS: [(Release, &str, &[u8]); 19] = [
     packed!(Seventh, "5e5213f7", "aurora-restore-from-backup"),
     packed!(Seventh, "5e5213f7", "etcd-restore"),
     packed!(Seventh, "5e5213f7", "etcd-replace-member"),
+    packed!(Eighth, "951719c6", "aurora-restore-from-backup"),
+    packed!(Eighth, "951719c6", "etcd-restore"),
+    packed!(Eighth, "951719c6", "etcd-replace-member"),
 ];
 
 impl Release {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::First,
         Self::Second,
         Self::Third,
@@ -109,6 +114,7 @@ impl Release {
         Self::Fifth,
         Self::Sixth,
         Self::Seventh,
+        Self::Eighth,
     ];
 
     /// Returns the text of the shipped runbook with this id, if the release had it.
