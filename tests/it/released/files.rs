@@ -35,6 +35,7 @@ impl Files {
             Release::Fifth => include_bytes!("../../data/released/969f22da.json.gz"),
             Release::Sixth => include_bytes!("../../data/released/a9a3e022.json.gz"),
             Release::Seventh => include_bytes!("../../data/released/5e5213f7.json.gz"),
+            Release::Eighth => include_bytes!("../../data/released/951719c6.json.gz"),
         };
         let text = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
         Self(serde_json::from_str(&text).unwrap())
@@ -300,7 +301,7 @@ fn a_runbook_with_a_newer_key_has_no_digest_of_a_release() {
         .map(|release| release.digest(data("every-kind.yaml").as_bytes(), &inventory, None));
     assert_eq!(
         digests.map(|digest| digest.is_some()),
-        [false, false, true, true, true, true, true]
+        [false, false, true, true, true, true, true, true]
     );
 }
 
@@ -310,6 +311,7 @@ fn own_runbooks_of_releases_keep_their_digests() {
     assert_own_digests(Release::Fifth, &["move", "sale"]);
     assert_own_digests(Release::Sixth, &["move", "sale", "routes"]);
     assert_own_digests(Release::Seventh, &["move", "sale", "routes"]);
+    assert_own_digests(Release::Eighth, &["move", "sale", "routes", "rotate"]);
 }
 
 /// Checks the runbooks for the inventory `shop`, and the two imported pages, which need none.
@@ -332,7 +334,12 @@ fn assert_own_digests(release: Release, for_shop: &[&str]) {
 #[test]
 #[ignore = "long"]
 fn released_digests_with_a_teams_steps_are_accepted() {
-    let (rig, files) = (Rig::bare(), Files::of(Release::Seventh));
+    assert_digests_with_a_teams_steps(Release::Seventh);
+    assert_digests_with_a_teams_steps(Release::Eighth);
+}
+
+fn assert_digests_with_a_teams_steps(release: Release) {
+    let (rig, files) = (Rig::bare(), Files::of(release));
     files.put_all(&rig, "runbooks/");
     files.put_all(&rig, "inventories/");
     let path = |name: &str| rig.path(&format!("{name}.yaml")).display().to_string();
@@ -346,7 +353,7 @@ fn released_digests_with_a_teams_steps_are_accepted() {
         let run = ["run", runbook, "--answers", &answers];
         let site = ["--cluster", &path(inventory), "--team-steps", &path("team")];
         let said = rig.run(&[run, site].concat()).expect(4).err;
-        assert!(said.contains("no-such-step"), "{name}: {said}");
+        assert!(said.contains("no-such-step"), "{release:?} {name}: {said}");
     }
 }
 

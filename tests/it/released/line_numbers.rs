@@ -58,7 +58,7 @@ pub fn assert_numbers_kept(situation: &str, pages: &[Vec<String>]) {
 #[test]
 fn the_choices_of_the_shipped_runbooks_keep_their_order() {
     for shipped in RUNBOOKS.iter() {
-        let source = Release::Seventh.shipped_runbook(shipped.name).unwrap();
+        let source = Release::Eighth.shipped_runbook(shipped.name).unwrap();
         let released = load_runbook(shipped.file, &source).unwrap();
         let today = load_runbook(shipped.file, shipped.yaml().as_bytes()).unwrap();
         for (_, old) in released.all_inputs() {

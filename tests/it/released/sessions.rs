@@ -11,6 +11,7 @@ const FOURTH: &str = "594a4f28";
 const FIFTH: &str = "969f22da";
 const SIXTH: &str = "a9a3e022";
 const SEVENTH: &str = "5e5213f7";
+const EIGHTH: &str = "951719c6";
 const UNSHARE: &str = "unshare --mount --net --pid --fork --kill-child --mount-proc";
 /// The program and the test's `PATH` may be in the real `/tmp`.
 const SET_UP: &str = r#"
@@ -38,17 +39,23 @@ fn resume(release: &str, id: &str, answers: &str, check: &str) -> Option<String>
     resume_after("", release, id, answers, check)
 }
 
-/// Like `resume`. The session must also lift its silence, and then tell the chat.
-fn resume_with_team(id: &str, answers: &str, check: &str) -> Option<String> {
+/// Like `resume`. The session must also lift its silence if it still has one, and then tell the chat.
+fn resume_with_team(
+    release: &str,
+    id: &str,
+    answers: &str,
+    is_silenced: bool,
+    check: &str,
+) -> Option<String> {
     if !needs::programs(&["python3"]) {
         return None;
     }
     let check = format!("cat requests.log; echo; {check}");
-    let printed = resume_after(START_TEAM_SERVER, SEVENTH, id, answers, &check)?;
+    let printed = resume_after(START_TEAM_SERVER, release, id, answers, &check)?;
     let (requests, checked) = printed.split_once("\n\n").unwrap();
-    let (_, later) = requests
-        .split_once(r#""DELETE", "/silences/41""#)
-        .unwrap_or_default();
+    let lifted = requests.split_once(r#""DELETE", "/silences/41""#);
+    assert_eq!(lifted.is_some(), is_silenced, "{requests}");
+    let later = lifted.map_or(requests, |(_, later)| later);
     assert!(
         later.contains("/chat") && later.contains("is UP"),
         "{requests}"
@@ -122,6 +129,7 @@ fn a_runbook_with_includes_and_a_watch_is_completed_after_a_failed_check() {
         (FIFTH, "20261231-030307-shop-d2jw"),
         (SIXTH, "20270101-015618-shop-n5k9"),
         (SEVENTH, "20270103-001026-shop-pm6g"),
+        (EIGHTH, "20270104-114927-shop-ww3e"),
     ] {
         if let Some(found) = resume(release, id, "move", check) {
             assert_eq!(found, "shop/a/shop.ini:1\nshop/b/shop.ini:1\n");
@@ -199,10 +207,26 @@ fn the_direct_route_is_completed_with_a_file_from_this_machine() {
 
 #[test]
 #[ignore = "long"]
+fn the_direct_route_is_completed_before_any_host_got_the_new_log() {
+    let id = "20270104-115756-practice-8n16";
+    assert_aurora_is_restored(EIGHTH, id, "direct", "7 tasks");
+}
+
+#[test]
+#[ignore = "long"]
 fn a_staged_backup_is_committed_behind_start_blocks_and_the_team_is_told() {
-    let id = "20270103-001927-practice-anns";
+    assert_staged_backup_is_committed(SEVENTH, "20270103-001927-practice-anns", true);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_staged_backup_is_committed_after_a_pause_that_lifted_the_silence() {
+    assert_staged_backup_is_committed(EIGHTH, "20270104-115823-practice-ym8w", false);
+}
+
+fn assert_staged_backup_is_committed(release: &str, id: &str, is_silenced: bool) {
     let check = format!("firstlight brief {id}; find aurora -name '*.held' -o -name '*.no-start'");
-    if let Some(found) = resume_with_team(id, "held", &check) {
+    if let Some(found) = resume_with_team(release, id, "held", is_silenced, &check) {
         assert!(
             found.contains("practice is UP") && found.contains("3 tasks"),
             "{found}"
@@ -218,7 +242,21 @@ fn etcd_is_restored_from_a_replayed_log_and_the_team_is_told() {
         return;
     }
     let id = "20270103-001450-practice-etcd-sxqv";
-    if let Some(keys) = resume_with_team(id, "etcd-replay", COUNT_KEYS) {
+    if let Some(keys) = resume_with_team(SEVENTH, id, "etcd-replay", true, COUNT_KEYS) {
+        assert_eq!(keys, "103\n");
+    }
+}
+
+/// The directory `data.new` belongs to someone else.
+#[test]
+#[ignore = "long"]
+fn etcd_is_restored_behind_a_link_and_keeps_the_files_of_others() {
+    if !needs::programs(&["etcd", "etcdctl"]) {
+        return;
+    }
+    let id = "20270104-115139-practice-etcd-gwse";
+    let check = format!("test -L etcd/m1/data; test -e etcd/m3/data.new; {COUNT_KEYS}");
+    if let Some(keys) = resume_with_team(EIGHTH, id, "etcd-replay", true, &check) {
         assert_eq!(keys, "103\n");
     }
 }
