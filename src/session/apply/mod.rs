@@ -437,6 +437,7 @@ impl State {
                 (opened.inventory_name, opened.inventory) = (name.clone(), (**inventory).clone());
             }
             Event::ClockJumped { by_ms: _ } => self.restart_gates(at),
+            Event::LastChecksRestarted => self.last_checks_restarted(),
         }
         Ok(())
     }

@@ -181,6 +181,29 @@ impl State {
         Ok(())
     }
 
+    /// Forgets the results of the last checks. A check that a person has skipped stays skipped. Later steps, such as a
+    /// team's messages, keep what they have done, and wait.
+    pub(super) fn last_checks_restarted(&mut self) {
+        let runbook = self.session.runbook.clone();
+        // An earlier step may have an output of the same name.
+        let earlier = runbook.steps_with_phases();
+        let earlier = earlier.take_while(|(phase, _)| !phase.serves);
+        let shared: Vec<&Register> = earlier.flat_map(|(_, model)| model.registers()).collect();
+        let steps = runbook.steps_with_phases().zip(&mut self.steps);
+        for ((phase, model), step) in steps.skip_while(|((phase, _), _)| !phase.serves) {
+            let is_skipped = matches!(step.status, StepStatus::Closed(CloseReason::Skipped { .. }));
+            if phase.serves && !is_skipped {
+                for register in model.registers().filter(|name| !shared.contains(name)) {
+                    Arc::make_mut(&mut self.outputs).remove(register);
+                }
+                *step = Arc::new(StepState::new(step.id.clone()));
+            } else if step.status == StepStatus::Ready {
+                Arc::make_mut(step).status = StepStatus::Locked;
+            }
+        }
+        self.begin_recheck();
+    }
+
     pub(super) fn close_step(
         &mut self,
         id: &StepId,

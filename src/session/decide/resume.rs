@@ -37,6 +37,9 @@ impl DecisionDraft<'_> {
         for id in open_attempts {
             self.continue_attempt(id)?;
         }
+        if (self.state.health_steps()).any(|(_, step)| step.started_at.is_some()) {
+            self.emit(Event::LastChecksRestarted)?;
+        }
         self.stop_rows_with_expired_phrase()?;
         self.redo_outdated(OutdatedCause::NewTargets)?;
         self.check_all_gates();

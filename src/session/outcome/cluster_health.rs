@@ -321,7 +321,7 @@ impl State {
         })
     }
 
-    fn health_steps(&self) -> impl Iterator<Item = (&Step, &StepState)> {
+    pub(crate) fn health_steps(&self) -> impl Iterator<Item = (&Step, &StepState)> {
         self.steps_with_phases()
             .filter_map(|(step, phase, model)| phase.serves.then_some((model, step)))
     }

@@ -389,6 +389,8 @@ pub enum Event {
     },
     /// The wall clock has jumped, so all checks run again.
     ClockJumped { by_ms: i64 },
+    /// The checks that say whether the cluster is up begin again, because their results are from before a resume.
+    LastChecksRestarted,
 }
 
 impl Event {

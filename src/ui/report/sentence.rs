@@ -314,6 +314,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             "{operator} switched to the inventory {name}: {}",
             differs.join("; ")
         ),
+        Event::LastChecksRestarted => "the last checks begin again".to_owned(),
         Event::ClockJumped { by_ms } => {
             format!("the clock jumped by {by_ms} ms; all checks run again")
         }
