@@ -50,7 +50,9 @@ pub async fn rows(doctor: &Doctor) -> (Vec<CheckRow>, bool) {
                     let (mode, owner) = (state.session.opened.mode.as_str(), &lock.owner);
                     let seen = format!(
                         "A {mode} is unfinished. {} Session {}, by {} on {}{}",
-                        ui::report::closing_lines(&state).join(" "),
+                        ui::report::StatusReport::of_record(&state, state.last_event_at)
+                            .position()
+                            .join(" "),
                         owner.session,
                         owner.operator,
                         owner.machine,

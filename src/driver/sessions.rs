@@ -15,6 +15,7 @@ use engine::journal::{
 };
 use session::{ApplyError, Event, State};
 use text::{clean, units::Stamp};
+use ui::report::StatusReport;
 
 /// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
 /// lock on the cluster's hosts.
@@ -138,34 +139,7 @@ fn has_same_inventory_file(state: &State) -> bool {
 
 /// Describes what a session has left on its cluster: changes that are not undone, a service that it stopped.
 pub fn remaining_changes(state: &State) -> Option<String> {
-    let down = state.describe_downtime().map(clean::line);
-    let parts: Vec<_> = down.into_iter().chain(changes_in_place(state)).collect();
-    (!parts.is_empty()).then(|| parts.join(", and "))
-}
-
-/// The same without the outage.
-pub fn changes_in_place(state: &State) -> Option<String> {
-    let changes = match state.open_change_count() {
-        0 => None,
-        1 => Some("1 change is not undone".to_owned()),
-        count => Some(format!("{count} changes are not undone")),
-    };
-    let stopped = state.step_that_left_stopped().map(|step| {
-        let service = step
-            .actions
-            .iter()
-            .rev()
-            .find_map(|action| Some(action.kind.stopped_service()?.as_str()));
-        let (service, title) = (service.unwrap_or("a service"), clean::line(&step.title));
-        format!("{service} was STOPPED by \u{201c}{title}\u{201d}")
-    });
-    // After the end, this data belongs to the person who put it there.
-    let count = state.changes_left_as_found().count();
-    let blocked = (count > 0 && !state.is_over()).then(|| {
-        format!("{count} of its changes cannot be undone, because someone else put data there")
-    });
-    let parts: Vec<_> = [changes, blocked, stopped].into_iter().flatten().collect();
-    (!parts.is_empty()).then(|| parts.join(", and "))
+    StatusReport::of_record(state, state.last_event_at).describe_remains()
 }
 
 /// Lists what to do on each excluded host when it returns.

@@ -54,7 +54,6 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
         }
         _ if state.is_over() => {
             print_closing_lines(&state);
-            tell!("{}", text::clean::line(ui::report::outcome(&state)));
             Some(final_exit(&state))
         }
         TuiExit::InventoryChanged => None,
@@ -76,16 +75,14 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
         }
         TuiExit::Over | TuiExit::Left => {
             print_closing_lines(&state);
-            if let Some(changes) = crate::sessions::changes_in_place(&state) {
-                tell!("{changes}");
-            }
             Some(Exit::Left)
         }
     })
 }
 
 fn print_closing_lines(state: &session::State) {
-    for line in ui::report::closing_lines(state) {
+    let account = ui::report::StatusReport::new(state, system_clock());
+    for line in ui::closing_text(&account, crate::plain::WIDTH).lines() {
         tell!("{line}");
     }
 }

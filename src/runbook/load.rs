@@ -666,6 +666,9 @@ impl Checker<'_> {
                     .map(|(index, kind)| format!("`{}` in do[{index}]", kind.label()))
                     .collect();
                 if without.is_empty() {
+                    if !is_written && step.danger == Danger::PointOfNoReturn {
+                        step.undo = UndoPolicy::Final;
+                    }
                     return;
                 }
                 let message = format!("Firstlight cannot undo {} by itself", without.join(" and "));
@@ -691,6 +694,7 @@ impl Checker<'_> {
                     self.check_when(action.when.as_ref(), &path);
                 }
             }
+            UndoPolicy::Final => {}
             UndoPolicy::None(reason) => self.require_literal(reason, &undo_path.key("none")),
             UndoPolicy::Unneeded(reason) => {
                 self.require_literal(reason, &undo_path.key("unneeded"));

@@ -320,7 +320,8 @@ pub struct Step {
     /// Checks that must pass before the step is complete.
     #[serde(default)]
     pub gates: Vec<Gate>,
-    /// How it is undone. Without it, `inverse`, if every action that changes something has an inverse.
+    /// How it is undone. Without it, `inverse`, if every action that changes something has an inverse. A point of no
+    /// return is undone only if it has this key.
     #[serde(default)]
     pub undo: UndoPolicy,
     /// True if an action without a result may be repeated without asking.
@@ -422,7 +423,7 @@ pub enum Danger {
     Changes,
     /// It deletes or overwrites something.
     Destroys,
-    /// It cannot be undone.
+    /// Its change stays after an abort, unless the step has an `undo`.
     PointOfNoReturn,
 }
 
@@ -565,6 +566,9 @@ pub enum UndoPolicy {
         /// The reason.
         String,
     ),
+    /// A point of no return without the key `undo`. Its inverses only say where the old data is.
+    #[serde(skip)]
+    Final,
     /// These actions undo it.
     // They run on the row's host, and are registered when the row's actions are done.
     #[serde(untagged)]
@@ -572,11 +576,13 @@ pub enum UndoPolicy {
 }
 
 impl UndoPolicy {
+    pub const WHY_FINAL: &str = "it is a point of no return";
+
     /// Returns the runbook's own actions that undo the step.
     pub fn actions(&self) -> &[UndoAction] {
         match self {
             Self::Actions(actions) => actions,
-            Self::Inverse | Self::None(_) | Self::Unneeded(_) => &[],
+            Self::Inverse | Self::None(_) | Self::Unneeded(_) | Self::Final => &[],
         }
     }
 
@@ -584,6 +590,7 @@ impl UndoPolicy {
     pub fn why_not_undone(&self) -> Option<&str> {
         match self {
             Self::None(why) | Self::Unneeded(why) => Some(why),
+            Self::Final => Some(Self::WHY_FINAL),
             Self::Inverse | Self::Actions(_) => None,
         }
     }

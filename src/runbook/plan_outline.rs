@@ -109,7 +109,7 @@ fn describe(step: &Step, applies: Option<bool>) -> String {
     let (open, close) = applies.map_or(("(", ")"), |_| ("", ""));
     let notes = [
         (step.is_manual(), " [by hand]"),
-        (step.danger == Danger::PointOfNoReturn, " [NO UNDO]"),
+        (step.is_final(), " [NO UNDO]"),
         (step.ends.is_some(), " [exit]"),
     ];
     let notes: String = notes

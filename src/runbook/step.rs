@@ -59,8 +59,16 @@ impl Step {
                 "REPLACES DATA, keeps the old"
             }
             Danger::Destroys => "DELETES DATA",
-            Danger::PointOfNoReturn => "NO UNDO",
+            Danger::PointOfNoReturn if self.is_final() => "NO UNDO",
+            Danger::PointOfNoReturn => "CRITICAL CHANGE",
         }
+    }
+
+    /// True for a point of no return whose own change stays after an abort. One with a written undo is reversed.
+    pub fn is_final(&self) -> bool {
+        self.danger == Danger::PointOfNoReturn
+            && (matches!(self.undo, UndoPolicy::Final | UndoPolicy::None(_))
+                || self.settles.contains(&self.id))
     }
 
     /// True if only its `instructions` know how dangerous it is. A label could make an imported order look harmless.

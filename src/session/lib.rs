@@ -53,11 +53,12 @@ pub use values::shared_outputs;
 
 pub use asking::namesakes::exact_answer;
 pub use asking::picks::last_resort_warning;
+pub use changes::happened::Happened;
 pub use changes::irreversible::IrreversibleChange;
 pub use changes::service_changes::ServiceChange;
 pub use hosts::inventory_change::inventory_differences;
 pub use outcome::losses::{FoundLoss, LossExtent, StepLoss};
-pub use outcome::uptime::{Outage, OutageStatus};
+pub use outcome::uptime::{Outage, OutageStatus, Tense};
 pub use problems::waiver::UnknownCheck;
 pub use progress::gate::{GateView, gate_view};
 pub use progress::interruption::SinceInterruption;

@@ -667,10 +667,13 @@ impl State {
             })
     }
 
-    /// The completed step that has replaced what another step changed, so that the change cannot be undone any more.
+    /// The step because of which a change cannot be undone any more, although no event has settled it yet.
     pub fn replacing_step(&self, entry: &UndoEntry) -> Option<&Step> {
-        self.passed_point_of_no_return()
-            .filter(|step| step.settles.contains(&entry.step))
+        let by_others = self.point_passed_by_others();
+        let mut passed = self.passed_points().chain(by_others);
+        passed
+            .find(|step| step.settles.contains(&entry.step))
+            .or_else(|| self.own_point_of_no_return(entry))
             .or_else(|| self.watch_that_forbids(entry))
     }
 
@@ -699,26 +702,42 @@ impl State {
         entries.any(|entry| &entry.step == step && &entry.host == host)
     }
 
-    /// Steps that failed after they may have changed something, and whose runbook has its own actions to undo them.
+    /// Steps that failed or wait after they may have changed something, and whose runbook has its own actions to undo them.
     /// These actions count only after the step is complete, or after an abort.
     pub fn half_done_rows(&self) -> impl Iterator<Item = (&Step, &StepRow)> {
         let steps = self.steps_with_phases().filter(|(_, phase, model)| {
-            !phase.always && !model.best_effort && matches!(model.undo, UndoPolicy::Actions(_))
+            !phase.always
+                && !model.best_effort
+                && !model.is_final()
+                && matches!(model.undo, UndoPolicy::Actions(_))
         });
         steps.flat_map(|(step, _, model)| {
             let stopped = step.rows.iter().filter(|row| {
-                row.has_acted && row.status.is_stopped() && !self.has_undo(&step.id, &row.host)
+                let is_idle = row.status.is_stopped() || row.status == RowStatus::Waiting;
+                row.has_acted && is_idle && !self.has_undo(&step.id, &row.host)
             });
             stopped.map(move |row| (model, row))
         })
     }
 
-    /// True if its action has failed, and no later try has completed the step there.
+    /// True if there may be nothing to undo: its action has failed, or its step has stopped halfway. A later try that
+    /// has completed the step removes the doubt, unless that try has an entry of its own.
     pub fn is_uncertain(&self, entry: &UndoEntry) -> bool {
+        let row = self.row(&entry.step, &entry.host);
+        let Some((model, row)) = self.runbook_step(&entry.step).zip(row) else {
+            return entry.has_failed;
+        };
+        if matches!(model.undo, UndoPolicy::Actions(_)) {
+            return self.happened_on(model, row) == crate::Happened::Maybe;
+        }
+        let mut later = self
+            .undo
+            .iter()
+            .skip_while(|other| other.id != entry.id)
+            .skip(1);
         entry.has_failed
-            && self
-                .row(&entry.step, &entry.host)
-                .is_none_or(|row| !row.status.is_done())
+            && (!row.status.is_done()
+                || later.any(|other| other.step == entry.step && other.host == entry.host))
     }
 
     /// Number of changes that are still in place, without those of failed actions.
@@ -746,15 +765,22 @@ impl State {
             .filter(|entry| matches!(entry.status, UndoStatus::LeftAsFound { .. }))
     }
 
-    /// The last step that cannot be undone, if it has changed something.
+    /// The last point of no return that has or may have changed something. This is for safety rules: a text needs
+    /// [`Self::point_of_no_return`].
     pub fn passed_point_of_no_return(&self) -> Option<&Step> {
-        let acted = self.steps.iter().filter(|step| step.has_acted());
-        let mut models = acted.filter_map(|step| self.runbook_step(&step.id));
-        models
-            .rfind(|model| {
-                model.danger == Danger::PointOfNoReturn && !self.is_taken_back(&model.id)
-            })
-            .or_else(|| self.point_passed_by_others())
+        let mut passed = self.passed_points();
+        passed.next().or_else(|| self.point_passed_by_others())
+    }
+
+    /// Newest first.
+    fn passed_points(&self) -> impl Iterator<Item = &Step> {
+        let steps = self.steps_with_models().rev();
+        steps.filter_map(|(step, model)| {
+            let is_passed = model.danger == Danger::PointOfNoReturn
+                && step.has_acted()
+                && !self.is_taken_back(&model.id);
+            is_passed.then_some(model)
+        })
     }
 
     /// A step that cannot be undone, with the host, while its action is running or in doubt.

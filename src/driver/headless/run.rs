@@ -13,7 +13,6 @@ use crate::{
     },
     live_output::LiveOutput,
     output::{prefixed, print_notices},
-    plain::describe_not_undone,
     run::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
     sessions::{remaining_changes, repairs_on_return},
 };
@@ -21,6 +20,7 @@ use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
 use runbook::{model::Danger, released::Release, shipped};
 use session::{Event, State};
+use ui::report::{StatusReport, Subject};
 
 /// Permissions of everybody but the file's owner.
 const GROUP_AND_OTHERS: u32 = 0o077;
@@ -89,13 +89,12 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
     let state = running.state();
     // The story's last page has said all this.
     if format != EventFormat::Story || !state.is_over() {
+        let account = StatusReport::new(&state, engine::system_clock());
         if state.is_over() {
-            for line in ui::report::closing_lines(&state) {
-                tell!("firstlight: {line}");
-            }
+            print_notices(account.position());
         }
         tell!("firstlight: {why}");
-        print_notices(describe_not_undone(&state));
+        print_notices(account.labelled(&[Subject::NotUndone, Subject::Stays]));
         print_notices(repairs_on_return(&state));
     }
     if !state.is_over() {

@@ -30,7 +30,7 @@ use text::{units::Stamp, words::duration, wrap_hanging};
 use ui::{Activity, LONG_WAIT, OnActivity, awaited_check, cluster_text, question_text};
 
 pub use answer::{ParsedInput, parse_line};
-pub use question::{current_question, describe_not_undone};
+pub use question::{WIDTH, current_question};
 
 /// How often the state is read if nothing changes, because checks can run out of time.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -116,7 +116,7 @@ pub async fn run(
             return Exit::Left;
         }
         if snapshot.state.is_over() {
-            dialogue.print(&question::closing_text(&snapshot.state, system_clock()));
+            dialogue.print(&ui::last_page_text(&snapshot.state, system_clock(), WIDTH));
             return final_exit(&snapshot.state);
         }
         if dialogue.advance(&snapshot.state).await {

@@ -1,7 +1,7 @@
 //! Finds the current question, and formats it with its possible answers.
 
 use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, Step, StepId};
-use session::{Question, RenderContext, SessionLifecycle, State, StepQuestion, UndoStatus};
+use session::{Question, RenderContext, SessionLifecycle, State, StepQuestion};
 use text::{units::Stamp, wrap_hanging};
 use ui::{
     correctable_questions, correctable_step, decision_question, mode_sentence, offers, offers_text,
@@ -382,46 +382,6 @@ fn wrapped(lead: &str, text: &str) -> String {
         .into_iter()
         .map(|line| line + "\n")
         .collect()
-}
-
-/// The last text of a session.
-pub fn closing_text(state: &State, now: Stamp) -> String {
-    let warnings: String = describe_not_undone(state)
-        .iter()
-        .map(|line| wrapped("! ", line))
-        .collect();
-    let nothing = if warnings.is_empty() {
-        "Nothing"
-    } else {
-        "Nothing else"
-    };
-    let summary = match state.open_change_count() {
-        0 if state.follow_ups().is_empty() => format!("{nothing} is left to undo."),
-        0 => format!("{nothing} is left to undo, except on the excluded hosts: see below."),
-        count => format!(
-            "{count} changes of this session are still on the cluster: firstlight report lists them."
-        ),
-    };
-    format!(
-        "The session is over.\n{warnings}{summary}\n{}",
-        brief(state, now)
-    )
-}
-
-/// Changes that were not undone, one per line.
-pub fn describe_not_undone(state: &State) -> Vec<String> {
-    let others = state.changes_left_as_found().map(|entry| {
-        let seen = match &entry.status {
-            UndoStatus::LeftAsFound { message: seen, .. } => seen,
-            _ => "",
-        };
-        format!("NOT UNDONE on {}: {seen}", entry.host)
-    });
-    let change = state
-        .irreversible_changes()
-        .into_iter()
-        .map(|change| format!("STILL IN PLACE, not undone by Firstlight: {change}"));
-    others.chain(change).collect()
 }
 
 /// The short status of the session, wrapped.

@@ -248,6 +248,8 @@ pub struct KindFacts<'a> {
     pub only_saves_data: bool,
     /// For an undo: true if it leaves the change in place because a service may have acted on it.
     pub stays_once_used: bool,
+    /// For the undo of an edit: the path of the saved original.
+    pub original: Option<&'a Text>,
 }
 
 /// The effect of an action on a service or a file, or the state that a check expects. From these, the session knows which

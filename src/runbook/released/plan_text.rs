@@ -248,7 +248,11 @@ impl<'a> PlanRow<'a> {
                 step.gates.iter().map(|gate| row.gate(gate)),
             );
         }
-        match step.undo.why_not_undone() {
+        let why_not_undone = match step.undo {
+            UndoPolicy::Final => None,
+            _ => step.undo.why_not_undone(),
+        };
+        match why_not_undone {
             Some(CHANGES_NOTHING) => page.field("undo", "none: it changes nothing"),
             Some(reason) => page.field("undo", &format!("none: {reason}")),
             None => rows

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use crate::{
     Problems,
     load::load_edited,
-    model::{Condition, Needs, Phase, Runbook, Step, StepId},
+    model::{Condition, Needs, Phase, Runbook, Step, StepId, UndoPolicy},
     overview::OutlineItem,
     scripts,
 };
@@ -145,9 +145,10 @@ fn steps_at(team: &Runbook, point: Point) -> Vec<Step> {
 }
 
 fn undo_step(team: &Runbook) -> Result<Option<Step>, Problems> {
+    // Journals have this step for a point of no return, too.
     let undone = team
         .all_steps()
-        .filter(|step| step.undo.why_not_undone().is_none());
+        .filter(|step| step.undo.why_not_undone().is_none() || step.undo == UndoPolicy::Final);
     let Some(timeout_ms) = undone.map(|step| step.timeout_ms).max() else {
         return Ok(None);
     };

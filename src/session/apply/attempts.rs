@@ -343,11 +343,14 @@ impl State {
             self.row_mut(&attempt.step, &attempt.row_host)?.has_acted |= may_have_happened;
         }
         let auto_retry = self.may_repeat(&attempt);
-        self.stop_row(
-            &attempt,
-            format!("it had not happened: {explanation}"),
-            auto_retry,
-        )?;
+        let why = match (may_have_happened, by_person) {
+            (false, _) => format!("it had not happened: {explanation}"),
+            (true, false) => format!("it may have happened: {explanation}"),
+            (true, true) => {
+                "You said that it did not happen. Firstlight could not check it".to_owned()
+            }
+        };
+        self.stop_row(&attempt, why, auto_retry)?;
         self.row_mut(&attempt.step, &attempt.row_host)?.cause =
             (was_checked && !by_person).then_some(Cause::Interrupted);
         Ok(())

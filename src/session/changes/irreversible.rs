@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::{
-    RenderContext, RowStatus, State, StepState, UndoStatus, changes::undo::is_added_undo_step,
+    Happened, RenderContext, State, StepState, UndoStatus, changes::undo::is_added_undo_step,
     state::StepRow,
 };
 use runbook::{
@@ -11,6 +11,7 @@ use runbook::{
     kind::{Kind, Role},
     model::{Danger, HostName, LOCAL, Step, UndoPolicy},
 };
+use text::compose::{JoinExt as _, only_if};
 
 /// Longer instructions are not repeated in a list of changes.
 const REMINDER_BYTES_MAX: usize = 120;
@@ -23,15 +24,18 @@ pub struct IrreversibleChange {
     pub hosts: Vec<HostName>,
     /// The runbook's reason, or how a person undoes it.
     pub advice: String,
+    /// False if it only may have happened there.
+    pub is_certain: bool,
 }
 
 impl fmt::Display for IrreversibleChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "“{}”{}: {}",
+            "“{}”{}{}: {}",
             self.title,
             on_hosts(&self.hosts),
+            only_if(!self.is_certain, ", if it has happened"),
             self.advice
         )
     }
@@ -63,7 +67,7 @@ impl State {
             .filter(|(_, phase, model)| {
                 !phase.always && !self.is_made_permanent(model) && !self.is_taken_back(&model.id)
             })
-            .filter_map(|(step, _, model)| self.irreversible_change_of(step, model))
+            .flat_map(|(step, _, model)| self.irreversible_changes_of(step, model))
             .chain(self.changes_by_watches())
             .collect()
     }
@@ -98,43 +102,88 @@ impl State {
         })
     }
 
-    fn irreversible_change_of(&self, step: &StepState, model: &Step) -> Option<IrreversibleChange> {
-        let changed: Vec<&StepRow> = step
-            .rows
-            .iter()
-            .filter(|row| has_row_changed(model, row))
-            .collect();
-        let advice = match &model.undo {
-            UndoPolicy::None(why) if why == CHANGES_NOTHING => {
-                let by_hand = RenderContext::local(self).display(&model.by_hand);
-                let reminder = Some(by_hand.trim())
-                    .filter(|text| text.lines().count() == 1 && text.len() <= REMINDER_BYTES_MAX);
-                let reminder = reminder
-                    .map(|text| format!(" (what was done: {text})"))
-                    .unwrap_or_default();
-                format!("it was done by hand, so undo it by hand{reminder}")
+    /// One entry for the hosts on which the step has happened, and one for those on which it may have.
+    fn irreversible_changes_of(&self, step: &StepState, model: &Step) -> Vec<IrreversibleChange> {
+        let mut changes = Vec::new();
+        for happened in [Happened::Yes, Happened::Maybe] {
+            let rows: Vec<&StepRow> = (step.rows.iter())
+                .filter(|row| self.lacks_undo(model, row))
+                .filter(|row| self.happened_on(model, row) == happened)
+                .filter(|row| !self.is_replaced(model, &row.host))
+                .collect();
+            if rows.is_empty() {
+                continue;
             }
-            UndoPolicy::None(why) => why.clone(),
-            UndoPolicy::Inverse => {
-                let by_hand = changed.iter().find_map(|row| row.by_hand.as_deref())?;
-                format!("it was done by hand, so undo it by hand (what was done: {by_hand})")
+            changes.push(IrreversibleChange {
+                title: model.title.clone(),
+                hosts: rows.iter().map(|row| row.host.clone()).collect(),
+                advice: self.advice_without_undo(model, &rows),
+                is_certain: happened == Happened::Yes,
+            });
+        }
+        changes
+    }
+
+    /// True if a step may have changed something on this host that Firstlight does not undo.
+    pub(super) fn lacks_undo(&self, model: &Step, row: &StepRow) -> bool {
+        has_row_changed(model, row)
+            && match model.undo {
+                UndoPolicy::None(_) => true,
+                UndoPolicy::Unneeded(_) => false,
+                _ if self.is_final(model) => true,
+                UndoPolicy::Actions(_) => {
+                    is_done_by_person(model) && !self.has_undo(&model.id, &row.host)
+                }
+                // Firstlight has recorded only the actions that it has begun itself.
+                UndoPolicy::Inverse | UndoPolicy::Final => {
+                    let entries = self.undo.iter().filter(|entry| {
+                        entry.step == model.id
+                            && entry.host == row.host
+                            && !entry.is_partial
+                            && !entry.has_failed
+                    });
+                    row.by_hand.is_some() && entries.count() < model.changes().count()
+                }
             }
-            UndoPolicy::Actions(_) | UndoPolicy::Unneeded(_) => return None,
+    }
+
+    fn advice_without_undo(&self, model: &Step, rows: &[&StepRow]) -> String {
+        let by_hand = match &model.undo {
+            UndoPolicy::None(why) if why != CHANGES_NOTHING => return why.clone(),
+            _ if model.is_final() => {
+                return UndoPolicy::WHY_FINAL.to_owned() + &self.describe_old_data(model, rows);
+            }
+            UndoPolicy::None(_) => {
+                let text = RenderContext::local(self).display(&model.by_hand);
+                Some(text.trim().to_owned())
+                    .filter(|text| text.lines().count() == 1 && text.len() <= REMINDER_BYTES_MAX)
+            }
+            _ => rows.iter().find_map(|row| row.by_hand.clone()),
         };
-        let has_no_undo = matches!(model.undo, UndoPolicy::None(_));
-        let hosts: Vec<HostName> = changed
-            .into_iter()
-            .filter(|row| {
-                has_no_undo || row.by_hand.is_some() && !self.has_undo(&step.id, &row.host)
-            })
-            .filter(|row| !self.is_replaced(model, &row.host))
-            .map(|row| row.host.clone())
-            .collect();
-        (!hosts.is_empty()).then(|| IrreversibleChange {
-            title: model.title.clone(),
-            hosts,
-            advice,
-        })
+        let reminder = text::compose::phrase(" (what was done: ", by_hand, ")");
+        if rows.iter().any(|row| self.has_undo(&model.id, &row.host)) {
+            return format!("a person may have done a part of it; undo that by hand{reminder}");
+        }
+        format!("it was done by hand, so undo it by hand{reminder}")
+    }
+
+    /// Returns a sentence after a full stop, or nothing if the step has kept no old data on these hosts.
+    fn describe_old_data(&self, model: &Step, rows: &[&StepRow]) -> String {
+        let entries = self.undo.iter().filter(|entry| {
+            // An interrupted action that had to run again has kept nothing.
+            let is_kept = |row: &&StepRow| {
+                row.host == entry.host
+                    && !(entry.is_partial && self.happened_on(model, row) == Happened::Yes)
+            };
+            entry.step == model.id && rows.iter().any(is_kept)
+        });
+        let places = entries.filter_map(|entry| {
+            let on = on_hosts(std::slice::from_ref(&entry.host));
+            let doubt = only_if(entry.is_partial || entry.has_failed, " (if that exists)");
+            Some(format!("{}{on}{doubt}", entry.old_data()?))
+        });
+        let places = places.joined(", ");
+        only_if(!places.is_empty(), format!(". The old data is in {places}"))
     }
 
     /// True if a completed step makes the changes by this one permanent.
@@ -206,7 +255,6 @@ fn is_done_by_person(model: &Step) -> bool {
 }
 
 /// Someone who confirmed a step without actions has done the work, or has started it.
-fn has_row_changed(model: &Step, row: &StepRow) -> bool {
-    let begun = !matches!(row.status, RowStatus::Waiting | RowStatus::Excluded { .. });
-    row.has_acted || is_done_by_person(model) && begun
+pub(super) fn has_row_changed(model: &Step, row: &StepRow) -> bool {
+    row.has_acted || is_done_by_person(model) && !row.status.is_excluded()
 }

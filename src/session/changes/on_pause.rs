@@ -108,7 +108,7 @@ impl State {
         let title = self.step_title(&self.current_step()?.id);
         let mut status =
             format!("the {mode} of {cluster} is PAUSED at “{title}”, and nobody drives it.");
-        status += &text::compose::prefixed(" ", self.describe_uptime());
+        status += &text::compose::prefixed(" ", self.describe_uptime(crate::Tense::Past));
         status += &text::compose::prefixed(" ", self.describe_team_changes());
         Some(status)
     }

@@ -1,8 +1,8 @@
 //! Services that this session starts and stops, and how long the cluster is down because of that.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc};
 
-use crate::{Stamp, State};
+use crate::{Happened, Stamp, State, UndoStatus};
 use runbook::{
     kind::{Kind, Role},
     model::{HostName, Step, StepId},
@@ -85,7 +85,7 @@ impl State {
         &self,
         is_meant: impl Fn(&HostName, &StepId) -> bool,
     ) -> Option<String> {
-        let hosts: std::collections::BTreeSet<_> = self
+        let hosts: BTreeSet<_> = self
             .unenforced_blocks
             .iter()
             .filter(|(host, step)| is_meant(host, step))
@@ -163,6 +163,41 @@ impl State {
                 .is_some_and(|(_, is_still_down)| is_still_down)
     }
 
+    /// True if a service that this session has stopped may run again. A start with prepared flags leaves the cluster down.
+    pub(crate) fn may_have_been_started(&self) -> bool {
+        !self.has_prepared_flags() && self.last_stops().any(|stop| self.may_be_reversed(stop))
+    }
+
+    /// The stops that no start has followed, on the included hosts.
+    fn last_stops(&self) -> impl DoubleEndedIterator<Item = &ServiceChange> + Clone {
+        let changes = self.service_changes.iter().enumerate();
+        changes.filter_map(|(at, stop)| {
+            let mut later = self.service_changes.iter().skip(at + 1);
+            let is_last = !stop.is_start && !later.any(|later| later.is_same_service(stop));
+            (is_last && self.exclusion(&stop.host).is_none()).then_some(stop)
+        })
+    }
+
+    /// True if a start or an undo since this stop has no clear result, or if its undo was left to a person.
+    fn may_be_reversed(&self, stop: &ServiceChange) -> bool {
+        let steps = self.steps_with_models();
+        let mut later = steps.skip_while(|(step, _)| step.id != stop.step).skip(1);
+        let has_unclear_start = later.any(|(step, model)| {
+            model.starts_service()
+                && step.row(&stop.host).is_some_and(|row| {
+                    self.happened_on(model, row) == Happened::Maybe && !row.is_service_absent
+                })
+        });
+        let mut entries = self.undo.iter();
+        let undo = entries.rfind(|entry| entry.host == stop.host && entry.kind.starts_service());
+        has_unclear_start
+            || undo.is_some_and(|entry| match entry.status {
+                UndoStatus::ByHand { .. } => true,
+                UndoStatus::Undone { .. } => false,
+                _ => entry.undo_started,
+            })
+    }
+
     /// The step that left services stopped, unless the undo list has an entry that starts them.
     pub fn step_that_left_stopped(&self) -> Option<&Step> {
         let mut lasting_stops =
@@ -182,25 +217,34 @@ impl State {
         (has_no_open_undo && !self.has_later_start(&model.id)).then_some(model)
     }
 
-    /// Names that service and its hosts.
+    /// Names a service that this session has stopped, and the hosts on which no undo starts it.
     pub fn describe_left_stopped(&self) -> Option<String> {
-        let step = &self.step_that_left_stopped()?.id;
-        let service = &self
-            .service_changes
-            .iter()
-            .rfind(|change| change.step == *step)?
-            .service;
-        let mut last = BTreeMap::new();
-        for change in self
-            .service_changes
-            .iter()
-            .filter(|change| change.service == *service)
-        {
-            last.insert(change.host.as_str(), change.is_start);
-        }
-        last.retain(|host, is_start| !*is_start && self.exclusion(&(*host).into()).is_none());
-        let hosts = last.into_keys().collect::<Vec<_>>().join(", ");
-        Some(format!("The {service} stays stopped on {hosts}"))
+        let has_undo = |stop: &ServiceChange| {
+            let mut changes = self.open_changes();
+            changes.any(|entry| entry.host == stop.host && entry.kind.starts_service())
+        };
+        let stops = self.last_stops().filter(|stop| !has_undo(stop));
+        // A service that was down before is not the work of this session.
+        let was_running = |stop: &&ServiceChange| {
+            let own = self.service_changes.iter().rev();
+            let own = own.filter(|change| change.is_same_service(stop));
+            own.take_while(|change| !change.is_start)
+                .any(|change| !change.changed_nothing)
+        };
+        let service = &stops.clone().rfind(was_running)?.service;
+        let hosts = |may_run: bool| {
+            let own = stops.clone().filter(|stop| &stop.service == service);
+            let own = own.filter(|stop| self.may_be_reversed(stop) == may_run);
+            let names: BTreeSet<_> = own.map(|stop| stop.host.as_str()).collect();
+            Vec::from_iter(names).join(", ")
+        };
+        Some(match (hosts(false).as_str(), hosts(true).as_str()) {
+            (sure, "") => format!("The {service} stays stopped on {sure}"),
+            ("", unsure) => format!("The {service} may still be stopped on {unsure}"),
+            (sure, unsure) => {
+                format!("The {service} stays stopped on {sure}; it may also be stopped on {unsure}")
+            }
+        })
     }
 
     /// True while flags are changed by this session. A leader with such flags must not be found by others.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     ApplyError, UndoId,
+    changes::irreversible::has_row_changed,
     state::{Attempt, EndReason, State, UndoEntry, UndoStatus},
 };
 use runbook::{
@@ -39,6 +40,22 @@ impl State {
                 && !runs_always(changed_by))
     }
 
+    /// True if the change of this step stays after an abort. Releases up to 0.8.0 have reversed some such steps; an undo
+    /// that one of them has begun goes on.
+    pub fn is_final(&self, model: &Step) -> bool {
+        model.is_final() && !self.is_taken_back(&model.id) && !self.has_begun_undo(&model.id)
+    }
+
+    /// The step of a change, if that is a point of no return without an undo, and has acted on this host.
+    pub(crate) fn own_point_of_no_return(&self, entry: &UndoEntry) -> Option<&Step> {
+        let model = self.runbook_step(&entry.step)?;
+        let stays = !entry.is_temporary
+            && model.is_final()
+            && has_row_changed(model, self.row(&entry.step, &entry.host)?)
+            && self.is_final(model);
+        stays.then_some(model)
+    }
+
     /// The newest change that this step undoes. Those of a team's steps wait for the end point.
     pub(crate) fn next_to_undo(&self, by: &Step) -> Option<&UndoEntry> {
         self.open_changes()
@@ -64,7 +81,7 @@ impl State {
     pub(crate) fn register_undo(&mut self, attempt: &Attempt, is_partial: bool) {
         let uses_inverse = self
             .runbook_step(&attempt.step)
-            .is_some_and(|step| step.undo == UndoPolicy::Inverse);
+            .is_some_and(|step| matches!(step.undo, UndoPolicy::Inverse | UndoPolicy::Final));
         let Some(kind) = attempt.inverse.clone().filter(|_| uses_inverse) else {
             return;
         };
@@ -112,6 +129,14 @@ impl State {
 }
 
 impl UndoEntry {
+    /// Where the data from before the change is, if the action has kept it.
+    pub fn old_data(&self) -> Option<&Text> {
+        match self.kind.role() {
+            Some(runbook::kind::Role::Restores { from, .. }) => from,
+            _ => self.kind.facts().original,
+        }
+    }
+
     /// How a person undoes it: a command, if there is one.
     pub fn by_hand(&self, state: &State) -> String {
         self.command(state) + &self.condition("  # ")

@@ -286,17 +286,15 @@ impl DecisionDraft<'_> {
         Ok(undo)
     }
 
-    /// Adds the undo of steps that failed halfway to the list of changes.
+    /// Adds the undo of steps that have stopped halfway to the list of changes.
     pub(super) fn register_half_done_undo(&mut self) -> DecideResult {
-        let half_done = self
-            .state
-            .half_done_rows()
-            .filter_map(|(model, row)| match &row.status {
-                RowStatus::Stopped { why, .. } => {
-                    Some((model.id.clone(), row.host.clone(), why.clone()))
-                }
-                _ => None,
-            });
+        let half_done = self.state.half_done_rows().map(|(model, row)| {
+            let why = match &row.status {
+                RowStatus::Stopped { why, .. } => why.as_str(),
+                _ => "the session was aborted",
+            };
+            (model.id.clone(), row.host.clone(), why.to_owned())
+        });
         for (step, host, why) in half_done.collect::<Vec<_>>() {
             let undo = self.render_undo_actions(&step, self.runbook_step(&step)?, &host)?;
             self.emit(Event::RowVerifying {

@@ -198,7 +198,10 @@ impl DecisionDraft<'_> {
             .undo
             .iter()
             .filter(|entry| entry.status == UndoStatus::Open && !entry.is_temporary)
-            .filter(|entry| self.state.settles(model, &entry.step))
+            .filter(|entry| {
+                self.state.settles(model, &entry.step)
+                    || entry.step == *id && self.state.own_point_of_no_return(entry).is_some()
+            })
             .filter(|entry| {
                 let step = self.state.step(id);
                 // Nobody has lifted the block on an excluded host.

@@ -3,7 +3,7 @@
 
 use crate::{
     CloseReason, EndReason, Finding, RenderContext, RowStatus, Stamp, State, StepRow, StepState,
-    StepStatus,
+    StepStatus, Tense, outcome::uptime::on_date,
 };
 use runbook::{
     CountsFor,
@@ -33,6 +33,8 @@ pub struct ClusterHealth {
     pub checks: Vec<HealthCheck>,
     /// The titles of a team's checks that have no result. They do not count for `availability`.
     pub unchecked: Vec<String>,
+    /// When the last of these checks ended.
+    pub checked_at: Stamp,
     cluster: String,
 }
 
@@ -53,7 +55,20 @@ pub struct HealthCheck {
 impl ClusterHealth {
     /// The state of the cluster in a few words.
     pub fn headline(&self) -> String {
-        self.describe_availability() + &self.describe_unchecked()
+        self.describe_availability(Tense::Present) + &self.describe_unchecked()
+    }
+
+    /// The same; in the past tense, with the date of the checks.
+    pub fn headline_in(&self, tense: Tense) -> String {
+        match tense {
+            Tense::Present => self.headline(),
+            Tense::Past => format!(
+                "{}, {}{}",
+                on_date(self.checked_at),
+                self.describe_availability(tense),
+                self.describe_unchecked()
+            ),
+        }
     }
 
     /// An addition to a sentence about the cluster; empty if every check of a team has a result.
@@ -65,24 +80,31 @@ impl ClusterHealth {
             .concat()
     }
 
-    fn describe_availability(&self) -> String {
+    fn describe_availability(&self, tense: Tense) -> String {
         let cluster = &self.cluster;
+        let (is, are, answers, lead) = match tense {
+            Tense::Present => ("is", "are", "answers", ""),
+            Tense::Past => ("was", "were", "answered", "it was "),
+        };
         match self.availability {
-            Availability::Up => format!("{cluster} is UP"),
+            Availability::Up => format!("{cluster} {is} UP"),
             Availability::Degraded
                 if self
                     .checks
                     .iter()
                     .any(|check| check.host.is_none() && check.finding == Finding::Fails) =>
             {
-                format!("{cluster} answers, but is NOT HEALTHY")
+                format!("{cluster} {answers}, but {is} NOT HEALTHY")
             }
-            Availability::Degraded => format!("{cluster} is up, but PARTS OF IT ARE DOWN"),
-            Availability::Down => format!("{cluster} is DOWN"),
+            Availability::Degraded => {
+                let are = are.to_uppercase();
+                format!("{cluster} {is} up, but PARTS OF IT {are} DOWN")
+            }
+            Availability::Down => format!("{cluster} {is} DOWN"),
             Availability::Unknown if self.has_passed_cluster_checks() => {
-                format!("{cluster} is up, but parts of it are UNKNOWN")
+                format!("{cluster} {is} up, but parts of it {are} UNKNOWN")
             }
-            Availability::Unknown => format!("UNKNOWN whether {cluster} is up"),
+            Availability::Unknown => format!("{lead}UNKNOWN whether {cluster} {is} up"),
         }
     }
 
@@ -198,6 +220,10 @@ impl State {
             availability: availability.unwrap_or(Availability::Unknown),
             checks,
             unchecked,
+            checked_at: (self.health_steps())
+                .filter_map(|(_, step)| step.closed_at)
+                .max_by_key(|at| at.utc_ms)
+                .unwrap_or(self.last_event_at),
             cluster,
         })
     }

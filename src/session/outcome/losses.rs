@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use serde_json::Value;
 
 use crate::{
-    State, StepState,
+    Happened, State, StepState,
     values::shared_outputs::{GoneSoFar, Lost},
 };
 use runbook::{
@@ -170,6 +170,7 @@ impl State {
                 loss.say(Topic::Amount)
             ));
         }
+        texts.extend(self.describe_possible_loss());
         let GoneSoFar {
             so_far,
             so_far_jobs,
@@ -191,9 +192,36 @@ impl State {
             .collect()
     }
 
-    /// The last prediction, once the step without an undo has changed something.
+    /// Says what the point of no return loses, if it may have happened and nobody has counted since.
+    pub fn describe_possible_loss(&self) -> Option<String> {
+        let (model, Happened::Maybe) = self.point_of_no_return()? else {
+            return None;
+        };
+        if self.last_loss(ReportRole::LossCounted).is_some() {
+            return None;
+        }
+        let predicted = self.last_loss(ReportRole::LossPredicted)?;
+        Some(format!(
+            "“{}” may have happened. If so: {}",
+            model.title,
+            predicted.say(Topic::Amount)
+        ))
+    }
+
+    /// True if a step of the runbook can predict or count a loss, or has reported one.
+    pub fn reports_losses(&self) -> bool {
+        let mut kinds = self.runbook().all_steps().flat_map(Step::kinds);
+        kinds.any(|kind| {
+            kind.report_role()
+                .is_some_and(|role| role != ReportRole::Workload)
+        }) || !self.found_losses().is_empty()
+    }
+
+    /// The last prediction, once the step without an undo has happened.
     fn committed_prediction(&self) -> Option<Arc<dyn Loss>> {
-        self.passed_point_of_no_return()?;
+        let (_, Happened::Yes) = self.point_of_no_return()? else {
+            return None;
+        };
         self.last_loss(ReportRole::LossPredicted)
     }
 

@@ -1,10 +1,25 @@
 //! Whether the cluster is up or down, and since when, as far as the journal knows. Every view takes it from here.
 
-use crate::{Availability, Stamp, State};
+use crate::{Stamp, State};
 use text::{
-    compose::only_if,
+    compose::{only_if, prefixed},
     words::{clock_difference_ms, duration, time_of_day, utc_time},
 };
+
+/// For this long, the result of the last checks is told in the present tense.
+const PRESENT_MS: u64 = 60_000;
+
+/// Whether a sentence about the cluster describes this moment, or the time of a check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tense {
+    Present,
+    Past,
+}
+
+/// The beginning of a sentence in the past tense.
+pub(crate) fn on_date(at: Stamp) -> String {
+    format!("On {}", utc_time(at.utc_ms).replacen(' ', " at ", 1))
+}
 
 /// An outage that this session has found or caused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,7 +36,7 @@ pub enum OutageStatus {
     Found,
     /// The session keeps the cluster down.
     Kept,
-    /// The service was started, or the session is over, but no check has seen the cluster serve.
+    /// The service was or may have been started, or the session is over, but no check has seen the cluster serve.
     Unconfirmed,
     /// A check has seen it serve at this time.
     Ended(Stamp),
@@ -63,6 +78,7 @@ impl State {
                 .filter(|_| self.relevant_drift().next().is_none())
         };
         let status = match (served, stopped) {
+            _ if self.keeps_down() && self.may_have_been_started() => OutageStatus::Unconfirmed,
             _ if self.keeps_down() => OutageStatus::Kept,
             (_, None) => OutageStatus::Found,
             (Some(at), _) => OutageStatus::Ended(at),
@@ -83,37 +99,54 @@ impl State {
             .then(|| format!("{cluster} is DOWN since {}", outage.describe_start()))
     }
 
+    /// The tense for the process that drives the session. Its checks from before a resume are past, and so are those of
+    /// a session that ended a while ago.
+    pub fn tense_at(&self, now: Stamp) -> Tense {
+        let is_recent = match self.cluster_health().filter(|_| self.is_over()) {
+            Some(health) => clock_difference_ms(health.checked_at.utc_ms, now.utc_ms) < PRESENT_MS,
+            None => (self.serving_since.zip(self.resumed_at))
+                .is_none_or(|(seen, resumed)| seen.utc_ms >= resumed.utc_ms),
+        };
+        if is_recent {
+            Tense::Present
+        } else {
+            Tense::Past
+        }
+    }
+
     /// The sentences that begin a brief, a report and the closing lines; `None` if there is nothing to say yet.
-    pub fn describe_uptime(&self) -> Option<String> {
+    pub fn describe_uptime(&self, tense: Tense) -> Option<String> {
         let cluster = &self.inventory().cluster;
-        let health = self.cluster_health().filter(|_| self.is_over());
         let outage = self.cluster_outage();
-        let ended = outage.and_then(|outage| match outage.status {
-            OutageStatus::Ended(at) => Some((time_of_day(at.utc_ms), outage.length()?)),
-            _ => None,
-        });
-        Some(match (health, ended) {
-            (Some(health), Some((at, length)))
-                if health.availability != Availability::Up || !health.unchecked.is_empty() =>
-            {
+        let was = match tense {
+            Tense::Present => "was",
+            Tense::Past => "had been",
+        };
+        let down_for = outage.and_then(|outage| outage.length());
+        let down_for = prefixed(&format!(". It {was} down for "), down_for);
+        if self.is_over() {
+            // Without last checks, only the start is known.
+            let headline = self.cluster_health()?.headline_in(tense);
+            return Some(format!("{headline}{down_for}."));
+        }
+        Some(match (outage?.status, tense) {
+            (OutageStatus::Ended(at), Tense::Present) => {
                 format!(
-                    "{}. It was down for {length}, until {at}.",
-                    health.headline()
+                    "{cluster} is UP since {}{down_for}.",
+                    time_of_day(at.utc_ms)
                 )
             }
-            (Some(health), None) => format!("{}.", health.headline()),
-            // Without last checks, only the start is known.
-            (None, _) if self.is_over() => return None,
-            (_, Some((at, length))) => {
-                format!("{cluster} is UP since {at}. It was down for {length}.")
+            (OutageStatus::Ended(at), Tense::Past) => {
+                format!("{}, {cluster} was UP{down_for}.", on_date(at))
             }
-            (None, None) => match outage?.status {
-                OutageStatus::Unconfirmed => {
-                    format!("{cluster} was started again, but no check shows that it is up.")
-                }
-                OutageStatus::Found => format!("{cluster} was found DOWN."),
-                _ => self.describe_downtime()? + ".",
-            },
+            (OutageStatus::Unconfirmed, _) if self.keeps_down() => {
+                format!("{cluster} was stopped, and may have been started again.")
+            }
+            (OutageStatus::Unconfirmed, _) => {
+                format!("{cluster} was started again, but no check shows that it is up.")
+            }
+            (OutageStatus::Found, _) => format!("{cluster} was found DOWN."),
+            (OutageStatus::Kept, _) => self.describe_downtime()? + ".",
         })
     }
 }

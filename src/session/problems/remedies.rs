@@ -179,7 +179,7 @@ impl State {
             "the runbook allows it; needs a reason",
         ));
         let undoes = match self.open_change_count() {
-            _ if self.passed_point_of_no_return().is_some() => {
+            _ if self.point_of_no_return().is_some() => {
                 "cleans up; what is permanent stays".to_owned()
             }
             0 => "ends the session; shows first what that does".to_owned(),

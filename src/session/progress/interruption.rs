@@ -1,7 +1,7 @@
 //! What a person needs to know after a resume: how far the session had come, and what has changed since. One
 //! confirmation then repeats the outdated steps that are safe to repeat.
 
-use crate::{Event, Finding, RenderContext, State};
+use crate::{Event, Finding, Happened, RenderContext, State, StepState};
 use runbook::model::{Confirm, Danger, Step, StepId};
 
 /// The result of checking the earlier steps again.
@@ -51,7 +51,7 @@ impl State {
     }
 
     /// Says how far the changes have come, by the `leaves` of the last step that has one, and of the step without an undo.
-    /// A step that has begun may have made the last `leaves` untrue.
+    /// A step that has begun may have made the last `leaves` untrue, and so may an undo.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
         // An outdated step was done before.
@@ -61,27 +61,34 @@ impl State {
         let (last, text) = reached.rev().find_map(|(_, model)| {
             Some((model, context.render_if_known(model.leaves.as_ref())?))
         })?;
-        let begun = self.half_done_step();
-        let holds = begun.is_none_or(|model| model.leaves.is_none());
-        let permanent = (self.passed_point_of_no_return())
-            .filter(|model| model.id != last.id || !holds)
-            .and_then(|model| context.render_if_known(model.leaves.as_ref()));
-        let begun = begun.map(|model| format!("“{}” has begun.", model.title));
+        let mut later = self
+            .steps_with_models()
+            .skip_while(|(step, _)| step.id != last.id);
+        let holds = !self.has_begun_undo(&last.id)
+            && !later.any(|(step, model)| model.leaves.is_some() && self.is_half_done(step));
+        let point = self.point_of_no_return();
+        let permanent = point.and_then(|(model, happened)| match happened {
+            Happened::Yes if model.id == last.id && holds => None,
+            Happened::Yes => context.render_if_known(model.leaves.as_ref()),
+            _ => Some(self.describe_incomplete(model) + "."),
+        });
+        let begun = self.current_step().filter(|step| {
+            let is_told =
+                permanent.is_some() && point.is_some_and(|(model, _)| model.id == step.id);
+            self.is_half_done(step) && !is_told
+        });
+        let begun = begun.map(|step| format!("“{}” has begun.", self.step_title(&step.id)));
         let parts = [permanent, holds.then_some(text), begun];
-        Some(parts.into_iter().flatten().collect::<Vec<_>>().join(" "))
+        let parts: Vec<_> = parts.into_iter().flatten().collect();
+        (!parts.is_empty()).then(|| parts.join(" "))
     }
 
-    /// The unfinished step that may already have changed something.
-    fn half_done_step(&self) -> Option<&Step> {
-        let (step, model) = self
-            .steps_with_models()
-            .find(|(step, _)| self.is_current(&step.id))?;
-        let is_acting = self
-            .attempts
-            .values()
-            .any(|open| open.step == step.id && !open.kind.is_read_only());
-        let is_open = !step.is_closed() && step.reopen_reason.is_none() && !step.id.is_of_team();
-        (is_open && (step.has_acted() || is_acting)).then_some(model)
+    /// True for a step on the cluster that is not completed, but may already have changed something.
+    fn is_half_done(&self, step: &StepState) -> bool {
+        !step.is_done()
+            && step.reopen_reason.is_none()
+            && !step.id.is_of_team()
+            && self.happened(&step.id) != Happened::No
     }
 
     /// The steps with changes that are known to be outdated, in their order.

@@ -33,6 +33,10 @@ pub enum StepDisplayStatus {
     NotNeeded,
     /// The engineer skipped it.
     Skipped,
+    /// Only for an item of the checklist: the session has left it after a part of its work.
+    Incomplete,
+    /// Only for an item of the checklist: its changes were taken back.
+    Undone,
 }
 
 /// The status to show for a step at this moment.

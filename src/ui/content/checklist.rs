@@ -5,16 +5,19 @@ use std::ops::Range;
 use crate::content::model;
 use runbook::model::{Condition, Danger, Phase, Step, StepId};
 use session::{
-    Availability, CloseReason, RenderContext, Stamp, State, StepDisplayStatus, StepState,
-    StepStatus, display_status,
+    Availability, CloseReason, EndReason, Happened, RenderContext, Stamp, State, StepDisplayStatus,
+    StepState, StepStatus, display_status,
 };
 use text::compose::JoinExt;
 
 pub struct Section<'a> {
     pub title: &'a str,
     pub items: Vec<Item<'a>>,
+    /// True if an abort has left out some of its steps.
+    is_cut_off: bool,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Item<'a> {
     pub title: &'a str,
     pub status: StepDisplayStatus,
@@ -26,6 +29,8 @@ pub struct Item<'a> {
     pub took_ms: Option<u64>,
     pub has_no_undo: bool,
     pub was_overridden: bool,
+    /// True if its mark says whether the cluster is up after an abort, and not whether its steps have worked.
+    is_verdict_of_abort: bool,
 }
 
 type Part<'a> = (&'a StepState, (&'a Phase, &'a Step));
@@ -95,6 +100,9 @@ pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
             .filter(is_listed)
             .filter_map(|&(title, start, _)| item(state, now, title, range(start), own(start)))
             .collect(),
+        is_cut_off: is_aborted(state)
+            && (items.iter().flat_map(|(_, start, _)| own(*start)))
+                .any(|(step, _)| step.is_cut_off),
     });
     // An outline always shows the same phases, also one that a branch leaves out.
     let has_outline = !state.runbook().outline.is_empty();
@@ -106,6 +114,24 @@ pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
 }
 
 impl Section<'_> {
+    /// One mark for all of its items.
+    pub fn status(&self) -> StepDisplayStatus {
+        if self.items.iter().any(|item| item.is_current) {
+            return StepDisplayStatus::Ready;
+        }
+        if self.items.is_empty() {
+            return StepDisplayStatus::NotNeeded;
+        }
+        let has_work = self.items.iter().any(|item| !item.is_verdict_of_abort);
+        let counted = self.items.iter();
+        let mut counted = counted.filter(|item| !(has_work && item.is_verdict_of_abort));
+        match counted.find(|item| item.status != StepDisplayStatus::Done) {
+            Some(item) => item.status,
+            None if self.is_cut_off => StepDisplayStatus::Incomplete,
+            None => StepDisplayStatus::Done,
+        }
+    }
+
     pub fn heading(&self) -> String {
         format!(
             "{}{}",
@@ -161,7 +187,7 @@ fn mark_end_of_undo(state: &State, parts: &[Part<'_>], sections: &mut [Section<'
 
 /// An abort closes even a step that has begun as not needed.
 fn was_needed(step: &StepState) -> bool {
-    !model::is_not_needed(step) || step.has_acted()
+    !model::is_not_needed(step) || step.rows.iter().any(|row| row.has_acted) || step.confirmed
 }
 
 fn item<'a>(
@@ -176,21 +202,12 @@ fn item<'a>(
     let open = all.clone().find(|step| !step.is_closed());
     let current =
         open.filter(|step| step.status != StepStatus::Locked && state.is_current(&step.id));
-    let is_aborted = matches!(
-        state.end_reason(),
-        Some(session::EndReason::Abandoned { .. })
-    );
-    let is_incomplete = all.clone().any(|step| match &step.status {
-        StepStatus::Closed(CloseReason::Skipped { .. }) => true,
-        StepStatus::Closed(CloseReason::NotNeeded { .. }) => is_aborted && step.is_cut_off,
-        _ => false,
-    });
     let health = parts
         .iter()
         .any(|(_, (phase, model))| phase.serves && model.is_for_cluster())
         .then(|| state.cluster_health())
         .flatten();
-    let status = match (current, health.map(|health| health.availability)) {
+    let status = match (current, health.as_ref().map(|health| health.availability)) {
         (Some(step), _) => display_status(state, step, now),
         _ if open.is_some() => StepDisplayStatus::Locked,
         // These steps are done whatever their result is.
@@ -202,8 +219,7 @@ fn item<'a>(
         }
         (_, Some(Availability::Down)) => StepDisplayStatus::Failed,
         (_, Some(Availability::Unknown)) => StepDisplayStatus::InDoubt,
-        _ if is_incomplete => StepDisplayStatus::Skipped,
-        _ => StepDisplayStatus::Done,
+        _ => status_of_closed(state, parts),
     };
     let took_ms =
         (open.is_none() || current.is_some()).then(|| state.step_times.sum_ms(steps.clone(), now));
@@ -216,12 +232,57 @@ fn item<'a>(
         took_ms,
         has_no_undo: parts
             .iter()
-            .any(|(_, (_, model))| model.danger == Danger::PointOfNoReturn),
+            .any(|(_, (_, model))| model.is_for_cluster() && state.is_final(model)),
+        is_verdict_of_abort: health.is_some() && is_aborted(state),
         was_overridden: state
             .overrides
             .iter()
             .any(|entry| all.clone().any(|step| step.id == entry.step)),
     })
+}
+
+fn is_aborted(state: &State) -> bool {
+    matches!(state.end_reason(), Some(EndReason::Abandoned { .. }))
+}
+
+/// The mark of an item whose steps are all over.
+fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
+    let steps = parts.iter().map(|(step, _)| *step);
+    let has_happened = |step: &&StepState| state.happened(&step.id) != Happened::No;
+    let changed: Vec<&StepState> = steps.clone().filter(has_happened).collect();
+    // The cleanup of a whole recovery also undoes steps, but those have done their work.
+    let is_taken_back = |step: &&StepState| {
+        (is_aborted(state) || step.id.is_of_team() && !state.is_over()) && state.is_undone(step)
+    };
+    // A change without an entry, such as a new file in a renamed directory, goes with the one that is undone.
+    let stays = |step: &&StepState| {
+        !state.is_undone(step) && state.undo.iter().any(|entry| entry.step == step.id)
+            || state.runbook_step(&step.id).is_some_and(Step::is_final)
+    };
+    if changed.iter().any(is_taken_back) && !changed.iter().any(stays) {
+        return StepDisplayStatus::Undone;
+    }
+    let mut entries = state.undo.iter();
+    if entries
+        .any(|entry| state.is_given_up(entry) && steps.clone().any(|step| step.id == entry.step))
+    {
+        return StepDisplayStatus::InDoubt;
+    }
+    let is_left = |step: &&StepState| match &step.status {
+        StepStatus::Closed(CloseReason::Skipped { .. }) => true,
+        _ => is_aborted(state) && step.is_cut_off,
+    };
+    let left: Vec<&StepState> = steps.clone().filter(is_left).collect();
+    let is_unsure = |step: &&StepState| state.happened(&step.id) == Happened::Maybe;
+    if left.is_empty() {
+        StepDisplayStatus::Done
+    } else if changed.is_empty() {
+        StepDisplayStatus::Skipped
+    } else if changed.iter().all(is_unsure) {
+        StepDisplayStatus::InDoubt
+    } else {
+        StepDisplayStatus::Incomplete
+    }
 }
 
 /// The checklist in words, for line mode.

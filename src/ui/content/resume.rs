@@ -18,7 +18,7 @@ pub fn news(state: &State) -> Vec<Fact> {
         )
     }));
     let losses = Losses::new(state);
-    if state.passed_point_of_no_return().is_some() && losses.facts().has_owners {
+    if state.point_of_no_return().is_some() && losses.facts().has_owners {
         before.push(losses.say(Topic::Amount) + ".");
     }
     before.extend(state.describe_undone_at_pause());

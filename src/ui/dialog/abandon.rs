@@ -8,14 +8,14 @@ use crate::{
     content::model,
     drawing::{compose::unique, doc::Doc, theme::TextRole},
     keys::{editor::Editor, handlers::Situation},
-    report::{self, status::Losses},
+    report::{StatusReport, leftovers::Leftovers},
     ui_state::UiState,
     view::Scene,
 };
-use runbook::kind::loss::Topic;
+use runbook::{kind::loss::Topic, model::Confirm};
 use text::phrase;
 
-use session::{Command, RenderContext, State, remaining_aside_paths};
+use session::{Command, RenderContext, State};
 use text::compose::{JoinExt, only_if};
 
 /// The words to type for an abort. The second one is from released versions.
@@ -59,7 +59,8 @@ impl DialogContent for Abandon {
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        show_consequences(state, doc);
+        let account = scene.account();
+        show_consequences(state, &account, doc);
         doc.gap();
         doc.text(
             TextRole::Plain,
@@ -69,7 +70,7 @@ impl DialogContent for Abandon {
                     !self.is_harmless,
                     "Type \u{201c}abort\u{201d} and a reason. "
                 ),
-                describe_next_steps(state)
+                describe_next_steps(state, &account)
             ),
         );
         "Abort the session?".to_owned()
@@ -79,8 +80,8 @@ impl DialogContent for Abandon {
         if self.is_harmless {
             return;
         }
-        footer.field("word   > ", &self.word, !self.is_typing_reason);
-        footer.field("reason > ", &self.reason, self.is_typing_reason);
+        footer.field("type abort > ", &self.word, !self.is_typing_reason);
+        footer.field("reason     > ", &self.reason, self.is_typing_reason);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
@@ -123,67 +124,86 @@ impl DialogContent for Abandon {
     }
 }
 
-fn describe_next_steps(state: &State) -> &'static str {
-    match state.open_change_count() {
-        _ if !state.has_changed_anything() => "The session then ends. There is nothing to undo.",
-        0 if !state.irreversible_changes().is_empty() => {
-            "Firstlight does not undo the changes listed after \u{201c}stays\u{201d}. It starts no service without asking."
-        }
-        0 => {
-            "There is nothing to undo. Firstlight then only checks the cluster. It starts no service without asking."
-        }
-        _ if state
-            .open_changes()
-            .any(|entry| entry.kind.starts_service()) =>
-        {
-            "Firstlight then undoes the changes listed after \u{201c}undo\u{201d}, which starts services."
-        }
-        _ if state.passed_point_of_no_return().is_some() => {
-            "Firstlight then undoes only the changes listed after \u{201c}undo\u{201d}. It starts no service without asking."
-        }
-        _ => "Firstlight then undoes its changes. It starts no service without asking.",
+fn describe_next_steps(state: &State, account: &StatusReport) -> String {
+    if !account.summary.has_changed
+        && account.remains.open().next().is_none()
+        && account.remains.half_done.is_empty()
+    {
+        return "The session then ends. There is nothing to undo.".to_owned();
+    }
+    if account.remains.open().any(|entry| entry.starts_service) {
+        return "The undo starts the services that this session has stopped.".to_owned();
+    }
+    match phrase_of_start(state).filter(|_| account.summary.keeps_down()) {
+        Some(phrase) => format!("Firstlight starts nothing until you type “{phrase}”."),
+        None => "Firstlight starts no service without asking.".to_owned(),
     }
 }
 
-fn show_consequences(state: &State, doc: &mut Doc) {
-    let cluster = &state.inventory().cluster;
+/// The phrase of the step that starts the service after an abort.
+fn phrase_of_start(state: &State) -> Option<String> {
+    let mut steps = state.runbook().steps_with_phases();
+    steps.find_map(|(phase, model)| match &model.confirm {
+        Confirm::Phrase(phrase) if phase.always && model.starts_service() => {
+            RenderContext::local(state).render_phrase(phrase).ok()
+        }
+        _ => None,
+    })
+}
+
+fn show_consequences(state: &State, account: &StatusReport, doc: &mut Doc) {
+    let StatusReport {
+        summary,
+        remains,
+        losses,
+        course,
+    } = account;
     if !state.has_changed_anything() {
-        let text = if state.is_untouched() {
-            format!("Nothing was changed. {cluster} stays as it is.")
-        } else {
+        let text = if summary.has_changed {
             "A change is still running, or its result is unknown. What can be undone depends on it."
                 .to_owned()
+        } else {
+            format!("Nothing was changed. {} stays as it is.", course.cluster)
         };
-        return doc.text(TextRole::Strong, &text);
+        doc.text(TextRole::Strong, &text);
+        // A team's steps change its own services.
+        if remains.open().next().is_none()
+            && remains.stays.is_empty()
+            && remains.half_done.is_empty()
+        {
+            return;
+        }
     }
-    if let Some(model) = state.passed_point_of_no_return() {
-        let text = format!(
-            "\u{201c}{}\u{201d} cannot be undone. An abort only ends the session early.",
-            model.title
-        );
+    if let Some(step) = &summary.undecided {
+        let text = format!("{step} has no result yet: what can be undone depends on it");
+        doc.labelled("first     ", TextRole::Bad, &text);
+    } else if let Some(point) = &summary.point_of_no_return {
+        let text = if point.has_happened {
+            format!("“{}” cannot be undone.", point.title)
+        } else {
+            format!("{}. That cannot be undone.", point.result)
+        };
         doc.text(TextRole::Bad, &text);
     }
-    if let Some((model, host)) = state.pending_point_of_no_return() {
-        let text = format!(
-            "\u{201c}{}\u{201d} on {host} has no result yet: what can be undone depends on it",
-            model.title
-        );
-        doc.labelled("first     ", TextRole::Bad, &text);
-    }
-    doc.fact("undo      ", &describe_undo(state));
-    for (model, row) in state.half_done_rows() {
-        let text = format!(
-            "\u{201c}{}\u{201d} on {}, which failed halfway",
-            model.title, row.host
-        );
+    doc.fact("undo      ", &describe_undo(remains));
+    for (step, host) in &remains.half_done {
+        let text = format!("“{step}” on {host}, which has stopped halfway");
         doc.labelled("and undo  ", TextRole::Warn, &text);
     }
-    for stays in permanent_changes(state) {
-        doc.labelled("stays     ", TextRole::Warn, &stays);
+    for stays in &remains.stays {
+        doc.labelled("stays     ", TextRole::Warn, stays);
     }
-    doc.labelled("then      ", TextRole::Strong, &describe_final_state(state));
+    let renamed = remains.kept_aside.len();
+    if renamed > 0 {
+        let ending = if renamed == 1 { "y" } else { "ies" };
+        let text = format!("{renamed} director{ending} that Firstlight renamed and keeps");
+        doc.labelled("stays     ", TextRole::Warn, &text);
+    }
+    let then = describe_final_state(state);
+    if !then.is_empty() {
+        doc.labelled("then      ", TextRole::Strong, &then);
+    }
     // Undoing changes does not bring back what the restored state lacks.
-    let losses = Losses::new(state);
     if losses.facts().has_owners {
         doc.labelled(
             "lost      ",
@@ -195,63 +215,39 @@ fn show_consequences(state: &State, doc: &mut Doc) {
 
 /// The consequences of an abort, as text of this width.
 pub fn abandon_text(state: &State, width: u16) -> String {
-    Doc::render_text(width, |doc| show_consequences(state, doc))
+    let account = StatusReport::new(state, state.last_event_at);
+    Doc::render_text(width, |doc| show_consequences(state, &account, doc))
 }
 
 /// Changes by the steps that made them, newest first.
-fn describe_undo(state: &State) -> String {
-    let changed: Vec<_> = state
-        .open_changes()
-        .filter(|entry| !entry.is_partial && !state.was_tried_again(entry))
-        .collect();
-    if changed.is_empty() {
-        return if state.irreversible_changes().is_empty()
-            && !crate::content::model::has_followed_text(state)
-        {
-            "nothing: no change is left on the cluster"
+fn describe_undo(remains: &Leftovers) -> String {
+    let changed = remains.open();
+    if changed.clone().next().is_none() {
+        let has_others = !remains.stays.is_empty()
+            || !remains.half_done.is_empty()
+            || remains.has_followed_text
+            || remains.left_stopped.is_some();
+        return if has_others {
+            "nothing on the list of changes"
         } else {
-            "nothing that Firstlight can undo"
+            "nothing: no change is left on the cluster"
         }
         .to_owned();
     }
-    let titles = unique(
-        changed
-            .iter()
-            .map(|entry| report::title(state, &entry.step)),
-    );
-    let hosts: BTreeSet<_> = changed.iter().map(|entry| &entry.host).collect();
-    let count = state.open_change_count();
+    let titles = unique(changed.clone().map(|entry| entry.step.as_str()));
+    let hosts: BTreeSet<_> = changed.map(|entry| &entry.host).collect();
+    let amount = match remains.counted().count() {
+        0 => "what may be left".to_owned(),
+        number => text::words::count(number as u64, "change"),
+    };
     format!(
-        "{count} change{} on {}, newest first: \u{201c}{}\u{201d}",
-        only_if(count != 1, "s"),
+        "{amount} on {}, newest first: “{}”",
         model::host_list(&Vec::from_iter(hosts)),
-        titles.joined("\u{201d}, \u{201c}")
+        titles.joined("”, “")
     )
 }
 
-/// Lists the changes that Firstlight cannot undo.
-fn permanent_changes(state: &State) -> Vec<String> {
-    let mut changes: Vec<String> = state
-        .irreversible_changes()
-        .iter()
-        .map(ToString::to_string)
-        .collect();
-    if let Some((model, _)) = state.pending_point_of_no_return() {
-        changes.push(format!(
-            "the changes by \u{201c}{}\u{201d}, if it has happened",
-            model.title
-        ));
-    }
-    let renamed = remaining_aside_paths(state).len();
-    if renamed > 0 {
-        changes.push(format!(
-            "{renamed} director{} that Firstlight renamed and keeps",
-            if renamed == 1 { "y" } else { "ies" }
-        ));
-    }
-    changes
-}
-
+/// What the runbook says about the cluster after an abort; empty if it says nothing.
 fn describe_final_state(state: &State) -> String {
     let passed = state.runbook().all_steps().filter(|model| {
         let step = state.step(&model.id);
@@ -263,7 +259,5 @@ fn describe_final_state(state: &State) -> String {
         state.passed_point_of_no_return().is_none() && state.pending_point_of_no_return().is_none()
     });
     let description = description.and_then(|text| RenderContext::local(state).render(text).ok());
-    description.unwrap_or_else(|| {
-        "Firstlight checks the cluster, and starts nothing else by itself".to_owned()
-    })
+    description.unwrap_or_default()
 }

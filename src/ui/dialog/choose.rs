@@ -199,7 +199,10 @@ pub fn undo_text(state: &State) -> String {
 fn describe_change(state: &State, entry: &UndoEntry) -> String {
     let (host, step) = (&entry.host, model::step_number(state, &entry.step));
     let undo = plan::describe(&entry.kind);
-    match &entry.status {
+    let settled = (state.replacing_step(entry))
+        .filter(|_| entry.status.is_open())
+        .map(|by| UndoStatus::Settled { by: by.id.clone() });
+    match settled.as_ref().unwrap_or(&entry.status) {
         UndoStatus::Open if state.was_tried_again(entry) => {
             format!("failed on {host} in step {step}, and was tried again")
         }

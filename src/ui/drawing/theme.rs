@@ -130,6 +130,8 @@ impl Theme {
             StepDisplayStatus::Done => ('✓', 'v', "done", TextRole::Good),
             StepDisplayStatus::NotNeeded => ('-', '-', "not needed", TextRole::Dim),
             StepDisplayStatus::Skipped => ('»', 's', "skipped", TextRole::Warn),
+            StepDisplayStatus::Incomplete => ('◐', '~', "done in part", TextRole::Warn),
+            StepDisplayStatus::Undone => ('↶', 'u', "undone", TextRole::Warn),
         };
         (self.symbol(unicode, ascii), word, role)
     }

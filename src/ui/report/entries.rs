@@ -5,7 +5,8 @@ use serde_json::Value;
 
 use super::{
     DrillSection,
-    status::{Leftovers, Losses, SessionSummary},
+    leftovers::Leftovers,
+    status::{Losses, SessionSummary},
 };
 use session::{Finding, RecordedAnswer};
 use text::{units::Stamp, words::utc_time};

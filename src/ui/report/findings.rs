@@ -1,8 +1,9 @@
-//! One list of what a session has restored and lost, and of the work that is left. The last page, the brief and the
-//! report only format this list.
+//! One list of what a session has restored, lost and left behind, and of the work that is left. It has every row of the
+//! last page. The closing lines, the brief and the report only format this list, too.
 
 use super::{
-    impact,
+    impact, leftover_findings,
+    leftovers::Leftovers,
     status::{Losses, SessionSummary},
 };
 use crate::{content::model::ms_between, drawing::compose::non_empty};
@@ -16,6 +17,11 @@ use text::{
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Subject {
+    /// A check that a person has overridden.
+    Overridden,
+    /// The last result of a cleanup, if no check says whether the cluster is up.
+    LastSeen,
+    Undone,
     Problem,
     Restored,
     Guessed,
@@ -27,12 +33,30 @@ pub enum Subject {
     Unknown,
     ToCome,
     Watch,
+    /// A change that Firstlight does not undo.
+    Stays,
+    OldData,
+    /// Data that would have been deleted.
+    Saved,
+    Skipped,
+    /// The diagnosis that still applies.
+    Found,
+    /// The way on, if the cluster is not up.
+    Next,
+    /// The repair of an excluded host.
+    ToRepair,
     ToDo,
     ToCreate,
     ToDeploy,
     ToTell,
     /// Work for an owner.
     ToAct,
+    /// A change whose undo has found the data of someone else.
+    NotUndone,
+    Stopped,
+    NoStart,
+    /// A change that is still in place after the end.
+    ToUndo,
 }
 
 impl Subject {
@@ -47,18 +71,58 @@ impl Subject {
             Self::Unknown => "unknown",
             Self::ToCome => "to come",
             Self::Watch => "watch",
-            Self::ToDo => "to do",
+            Self::ToDo | Self::ToRepair => "to do",
             Self::ToCreate => "to create",
             Self::ToDeploy => "to deploy",
             Self::ToTell => "to tell",
             Self::ToAct => "to act",
+            Self::Overridden => "overridden",
+            Self::LastSeen => "last seen",
+            Self::Undone => "undone",
+            Self::Stays => "stays",
+            Self::OldData => "old data",
+            Self::Saved => "saved",
+            Self::Skipped => "skipped",
+            Self::Found => "found",
+            Self::Next => "next",
+            Self::NotUndone => "NOT UNDONE",
+            Self::Stopped => "stopped",
+            Self::NoStart => "no start",
+            Self::ToUndo => "to undo",
         }
     }
 
+    /// True if it belongs under "To do".
     pub fn is_work(self) -> bool {
         matches!(
             self,
-            Self::ToDo | Self::ToCreate | Self::ToDeploy | Self::ToTell | Self::ToAct
+            Self::Next
+                | Self::ToRepair
+                | Self::ToDo
+                | Self::ToCreate
+                | Self::ToDeploy
+                | Self::ToTell
+                | Self::ToAct
+                | Self::NotUndone
+                | Self::Stopped
+                | Self::NoStart
+                | Self::ToUndo
+        )
+    }
+
+    /// True if it is about the session's own changes and exceptions, and not about the data of the cluster's users.
+    pub fn is_leftover(self) -> bool {
+        matches!(
+            self,
+            Self::Overridden
+                | Self::Undone
+                | Self::Stays
+                | Self::OldData
+                | Self::Saved
+                | Self::ToRepair
+                | Self::NotUndone
+                | Self::NoStart
+                | Self::ToUndo
         )
     }
 }
@@ -73,7 +137,7 @@ pub struct OutcomeFinding {
     pub details: String,
 }
 
-fn finding(subject: Subject, headline: String, details: String) -> OutcomeFinding {
+pub(super) fn finding(subject: Subject, headline: String, details: String) -> OutcomeFinding {
     OutcomeFinding {
         subject,
         headline,
@@ -81,11 +145,37 @@ fn finding(subject: Subject, headline: String, details: String) -> OutcomeFindin
     }
 }
 
-fn same(subject: Subject, text: String) -> OutcomeFinding {
+pub(super) fn same(subject: Subject, text: String) -> OutcomeFinding {
     finding(subject, text.clone(), text)
 }
 
 pub fn list(
+    state: &State,
+    summary: &SessionSummary,
+    remains: &Leftovers,
+    losses: &Losses,
+    now: Stamp,
+) -> Vec<OutcomeFinding> {
+    let mut all = leftover_findings::before_the_losses(state, summary, remains);
+    all.extend(of_losses(state, summary, losses, now));
+    // The outcome and the pane have the rest of what a completed restore has done.
+    let is_restored = all.iter().any(|one| one.subject == Subject::Restored);
+    all.extend(leftover_findings::kept(summary, remains, is_restored));
+    all.extend(leftover_findings::exceptions(state));
+    all.extend(leftover_findings::way_on(state, summary, remains));
+    all.extend(work(summary, losses));
+    all.extend(leftover_findings::in_place(state, summary, remains));
+    all.retain(OutcomeFinding::has_text);
+    all
+}
+
+impl OutcomeFinding {
+    fn has_text(&self) -> bool {
+        !self.headline.is_empty() || !self.details.is_empty()
+    }
+}
+
+fn of_losses(
     state: &State,
     summary: &SessionSummary,
     losses: &Losses,
@@ -130,8 +220,16 @@ pub fn list(
         );
         all.push(finding(Subject::ToCome, text, String::new()));
     }
-    all.extend(work(summary, losses));
-    all.retain(|one| !one.headline.is_empty() || !one.details.is_empty());
+    // Until the end, the brief has it as a risk.
+    if summary.end_reason.is_some() || summary.over {
+        all.extend(
+            losses
+                .possible
+                .clone()
+                .map(|text| same(Subject::Unknown, text)),
+        );
+    }
+    all.retain(OutcomeFinding::has_text);
     all
 }
 
@@ -197,10 +295,10 @@ fn describe_losses(state: &State, summary: &SessionSummary, losses: &Losses, now
     if !losses.by_step.is_empty() {
         return losses.describe_found();
     }
-    if !summary.over {
+    if !summary.over || !losses.is_reported {
         return String::new();
     }
-    if summary.no_way_back.is_none() {
+    if summary.passed_point().is_none() {
         let ahead = summary.coming.iter().find_map(|clock| {
             Some(format!(
                 "prediction for the {} at {}: {}",

@@ -10,9 +10,9 @@ use super::{
     entries::{DecisionEntry, DoubtEntry},
     findings::Subject,
     impact,
+    leftovers::{ChangeEntry, Leftovers},
     page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::finding_word,
-    status::{Leftovers, STILL_CHANGED},
 };
 use crate::drawing::compose::{grouped, non_empty, unique};
 use runbook::{Mode, kind::loss::Topic};
@@ -61,8 +61,10 @@ pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
     }
     page.heading("Decisions");
     page.push(ReportBlock::Timeline(decision_entries(report)));
-    page.heading("Lost, and whom to tell");
-    write_losses(report, &mut page);
+    if report.losses.is_reported || !report.lost.is_empty() {
+        page.heading("Lost, and whom to tell");
+        write_losses(report, &mut page);
+    }
     if let Some(amended) = &report.losses.amended {
         page.heading("Added to the backup");
         if let Some(names) = non_empty(&report.losses.to_deploy()) {
@@ -153,6 +155,8 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             Subject::ToDo | Subject::Watch => page.notice(Tone::Warn, line),
             // The section about the losses has the owners.
             other if other.is_work() => {}
+            // These have sections of their own.
+            other if other.is_leftover() => {}
             _ => page.text(line),
         }
     }
@@ -164,7 +168,7 @@ fn write_outcome(report: &SessionReport, page: &mut ReportPage) {
             Some(_) if summary.service.is_none() => format!(" {service}, from {from}. It was started again by {until}, after {lasted}."),
             Some(_) => format!(" {service}, from {from}. The checks saw it serve again by {until}, after {lasted}."),
             None if summary.over => format!(" {service}, since {from}. No check had seen it serve again when the session ended, {lasted} later."),
-            None if summary.downtime.is_some_and(|outage| outage.status == session::OutageStatus::Kept) => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),
+            None if summary.keeps_down() => format!(" {service}, since {from} ({lasted} so far). The cluster is still DOWN."),
             None => format!(" {service}, from {from}. The final checks have not ended yet."),
         }));
     }
@@ -272,6 +276,9 @@ fn decision_entry(report: &SessionReport, decision: &DecisionEntry) -> TimelineI
 
 /// Adds what was lost. Without a check, this is the prediction, with a note that nobody has checked.
 fn write_losses(report: &SessionReport, page: &mut ReportPage) {
+    if let Some(possible) = &report.losses.possible {
+        page.notice(Tone::Warn, strong(format!("{possible}.")));
+    }
     let reported_step = impact::write_lost(report, page);
     for loss in report
         .lost
@@ -294,7 +301,11 @@ fn write_losses(report: &SessionReport, page: &mut ReportPage) {
         }
         page.list(lines);
     }
-    if report.lost.is_empty() && reported_step.is_none() && report.losses.so_far_jobs.is_none() {
+    if report.lost.is_empty()
+        && reported_step.is_none()
+        && report.losses.so_far_jobs.is_none()
+        && report.losses.possible.is_none()
+    {
         let spared = report
             .losses
             .predicted()
@@ -366,7 +377,10 @@ fn write_remaining_changes(report: &SessionReport, page: &mut ReportPage) {
     let open = remains.changed.iter().rev().filter(|entry| entry.open);
     let to_undo: Vec<_> = open
         .map(|entry| {
-            let why = only_if(entry.status != STILL_CHANGED, format!(": {}", entry.status));
+            let why = only_if(
+                entry.status != ChangeEntry::STILL_CHANGED,
+                format!(": {}", entry.status),
+            );
             plain(format!("on {}: ", entry.host))
                 .code(&entry.by_hand)
                 .plain(format!(" ({}){why}", entry.step))

@@ -63,7 +63,8 @@ fn empty_report(records: &[JournalRecord], state: &State) -> SessionReport {
         summary,
         remains,
         losses,
-    } = StatusReport::new(state, state.last_event_at);
+        ..
+    } = StatusReport::of_record(state, state.last_event_at);
     SessionReport {
         format: JSON_FORMAT,
         session: opened.session.clone(),

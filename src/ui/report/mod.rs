@@ -9,6 +9,7 @@
 
 mod appendix;
 mod brief;
+mod course;
 mod decisions;
 mod drill;
 mod entries;
@@ -17,23 +18,34 @@ mod first_page;
 mod gather;
 mod html;
 mod impact;
+mod leftover_findings;
+pub(crate) mod leftovers;
 mod markdown;
 mod markup;
 mod page;
 mod recommendation;
 mod sentence;
+pub(crate) mod standing;
 pub(crate) mod status;
 mod unknowns;
 
-pub use brief::{BRIEF_LABEL_WIDTH, brief};
+pub use brief::BRIEF_LABEL_WIDTH;
 pub use drill::{ComparedDrill, DrillSection};
 pub use entries::{Moment, SessionReport};
+pub use findings::Subject;
 pub use gather::build_report;
 pub use html::html;
+pub use leftovers::ChangeState;
 pub use markdown::markdown;
 pub(crate) use recommendation::has_repair_commands;
 pub use sentence::{EventNames, describe_event, title};
-pub use status::{StatusReport, closing_lines, outcome};
+pub use standing::{Standing, UndoOutlook};
+pub use status::{StatusReport, outcome};
+
+/// The status in about ten lines. `is_driven` is false if no process has the session open.
+pub fn brief(state: &session::State, now: session::Stamp, is_driven: bool) -> String {
+    brief::write(&StatusReport::build(state, now, is_driven))
+}
 
 /// The report as a JSON object.
 pub fn json(report: &SessionReport) -> serde_json::Value {

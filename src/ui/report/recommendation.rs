@@ -150,9 +150,9 @@ fn restart_command(state: &State) -> String {
 fn practice_place(state: &State) -> String {
     // Only the simulated cluster has a speed, and only it can be used from another terminal.
     if state.inventory().cluster_var("speed").is_none() {
-        return "practice: this cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command".to_owned();
+        return "This practice cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command.".to_owned();
     }
-    "practice: type it in another terminal while this cluster is up, or repeat your `firstlight practice` or `drill` command".to_owned()
+    "In a practice, type it in another terminal while this cluster is up, or repeat your `firstlight practice` or `drill` command.".to_owned()
 }
 
 /// True if a step has named commands for a repair by hand. The last command is always one of Firstlight.

@@ -366,6 +366,8 @@ pub(super) fn condition_word(condition: StepDisplayStatus) -> &'static str {
         StepDisplayStatus::Done => "done",
         StepDisplayStatus::NotNeeded => "not needed",
         StepDisplayStatus::Skipped => "skipped",
+        StepDisplayStatus::Incomplete => "done in part",
+        StepDisplayStatus::Undone => "undone",
     }
 }
 
@@ -387,7 +389,6 @@ pub(super) fn status_word(status: &str) -> &str {
         "in doubt" => "result unknown",
         "being verified" => "checking",
         "not begun" => "not started",
-        "counts as not done" => "had not happened",
         other => other,
     }
 }

@@ -1,14 +1,16 @@
 //! The one account of a session: up or down, what was done, what is lost or in doubt, what is still changed, and what
-//! comes next. The last page, the report, the brief, the closing lines, the debrief and `doctor` only lay it
-//! out. Lists that the session keeps ready, such as its notes, are not repeated.
+//! comes next. The last page, the closing lines, the brief, line mode, the report and `doctor` only lay it out.
 //!
-//! The three parts are members of the JSON report, except for the fields with `serde(skip)`.
+//! `summary`, `remains` and `losses` are members of the JSON report, except for the fields with `serde(skip)`.
 
 use serde::Serialize;
 
 use super::{
     Moment,
+    course::Course,
+    findings::{OutcomeFinding, Subject},
     impact::{self, Impact, Stage},
+    leftovers::{Leftovers, describe_count},
     recommendation::{Recommendation, named_by_a_step, recommend},
     sentence::title,
 };
@@ -18,77 +20,126 @@ use crate::{
 };
 use runbook::{
     kind::{
-        ReportRole, Role,
+        ReportRole,
         loss::{LossFacts, Topic},
     },
     model::{Danger, DecisionScreen, HostName},
     output::Output as _,
-    plan::describe_on,
 };
 use session::{
-    Availability, ClusterHealth, Countdown, EndReason, Finding, RecordedAnswer, RenderContext,
-    SessionLifecycle, State, StepLoss, StepState, StepStatus, UndoEntry, UndoStatus, old_journals,
+    Availability, ClusterHealth, Countdown, EndReason, Finding, Happened, OutageStatus,
+    RecordedAnswer, RenderContext, SessionLifecycle, State, StepLoss, StepState, StepStatus, Tense,
+    old_journals,
     shared_outputs::{Amendment, EntryNotes},
 };
 use text::compose::{JoinExt, only_if, prefixed};
-use text::units::Stamp;
-
-/// The status of a change that is still in place.
-pub const STILL_CHANGED: &str = "still changed";
+use text::{clean, units::Stamp};
 
 pub struct StatusReport {
     pub summary: SessionSummary,
     pub remains: Leftovers,
     pub losses: Losses,
+    pub course: Course,
 }
 
 impl StatusReport {
+    /// The account of the process that drives the session.
     pub fn new(state: &State, now: Stamp) -> Self {
+        Self::build(state, now, true)
+    }
+
+    /// The account of a record that nobody drives. It says that the cluster is up only with a date.
+    pub fn of_record(state: &State, now: Stamp) -> Self {
+        Self::build(state, now, false)
+    }
+
+    pub(super) fn build(state: &State, now: Stamp, is_driven: bool) -> Self {
+        let tense = if is_driven {
+            state.tense_at(now)
+        } else {
+            Tense::Past
+        };
         let losses = Losses::new(state);
-        let mut summary = SessionSummary::new(state, now, &losses);
-        summary.findings = super::findings::list(state, &summary, &losses, now);
+        let remains = Leftovers::new(state);
+        let mut summary = SessionSummary::new(state, now, tense, &losses);
+        summary.findings = super::findings::list(state, &summary, &remains, &losses, now);
         Self {
+            course: Course::new(state, &summary, now, is_driven),
             summary,
-            remains: Leftovers::new(state),
+            remains,
             losses,
         }
     }
-}
 
-/// The lines that a program prints when it leaves a session.
-pub fn closing_lines(state: &State) -> Vec<String> {
-    let now = state.last_event_at;
-    let StatusReport { summary, .. } = StatusReport::new(state, now);
-    // The outcome of a finished session says what was done.
-    let done = summary
-        .done
-        .filter(|_| !summary.over && state.has_changed_anything());
-    let uptime = summary.uptime.filter(|_| summary.downtime.is_some());
-    let lines = uptime
-        .into_iter()
-        .chain(done)
-        .chain(describe_coming(state, now));
-    lines.map(text::clean::line).collect()
+    /// Says whether the cluster is up, how far an unfinished session has come, and what comes by itself.
+    pub fn position(&self) -> Vec<String> {
+        let summary = &self.summary;
+        // The outcome of a finished session says what was done.
+        let done = summary.done.as_ref();
+        let done = done.filter(|_| !summary.over && summary.has_changed);
+        let uptime = summary.uptime.as_ref();
+        let uptime = uptime.filter(|_| summary.downtime.is_some());
+        let lines = [uptime, done, summary.next_event.as_ref()];
+        lines.into_iter().flatten().map(clean::line).collect()
+    }
+
+    /// The lines for a person who leaves an unfinished session. The team's own changes follow after `on_pause`.
+    pub fn lines_on_leaving(&self) -> Vec<String> {
+        let mut lines = self.position();
+        let on_cluster = self.remains.counted().filter(|entry| !entry.is_of_team);
+        lines.extend(describe_count(on_cluster.count()).map(|text| text + "."));
+        if !self.summary.keeps_down() {
+            let stopped = self.remains.stopped_service.as_ref();
+            lines.extend(stopped.map(|text| clean::line(text) + "."));
+        }
+        lines
+    }
+
+    /// Says in one line what the session has left on its cluster; `None` if there is nothing.
+    pub fn describe_remains(&self) -> Option<String> {
+        let mut parts = self.remains.in_short(self.summary.over);
+        if let Some(down) = self.summary.uptime.as_ref()
+            && self.summary.keeps_down()
+        {
+            parts.insert(0, clean::line(down.trim_end_matches('.')));
+        }
+        (!parts.is_empty()).then(|| parts.join(", and "))
+    }
+
+    /// The findings about these subjects, each in one line with its label.
+    pub fn labelled(&self, subjects: &[Subject]) -> Vec<String> {
+        let findings = self.summary.findings.iter();
+        findings
+            .filter(|one| subjects.contains(&one.subject) && !one.details.is_empty())
+            .map(|one| clean::line(format!("{}: {}", one.subject.label(), one.details)))
+            .collect()
+    }
 }
 
 /// How far the changes have come: in the runbook's words, or else by the last step that has changed something.
 pub fn describe_done(state: &State) -> Option<String> {
-    if !state.has_changed_anything() {
+    if state.is_untouched() {
         return Some(format!(
             "Nothing was changed{}.",
             only_if(!state.is_over(), " yet")
         ));
     }
-    let last = model::steps(state)
-        .filter(|(step, _)| step.is_done() && step.has_acted())
-        .last();
-    let by_title = last.map(|(_, model)| format!("“{}” is done.", model.title));
-    (state.describe_progress().or(by_title))
-        .or_else(|| Some(format!("“{}” has begun.", model::current(state)?.1.title)))
+    if let Some(progress) = state.describe_progress() {
+        return Some(progress);
+    }
+    let changed = model::steps(state)
+        .filter(|(step, model)| model.is_for_cluster() && state.happened(&step.id) != Happened::No);
+    let (step, model) = changed.last()?;
+    Some(match state.happened(&step.id) {
+        _ if state.is_undone(step) => format!("“{}” is undone.", model.title),
+        Happened::Yes if step.is_done() => format!("“{}” is done.", model.title),
+        Happened::Maybe if model.is_final() => state.describe_incomplete(model) + ".",
+        _ => format!("“{}” has begun.", model.title),
+    })
 }
 
 /// Says when the next event with known consequences comes.
-pub fn describe_coming(state: &State, now: Stamp) -> Option<String> {
+fn describe_coming(state: &State, now: Stamp) -> Option<String> {
     let clocks = if state.is_over() {
         session::countdowns_after_end(state, now)
     } else {
@@ -112,6 +163,7 @@ pub fn describe_coming(state: &State, now: Stamp) -> Option<String> {
 
 /// How far the session is, and whether the cluster is up.
 #[derive(Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct SessionSummary {
     pub over: bool,
     /// When it ended. Notes may be newer.
@@ -124,7 +176,7 @@ pub struct SessionSummary {
     /// Whether the cluster is up, if the runbook has checks for it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<ClusterStatus>,
-    /// The step that cannot be undone, once it has changed something.
+    /// The point of no return, once it has or may have changed something.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_way_back: Option<String>,
     /// The step that cannot be undone, while it is unknown whether it has happened.
@@ -158,7 +210,7 @@ pub struct SessionSummary {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reminders: Vec<String>,
     #[serde(skip)]
-    pub findings: Vec<super::findings::OutcomeFinding>,
+    pub findings: Vec<OutcomeFinding>,
     /// The problem that was open when it was aborted.
     #[serde(skip)]
     pub problem_at_abort: Option<String>,
@@ -183,9 +235,21 @@ pub struct SessionSummary {
     /// The outcome's warning about updates and drains that can still kill tasks.
     #[serde(skip)]
     pub watch: Option<String>,
-    /// The result of the step that has no undo. It is set once the session is ending or over.
+    /// The step that has no undo, once it has or may have happened.
     #[serde(skip)]
-    pub permanent: Option<String>,
+    pub point_of_no_return: Option<PointOfNoReturn>,
+    /// Why the session ends or has ended before its last step.
+    #[serde(skip)]
+    pub end_reason: Option<EndReason>,
+    /// True once the session has or may have changed the cluster.
+    #[serde(skip)]
+    pub has_changed: bool,
+    /// The tense of `uptime`.
+    #[serde(skip)]
+    pub tense: Tense,
+    /// Says when the next event with known consequences comes.
+    #[serde(skip)]
+    pub next_event: Option<String>,
     /// The last diagnosis, in the words that the engineer read; empty if there is none.
     #[serde(skip)]
     pub diagnosis: String,
@@ -194,8 +258,32 @@ pub struct SessionSummary {
     pub next: Option<Recommendation>,
 }
 
+pub struct PointOfNoReturn {
+    pub title: String,
+    /// Its result, if it has happened. Otherwise, this says where it has or may have.
+    pub result: String,
+    pub has_happened: bool,
+}
+
+impl PointOfNoReturn {
+    fn of(state: &State) -> Option<Self> {
+        let (model, happened) = state.point_of_no_return()?;
+        let has_happened = happened == Happened::Yes;
+        let result = match &model.outcome {
+            _ if !has_happened => state.describe_incomplete(model),
+            Some(text) => RenderContext::local(state).display(text),
+            None => format!("“{}” was done", model.title),
+        };
+        Some(Self {
+            title: model.title.clone(),
+            result,
+            has_happened,
+        })
+    }
+}
+
 impl SessionSummary {
-    fn new(state: &State, now: Stamp, losses: &Losses) -> Self {
+    fn new(state: &State, now: Stamp, tense: Tense, losses: &Losses) -> Self {
         let ended = model::end_time(state);
         let over = ended.is_some();
         let outcome = outcome(state);
@@ -209,11 +297,6 @@ impl SessionSummary {
             },
             headline: checks.headline(),
             seen: findings(state, &checks, &diagnosis),
-            besides: state
-                .outcome_parts
-                .as_ref()
-                .filter(|parts| parts.health.is_some())
-                .map(session::OutcomeParts::result_with_repairs),
             checks,
         });
         let result = state
@@ -228,13 +311,6 @@ impl SessionSummary {
         });
         let held_down: Vec<_> = state.hosts_left_blocked().into_iter().cloned().collect();
         let is_down = service.as_ref().is_some_and(|service| !service.is_up());
-        let past_return = state.passed_point_of_no_return();
-        let permanent = past_return
-            .filter(|_| over || state.end_reason().is_some())
-            .map(|model| match &model.outcome {
-                Some(text) => RenderContext::local(state).display(text),
-                None => format!("\u{201c}{}\u{201d} was done", model.title),
-            });
         let coming = session::countdowns_after_end(state, now);
         Self {
             over,
@@ -246,10 +322,10 @@ impl SessionSummary {
             reminders: if over { state.reminders() } else { Vec::new() },
             problem_at_abort: state.problem_at_abort.clone(),
             downtime: state.cluster_outage(),
-            uptime: state.describe_uptime(),
+            uptime: state.describe_uptime(tense),
             done: describe_done(state),
             service,
-            no_way_back: past_return.map(|model| model.title.clone()),
+            no_way_back: (state.passed_point_of_no_return()).map(|model| model.title.clone()),
             undecided: state
                 .pending_point_of_no_return()
                 .map(|(model, host)| format!("\u{201c}{}\u{201d} on {host}", model.title)),
@@ -283,7 +359,11 @@ impl SessionSummary {
             ),
             ending,
             watch,
-            permanent,
+            point_of_no_return: PointOfNoReturn::of(state),
+            end_reason: state.end_reason().cloned(),
+            has_changed: !state.is_untouched(),
+            tense,
+            next_event: describe_coming(state, now),
             diagnosis,
             next: if over && is_down && !state.has_only_team_problems() {
                 Some(recommend(state))
@@ -304,6 +384,23 @@ impl SessionSummary {
         let blocked = non_empty(&blocked).map(|hosts| format!("Starts are blocked on {hosts} until the next session. To unblock them by hand, read the .held file next to the data"));
         let open = non_empty(&open).map(|hosts| format!("NOTHING PREVENTS A START on {hosts}: the service manager cannot block it. Tell everyone who could start it"));
         open.into_iter().chain(blocked)
+    }
+
+    /// True while this session keeps the cluster down.
+    pub fn keeps_down(&self) -> bool {
+        self.downtime
+            .is_some_and(|outage| outage.status == OutageStatus::Kept)
+    }
+
+    /// True if the session has run to its last step.
+    pub fn is_completed(&self) -> bool {
+        self.over && self.end_reason.is_none()
+    }
+
+    /// The point of no return, if it is known to have happened.
+    pub fn passed_point(&self) -> Option<&PointOfNoReturn> {
+        let point = self.point_of_no_return.as_ref();
+        point.filter(|point| point.has_happened)
     }
 
     /// Whether the cluster is up, once the session is over.
@@ -385,9 +482,6 @@ pub struct ClusterStatus {
     pub headline: String,
     /// The findings, each once.
     pub seen: Vec<String>,
-    /// The outcome of the session without this headline.
-    #[serde(skip)]
-    pub besides: Option<String>,
     #[serde(skip)]
     pub checks: ClusterHealth,
 }
@@ -441,159 +535,6 @@ fn findings(state: &State, checks: &ClusterHealth, diagnosis: &str) -> Vec<Strin
     first.into_iter().chain(unique(seen)).collect()
 }
 
-/// The changes and files that the session leaves on the cluster.
-#[derive(Serialize)]
-pub struct Leftovers {
-    /// The changes by this session, oldest first.
-    pub changed: Vec<ChangeEntry>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub left_out: Vec<ExcludedHost>,
-    /// The step that left services stopped, until the session continues or is aborted.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub left_stopped: Option<String>,
-    /// Changes that Firstlight does not undo, each with the runbook's explanation.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub stays: Vec<String>,
-    /// Renamed files and directories that are still there, with their paths.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub kept_aside: Vec<(HostName, String)>,
-    /// Copies of directories that this session made and that stay, with their paths.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub copied: Vec<(HostName, String)>,
-    /// Data that would have been lost: host and path.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub saved: Vec<(HostName, String)>,
-    /// When the first implicit reconciliation came, if it did.
-    pub swept: Option<Moment>,
-    /// Renamed files and directories that are gone: their paths, and who removed them.
-    pub gone_aside: Vec<(HostName, String, String)>,
-}
-
-impl Leftovers {
-    fn new(state: &State) -> Self {
-        let open_ends = state.follow_ups();
-        let left_out = state.excluded_hosts.iter().map(|excluded| {
-            let follow_up = open_ends
-                .iter()
-                .find(|follow_up| follow_up.host == excluded.host);
-            ExcludedHost {
-                host: excluded.host.clone(),
-                at: excluded.at.into(),
-                reason: excluded.reason.clone(),
-                todo: follow_up
-                    .map(|follow_up| follow_up.tasks.clone())
-                    .unwrap_or_default(),
-                seen_to: excluded.repair_note.clone(),
-                when: state.when_to_repair(&excluded.host),
-                missed: state.missed_changes(&excluded.host),
-            }
-        });
-        let aside = session::aside_paths(state).into_iter();
-        Self {
-            changed: state
-                .undo
-                .iter()
-                .map(|entry| ChangeEntry::new(state, entry))
-                .collect(),
-            left_out: left_out.collect(),
-            left_stopped: state
-                .step_that_left_stopped()
-                .map(|step| step.title.clone()),
-            stays: state
-                .irreversible_changes()
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
-            kept_aside: session::remaining_aside_paths(state),
-            saved: state.saved_paths.clone(),
-            copied: session::backup_copies(state),
-            swept: impact::sweep_time(state).map(Moment::from_ms),
-            gone_aside: aside
-                .filter_map(|entry| Some((entry.host, entry.path, entry.gone_reason?)))
-                .collect(),
-        }
-    }
-}
-
-#[derive(Serialize)]
-pub struct ExcludedHost {
-    pub host: HostName,
-    pub at: Moment,
-    pub reason: String,
-    /// The work to do there when it returns, in this order.
-    pub todo: Vec<String>,
-    /// How it was repaired, if it was.
-    pub seen_to: Option<String>,
-    #[serde(skip)]
-    pub when: String,
-    /// The titles of the changes that it lacks.
-    #[serde(skip)]
-    pub missed: Vec<String>,
-}
-
-/// A change by this session.
-#[derive(Serialize)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub struct ChangeEntry {
-    /// The step's title.
-    pub step: String,
-    pub host: HostName,
-    /// The action that undoes it.
-    pub undo: String,
-    /// The same for a person, as a command if there is one.
-    pub by_hand: String,
-    /// True if it is still in place and should not stay.
-    pub open: bool,
-    pub status: String,
-    /// True if its undo puts renamed data back.
-    #[serde(skip)]
-    pub moves_back: bool,
-    /// True if its action was not completed. It may have left nothing.
-    #[serde(skip)]
-    pub is_partial: bool,
-    #[serde(skip)]
-    pub is_undone: bool,
-}
-
-impl ChangeEntry {
-    fn new(state: &State, entry: &UndoEntry) -> Self {
-        let (mut open, mut status) = match &entry.status {
-            UndoStatus::Open => (true, STILL_CHANGED.to_owned()),
-            UndoStatus::LeftAsFound { message: seen, .. } => (true, format!("not undone: {seen}")),
-            UndoStatus::Undone { message: seen, .. } => (false, format!("undone: {seen}")),
-            UndoStatus::ByHand { reason } => (false, format!("undone or left by hand: {reason}")),
-            UndoStatus::Settled { by } => (
-                false,
-                format!("permanent since \u{201c}{}\u{201d}", title(state, by)),
-            ),
-        };
-        if open && let Some(by) = state.replacing_step(entry) {
-            open = false;
-            status = format!("permanent since \u{201c}{}\u{201d}", by.title);
-        }
-        if open
-            && let Some((model, _)) = state.pending_point_of_no_return()
-            && model.settles.contains(&entry.step)
-        {
-            status = format!(
-                "do NOT undo it before you know whether \u{201c}{}\u{201d} has happened",
-                model.title
-            );
-        }
-        Self {
-            step: title(state, &entry.step),
-            host: entry.host.clone(),
-            undo: describe_on(&entry.kind, state.inventory(), &entry.host),
-            by_hand: entry.by_hand(state),
-            open,
-            status,
-            is_partial: entry.is_partial || state.is_uncertain(entry),
-            is_undone: matches!(entry.status, UndoStatus::Undone { .. }),
-            moves_back: matches!(entry.kind.role(), Some(Role::Restores { .. })),
-        }
-    }
-}
-
 /// What was lost or will be lost, and whom to tell.
 #[derive(Serialize)]
 pub struct Losses {
@@ -620,6 +561,12 @@ pub struct Losses {
     /// The losses that the steps have found, with their titles.
     #[serde(skip)]
     pub by_step: Vec<(String, StepLoss)>,
+    /// What is lost if the point of no return has happened, while that is unknown.
+    #[serde(skip)]
+    pub possible: Option<String>,
+    /// False if the runbook can neither predict nor count a loss.
+    #[serde(skip)]
+    pub is_reported: bool,
     #[serde(skip)]
     is_committed: bool,
     /// True if the owners were warned, and the session then ended without the commit.
@@ -629,7 +576,8 @@ pub struct Losses {
 
 impl Losses {
     pub fn new(state: &State) -> Self {
-        let is_committed = state.passed_point_of_no_return().is_some();
+        let happened = (state.point_of_no_return()).map_or(Happened::No, |(_, happened)| happened);
+        let is_committed = happened == Happened::Yes;
         let gone = state.gone_so_far();
         let mut losses = Self {
             so_far: gone.so_far,
@@ -637,7 +585,11 @@ impl Losses {
             radius: impact::gather(state),
             at_start: None,
             is_committed,
-            is_spared: !is_committed && state.is_over() && impact::owners_were_warned(state),
+            possible: state.describe_possible_loss(),
+            is_reported: state.reports_losses(),
+            is_spared: happened == Happened::No
+                && state.is_over()
+                && impact::owners_were_warned(state),
             by_step: state.found_losses(),
             to_act: Vec::new(),
             messages_file: None,

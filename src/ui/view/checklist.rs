@@ -131,17 +131,7 @@ pub fn draw_headings(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let theme = scene.theme;
     let mut parts = Vec::new();
     for section in sections(scene.state(), scene.situation.now) {
-        let mut statuses = section.items.iter().map(|item| item.status);
-        let status = if section.items.iter().any(|item| item.is_current) {
-            StepDisplayStatus::Ready
-        } else if section.items.is_empty() {
-            StepDisplayStatus::NotNeeded
-        } else {
-            statuses
-                .find(|status| *status != StepDisplayStatus::Done)
-                .unwrap_or(StepDisplayStatus::Done)
-        };
-        let (symbol, _, role) = theme.condition(status);
+        let (symbol, _, role) = theme.condition(section.status());
         parts.push((
             format!("{symbol} {}", theme.clean_line(section.title)),
             role,

@@ -9,6 +9,7 @@ use crate::{
     dialog,
     drawing::{compose::non_empty, doc::Doc, theme::Theme},
     keys::handlers::Situation,
+    report::StatusReport,
     ui_state::UiState,
 };
 use engine::{LeaderDisplay, LeaderPhase, WriteAccess};
@@ -48,13 +49,23 @@ fn render_page(
     Doc::render_text(width, |doc| write(scene, doc))
 }
 
-/// The page that follows the end of a session.
+/// The page that follows the end of a session, with the details of its pane.
 pub fn last_page_text(state: &State, now: Stamp, width: u16) -> String {
-    render_page(state, now, width, |scene, doc| {
-        super::summary::write_page(scene, doc);
+    let account = StatusReport::new(state, now);
+    Doc::render_text(width, |doc| {
+        super::summary::write_page(&account, doc);
         doc.gap();
-        super::summary::write_details(scene, doc);
+        super::summary::write_details(&account, None, doc);
     })
+}
+
+/// What a person reads after the wizard has ended: the rows of the last page, or else where the session stands.
+pub fn closing_text(account: &StatusReport, width: u16) -> String {
+    if account.summary.over {
+        Doc::render_text(width, |doc| super::summary::write_page(account, doc))
+    } else {
+        account.lines_on_leaving().join("\n")
+    }
 }
 
 /// The evidence for a decision, or the findings of another step.

@@ -35,7 +35,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         doc.gap();
     }
     // The remaining waits concern only the engineer.
-    let seen = super::status_line::seen_serving(state, scene.situation.leader, now);
+    let seen = crate::report::standing::Standing::new(state, scene.situation.leader, now).service;
     if seen.is_some_and(|seen| seen.is_up) && matches!(state.downtime(), Some((_, false))) {
         doc.text(
             TextRole::Good,

@@ -77,6 +77,10 @@ impl<'a> Scene<'a> {
         self.situation.state
     }
 
+    pub fn account(self) -> crate::report::StatusReport {
+        crate::report::StatusReport::new(self.state(), self.situation.now)
+    }
+
     pub fn shown_step(self) -> Option<(&'a StepState, &'a Step)> {
         self.ui.shown_step(self.state())
     }
@@ -350,7 +354,7 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
             step_page::write_page(scene, &mut doc);
             doc.trim_end();
         }
-        PageKind::Summary => summary::write_page(scene, &mut doc),
+        PageKind::Summary => summary::write_page(&scene.account(), &mut doc),
         PageKind::Debrief(lines) => debrief::write_page(lines, &mut doc),
     }
     let scroll = match doc.selected_lines {

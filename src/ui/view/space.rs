@@ -100,7 +100,7 @@ fn fits(scene: Scene<'_>, page: PageKind<'_>, width: u16, height: u16) -> bool {
         // A person who copies the commands would also get the checklist.
         PageKind::Summary if crate::report::has_repair_commands(scene.state()) => return false,
         PageKind::Summary => {
-            summary::write_page(scene, &mut doc);
+            summary::write_page(&scene.account(), &mut doc);
             doc.len()
         }
         PageKind::Lesson => needed_height(scene, page, width, true),
@@ -219,7 +219,7 @@ fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16, is_tight: boo
             doc.len() + notices
         }
         PageKind::Summary => {
-            summary::write_page(scene, &mut doc);
+            summary::write_page(&scene.account(), &mut doc);
             doc.len() + notices + 1
         }
         PageKind::Debrief(text) => {

@@ -11,14 +11,12 @@ use crate::{
         theme::TextRole,
     },
     keys::handlers::Situation,
+    report::standing::{Standing, UndoOutlook, is_stale},
 };
-use engine::{LeaderDisplay, LeaderPhase, Serving};
-use session::{Stamp, State, UndoStatus};
+use engine::{LeaderDisplay, LeaderPhase};
+use session::Stamp;
 use text::compose::{only_if, prefixed};
 use text::words::clock;
-
-/// Older findings may be out of date. This is three times the interval between two checks.
-const STALE_MS: u64 = 6_000;
 
 type Part = (TextRole, String);
 
@@ -26,7 +24,9 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let Situation {
         state, leader, now, ..
     } = scene.situation;
-    let (service, undo) = (service(scene.situation), undo(state));
+    let standing = Standing::new(state, leader, now);
+    let service = service(&standing, now);
+    let undo = undo(&standing);
     let members = leader
         .and_then(|leader| leader.running_members.as_ref())
         .map(|members| {
@@ -68,89 +68,28 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     }
 }
 
-fn is_stale(leader: &LeaderDisplay, now: Stamp) -> bool {
-    leader.phase != LeaderPhase::Unwatched && now.since(leader.last_checked) > STALE_MS
-}
-
-/// Whether the cluster serves, by a recent look. No page may say more than this line.
-pub fn seen_serving(state: &State, leader: Option<&LeaderDisplay>, now: Stamp) -> Option<Serving> {
-    let watched = leader
-        .filter(|leader| !is_stale(leader, now))
-        .and_then(|leader| leader.serving);
-    // A check of the session can see a start some seconds before the watcher does.
-    if let Some(since) = state.gate_saw_serving_at
-        && now.since(since) <= STALE_MS
-        && !state.keeps_down()
-        && watched.is_none_or(|seen| !seen.is_up && seen.since.utc_ms < since.utc_ms)
-    {
-        return Some(Serving {
-            is_up: true,
-            since,
-            began_earlier: false,
-        });
-    }
-    watched
-}
-
-fn service(
-    Situation {
-        state, leader, now, ..
-    }: Situation<'_>,
-) -> Part {
-    let seen = seen_serving(state, leader, now);
-    let recorded = state
-        .cluster_outage()
-        .filter(|_| !state.is_over())
-        .map(|outage| outage.since);
-    let (is_up, since, began_earlier) = match (seen, recorded) {
-        // The record knows the time before this process began to watch.
-        (Some(seen), Some(since))
-            if !seen.is_up && seen.began_earlier && since.utc_ms < seen.since.utc_ms =>
-        {
-            (false, since, true)
-        }
-        (Some(seen), _) => (seen.is_up, seen.since, seen.began_earlier),
-        (None, Some(since)) if state.keeps_down() => (false, since, true),
-        (None, _) => return (TextRole::Warn, "up or down: unknown".to_owned()),
+fn service(standing: &Standing, now: Stamp) -> Part {
+    let Some(seen) = standing.service else {
+        return (TextRole::Warn, "up or down: unknown".to_owned());
     };
-    let (role, word) = if is_up {
+    let (role, word) = if seen.is_up {
         (TextRole::Good, "UP")
     } else {
         (TextRole::Bad, "DOWN")
     };
-    (
-        role,
-        format!(
-            "{word} for {}{}",
-            only_if(began_earlier, "over "),
-            crate::content::model::duration_in_seconds(now.since(since))
-        ),
-    )
+    let length = crate::content::model::duration_in_seconds(now.since(seen.since));
+    let over = only_if(seen.began_earlier, "over ");
+    (role, format!("{word} for {over}{length}"))
 }
 
-fn undo(state: &State) -> Part {
-    let is_replaced = || {
-        state.undo.iter().any(|entry| {
-            state.replacing_step(entry).is_some()
-                || matches!(entry.status, UndoStatus::Settled { .. })
-                    && matches!(
-                        entry.kind.role(),
-                        Some(runbook::kind::Role::Restores { .. })
-                    )
-        })
-    };
-    let (role, text) = if state.is_untouched() {
-        (TextRole::Plain, "nothing changed")
-    } else if state.is_over() {
-        (TextRole::Plain, "session over")
-    } else if state.passed_point_of_no_return().is_some() || is_replaced() {
-        (TextRole::Warn, "no undo")
-    } else if state.pending_point_of_no_return().is_some() {
-        (TextRole::Warn, "undo unknown")
-    } else if state.irreversible_changes().is_empty() {
-        (TextRole::Plain, "can still undo")
-    } else {
-        (TextRole::Warn, "can undo in part")
+fn undo(standing: &Standing) -> Part {
+    let (role, text) = match standing.undo {
+        UndoOutlook::NothingChanged => (TextRole::Plain, "nothing changed"),
+        UndoOutlook::SessionOver => (TextRole::Plain, "session over"),
+        UndoOutlook::Everything => (TextRole::Plain, "can still undo"),
+        UndoOutlook::InPart => (TextRole::Warn, "can undo in part"),
+        UndoOutlook::Unknown => (TextRole::Warn, "undo unknown"),
+        UndoOutlook::Nothing => (TextRole::Warn, "no undo"),
     };
     (role, text.to_owned())
 }

@@ -47,6 +47,9 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         if !model::is_read_only(model) {
             doc.gap();
             match &model.undo {
+                UndoPolicy::Inverse | UndoPolicy::Actions(_) if model.is_final() => {
+                    write_missing_undo(doc, "undo   ", &UndoPolicy::Final);
+                }
                 UndoPolicy::Inverse => {
                     doc.fact("undo   ", "Firstlight records each change and can undo it");
                 }
@@ -154,6 +157,13 @@ fn write_missing_undo(doc: &mut Doc, label: &str, undo: &UndoPolicy) {
     match undo {
         UndoPolicy::None(why) => doc.labelled(label, TextRole::Warn, &format!("none: {why}")),
         UndoPolicy::Unneeded(why) => doc.fact(label, &format!("not needed: {why}")),
+        UndoPolicy::Final => {
+            doc.labelled(
+                label,
+                TextRole::Warn,
+                &format!("none: {}", UndoPolicy::WHY_FINAL),
+            );
+        }
         UndoPolicy::Inverse | UndoPolicy::Actions(_) => {}
     }
 }

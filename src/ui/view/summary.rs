@@ -1,37 +1,31 @@
 //! The last page: the state of the cluster, the loss, and who has to do what. The pane has the rest.
 
-use std::collections::BTreeSet;
-
-use super::{Scene, excluded_hosts, notices};
-use crate::{content::decision::Fact, report::findings::Subject};
 use crate::{
-    content::model::{self, DONE},
+    content::model,
     drawing::{
-        compose::{grouped, non_empty},
+        compose::{grouped, max_chars},
         doc::Doc,
         theme::TextRole,
     },
-    report::status::{ClusterStatus, Leftovers, SessionSummary, StatusReport},
+    report::{
+        findings::{OutcomeFinding, Subject},
+        leftovers::Leftovers,
+        status::{ClusterStatus, SessionSummary, StatusReport},
+    },
 };
-use runbook::model::Danger;
-use session::{
-    Availability, CloseReason, ClusterHealth, Finding, SessionLifecycle, State, StepStatus,
-    UndoStatus,
-};
+use session::{Availability, ClusterHealth, Finding};
 use text::compose::{JoinExt, only_if};
 use text::words::{capitalized, duration};
 
-pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
-    let (state, now) = (scene.state(), scene.situation.now);
-    let status = StatusReport::new(state, now);
-    let summary = &status.summary;
+pub fn write_page(account: &StatusReport, doc: &mut Doc) {
+    let summary = &account.summary;
     if let Some(service) = &summary.service {
-        write_headline(doc, service, &status);
+        write_headline(doc, service, account);
     }
     // Such a host may already act in the cluster.
-    excluded_hosts::write_repairs(state, doc, true);
+    write_repairs(account, doc, true);
     // The findings say in fewer words what was restored.
-    let ending = if is_told_by_findings(state, summary) {
+    let ending = if is_told_by_findings(summary) {
         "Completed".to_owned()
     } else {
         capitalized(&summary.ending)
@@ -40,153 +34,102 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         TextRole::Plain,
         &format!("The session is over. {}.", ending.trim_end_matches('.')),
     );
-    for failed in state.failed_overrides() {
-        let text = format!("and overridden: {}", failed.describe());
-        doc.marked(TextRole::Bad, "FAILED   ", TextRole::Plain, &text);
-    }
-    notices::write_resolved_doubts(state, doc);
-    let is_early = matches!(
-        state.lifecycle,
-        SessionLifecycle::Ended { why: Some(_), .. }
-    );
-    if is_early && summary.service.is_none() {
-        write_cleanup_results(state, doc);
-    }
-    let mut rows = Vec::new();
-    let renamed = status
-        .remains
-        .changed
-        .iter()
-        .filter(|entry| entry.moves_back && entry.is_undone);
-    let hosts: BTreeSet<_> = renamed.map(|entry| &entry.host).collect();
-    if !hosts.is_empty() {
-        let hosts = model::host_list(&Vec::from_iter(hosts));
-        rows.push(Fact::new(
-            "undone",
-            &format!("the old data is back in its place on {hosts}"),
-        ));
-    }
-    for one in summary
-        .findings
-        .iter()
-        .filter(|one| !one.subject.is_work() && !one.headline.is_empty())
-    {
-        let subject = if one.subject == Subject::Besides {
-            Subject::Lost
-        } else {
-            one.subject
-        };
-        rows.push(Fact::new(subject.label(), &one.headline));
-    }
-    if !is_early && !is_told_by_findings(state, summary) {
-        rows.extend(describe_kept(&status.remains).map(|place| Fact::new("old data", &place)));
-    }
+    let shown = summary.findings.iter();
+    let shown = shown.filter(|one| !one.headline.is_empty());
+    // A text has no key that shows a repair, so it has the whole repair below.
+    let shown = shown.filter(|one| !(doc.is_text && one.subject == Subject::ToRepair));
+    let (work, facts): (Vec<_>, Vec<_>) = shown.partition(|one| one.subject.is_work());
     doc.gap();
-    doc.facts(&rows);
-    write_exceptions(state, doc);
-    write_part(doc, "To do", |doc| {
-        if is_early {
-            write_early_end(summary, doc);
-        } else if summary.next.is_some() {
-            // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
-            // cluster ends with the wizard.
-            let opened = &state.session.opened;
-            let advice = format!(
-                ", then check the cluster: firstlight doctor {}",
-                opened.inventory_name
-            );
-            doc.marked(
-                TextRole::Bad,
-                "next     ",
-                TextRole::Strong,
-                &format!("fix this{}", only_if(!opened.inventory.practice, advice)),
-            );
-        }
-
-        write_duties(state, summary, doc);
-        write_remaining_changes(state, &status, doc);
-    });
-    write_part(doc, "Saved from deletion", |doc| {
-        for (host, path) in &status.remains.saved {
-            doc.text(TextRole::Plain, &format!("{path} on {host}"));
-        }
-    });
-}
-
-fn is_told_by_findings(state: &State, summary: &SessionSummary) -> bool {
-    matches!(state.lifecycle, SessionLifecycle::Ended { why: None, .. })
-        && summary
-            .findings
-            .iter()
-            .any(|one| one.subject == Subject::Restored)
-}
-
-/// Adds a part with its heading, unless it is empty.
-fn write_part(doc: &mut Doc, heading: &str, write: impl FnOnce(&mut Doc)) {
-    let mut part = doc.like();
-    write(&mut part);
-    if !part.is_empty() {
+    write_facts(&facts, doc);
+    if !work.is_empty() {
         doc.gap();
-        doc.text(TextRole::Strong, heading);
-        doc.append(part, usize::MAX);
+        doc.text(TextRole::Strong, "To do");
+    }
+    for one in work {
+        doc.task("- ", &one.headline);
+    }
+    if doc.is_text {
+        doc.gap();
+        write_repairs(account, doc, false);
+        doc.trim_end();
+    }
+}
+
+fn is_told_by_findings(summary: &SessionSummary) -> bool {
+    let mut findings = summary.findings.iter();
+    summary.is_completed() && findings.any(|one| one.subject == Subject::Restored)
+}
+
+/// Adds rows whose texts begin in one column. A label is not repeated.
+fn write_facts(facts: &[&OutcomeFinding], doc: &mut Doc) {
+    let labels: Vec<String> = facts
+        .iter()
+        .map(|one| match one.subject {
+            Subject::Besides => capitalized(Subject::Lost.label()),
+            other => capitalized(other.label()),
+        })
+        .collect();
+    let widest = max_chars(labels.iter());
+    let mut previous = "";
+    for (one, label) in facts.iter().zip(&labels) {
+        let role = match one.subject {
+            Subject::Overridden | Subject::Stays | Subject::Skipped => TextRole::Warn,
+            _ => TextRole::Plain,
+        };
+        let shown = only_if(label != previous, label.as_str());
+        doc.labelled(&format!("{shown:<widest$}  "), role, one.headline.trim());
+        previous = label;
+    }
+}
+
+/// Adds the work on the excluded hosts that answer again, or on those that do not.
+fn write_repairs(account: &StatusReport, doc: &mut Doc, have_returned: bool) {
+    let hosts = account.remains.to_repair();
+    for out in hosts.filter(|out| out.returned.is_some() == have_returned) {
+        let then = only_if(!doc.is_text, ", then press x");
+        let lead = match &out.returned {
+            Some(back) => format!("{back}. Do this now{then}:"),
+            None => format!(
+                "{} (excluded: {}), do this{then}:",
+                capitalized(&out.when),
+                out.reason
+            ),
+        };
+        doc.text(TextRole::Bad, &lead);
+        if account.course.is_practice {
+            doc.text(TextRole::Dim, "  In a practice, it is enough to read this.");
+        }
+        for (number, todo) in (1..).zip(&out.todo) {
+            doc.task(&format!("  {number} "), todo);
+        }
+        if doc.is_text {
+            doc.task("  ", &format!("Then record it:\n{}", out.settle_command));
+        }
+        doc.gap();
     }
 }
 
 /// Adds what the page leaves to the pane.
-pub fn write_details(scene: Scene<'_>, doc: &mut Doc) {
-    let state = scene.state();
-    let status = StatusReport::new(state, scene.situation.now);
-    let summary = &status.summary;
-    excluded_hosts::write_repairs(state, doc, false);
-    if let Some(report) = &scene.info.report_path {
-        doc.fact("report   ", report);
+pub fn write_details(account: &StatusReport, report_path: Option<&str>, doc: &mut Doc) {
+    let summary = &account.summary;
+    if !doc.is_text {
+        write_repairs(account, doc, false);
     }
+    doc.optional_fact("report   ", report_path.unwrap_or_default());
     if let Some(cause) = summary.cause.as_ref().filter(|_| summary.next.is_none()) {
         doc.fact("before   ", cause);
     }
-    if is_told_by_findings(state, summary) {
+    if is_told_by_findings(summary) {
         doc.fact("outcome  ", &summary.ending);
     }
     write_durations(summary, doc);
-    write_what_is_undone(state, &status.remains, doc);
-    write_directories(&status.remains, doc);
+    write_what_is_undone(&account.remains, doc);
+    write_directories(&account.remains, doc);
     if let Some(service) = summary.service.as_ref().filter(|service| !service.is_up()) {
         write_checks(doc, &service.checks);
     }
-    for note in &state.notes {
-        doc.fact("note     ", &note.text);
-    }
-}
-
-/// Adds the steps that were skipped, and the checks that were passed without a result.
-fn write_exceptions(state: &State, doc: &mut Doc) {
-    // The report says why the other steps did not run.
-    let skipped = model::steps(state).map(|(step, model)| match &step.status {
-        StepStatus::Closed(CloseReason::Skipped { reason }) => {
-            Some((reason, model::step_number(state, &step.id), &model.title))
-        }
-        _ => None,
-    });
-    for run in skipped
-        .collect::<Vec<_>>()
-        .chunk_by(|one, next| one.as_ref().map(|one| one.0) == next.as_ref().map(|next| next.0))
-    {
-        let text = match run {
-            [Some((reason, number, title))] => format!("step {number} “{title}”: {reason}"),
-            [Some((reason, first, _)), .., Some((_, last, _))] => {
-                format!("steps {first} to {last}: {reason}")
-            }
-            _ => continue,
-        };
-        doc.marked(TextRole::Warn, "skipped  ", TextRole::Plain, &text);
-    }
-    for overridden in state.overrides.iter().filter(|entry| !entry.has_failed) {
-        let step = model::step_number(state, &overridden.step);
-        let text = format!(
-            "step {step}, {}: {}: {} (found: {})",
-            overridden.host, overridden.description, overridden.reason, overridden.message
-        );
-        doc.marked(TextRole::Warn, "override ", TextRole::Plain, &text);
+    for note in &account.course.notes {
+        doc.fact("note     ", note);
     }
 }
 
@@ -218,10 +161,13 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport)
         }
         Availability::Up | Availability::Degraded | Availability::Unknown => ('!', TextRole::Warn),
     };
-    let down_for = status.summary.downtime.and_then(|outage| outage.length());
-    let headline =
-        service.headline.clone() + &text::compose::prefixed(". It was down for ", down_for);
-    doc.marked(role, &format!("{mark} "), role, &headline);
+    let headline = status.summary.uptime.as_deref().unwrap_or_default();
+    doc.marked(
+        role,
+        &format!("{mark} "),
+        role,
+        headline.trim_end_matches('.'),
+    );
     // Each check would only say that the service is stopped.
     if checks.availability == Availability::Down && status.remains.left_stopped.is_some() {
         return;
@@ -233,36 +179,6 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport)
         checks.reasons()
     };
     doc.optional_fact("  ", &findings);
-}
-
-/// Adds what stays of a session that ended early, and the next commands if the cluster is down.
-fn write_early_end(summary: &SessionSummary, doc: &mut Doc) {
-    if let Some(permanent) = &summary.permanent
-        && !summary.outcome.contains(permanent)
-    {
-        doc.marked(
-            TextRole::Bad,
-            "stays    ",
-            TextRole::Warn,
-            &format!("{permanent}; this cannot be undone"),
-        );
-    }
-    let Some(next) = &summary.next else { return };
-    if let Some(diagnosis) = non_empty(&summary.diagnosis) {
-        doc.marked(TextRole::Bad, "found    ", TextRole::Strong, diagnosis);
-    }
-    doc.marked(
-        TextRole::Bad,
-        "next     ",
-        TextRole::Strong,
-        &format!("{}:", next.advice),
-    );
-    for command in &next.commands {
-        doc.code(9, command);
-    }
-    if let Some(place) = &next.place {
-        doc.labelled("         ", TextRole::Dim, place);
-    }
 }
 
 /// Adds the result of each check; hosts with the same result share a line.
@@ -297,39 +213,9 @@ pub fn write_checks(doc: &mut Doc, service: &ClusterHealth) {
     doc.gap();
 }
 
-/// Adds the last results of the cleanup, for a session that ended early.
-fn write_cleanup_results(state: &State, doc: &mut Doc) {
-    let checked = state.steps.iter().rfind(|step| {
-        step.status == DONE
-            && state
-                .phase_and_step(&step.id)
-                .is_some_and(|(phase, model)| {
-                    phase.always && model.danger == Danger::Reads && !model.actions.is_empty()
-                })
-    });
-    for report in checked
-        .iter()
-        .flat_map(|step| &step.rows)
-        .filter_map(|row| row.report.as_ref())
-    {
-        doc.labelled("now      ", TextRole::Strong, report);
-    }
-}
-
-/// Says where the renamed directories are.
-fn describe_kept(remains: &Leftovers) -> Option<String> {
-    let ((host, path), others) = remains.kept_aside.split_first()?;
-    Some(if others.iter().all(|(_, other)| other == path) {
-        let hosts: BTreeSet<_> = remains.kept_aside.iter().map(|(host, _)| host).collect();
-        format!("{path} on {}", model::host_list(&Vec::from_iter(hosts)))
-    } else {
-        format!("{path} on {host}; the report lists {} more", others.len())
-    })
-}
-
 /// Adds the directories that stay.
 fn write_directories(remains: &Leftovers, doc: &mut Doc) {
-    if let Some(place) = describe_kept(remains) {
+    if let Some(place) = remains.describe_kept() {
         doc.fact("kept     ", &place);
     }
     // The copies that were made before a start could damage the originals.
@@ -341,105 +227,21 @@ fn write_directories(remains: &Leftovers, doc: &mut Doc) {
     }
 }
 
-/// Adds the work that is left.
-fn write_duties(state: &State, summary: &SessionSummary, doc: &mut Doc) {
-    for follow_up in state.follow_ups() {
-        if state
-            .exclusion(&follow_up.host)
-            .is_some_and(|host| !host.has_returned())
-        {
-            let text = format!(
-                "{}, repair it before its service starts: i shows how",
-                state.when_to_repair(&follow_up.host)
-            );
-            doc.warning("- ", &text);
-        }
-    }
-    for one in summary.findings.iter().filter(|one| one.subject.is_work()) {
-        doc.optional_fact("- ", &one.headline);
-    }
-}
-
-fn write_remaining_changes(
-    state: &State,
-    StatusReport {
-        summary, remains, ..
-    }: &StatusReport,
-    doc: &mut Doc,
-) {
-    let open = state.open_changes().map(|entry| {
-        let step = model::step_number(state, &entry.step);
-        entry.instruction(&format!("{}, step {step}; to undo it", entry.host), state)
-    });
-    let open: Vec<_> = open.collect();
-    let not_undone = state
-        .changes_left_as_found()
-        .filter_map(|entry| match &entry.status {
-            UndoStatus::LeftAsFound { message: seen, .. } => {
-                Some(format!("{}: {seen}", entry.host))
-            }
-            _ => None,
-        });
-    if write_problems(
-        doc,
-        "NOT UNDONE, because someone else put something in its place",
-        &not_undone.collect::<Vec<_>>(),
-    ) {
-        doc.gap();
-        if open.is_empty() {
-            return;
-        }
-    }
-    if let Some(stopped) = state.describe_left_stopped() {
-        let text = format!("{stopped}. Do not start it by hand.");
-        doc.marked(TextRole::Bad, "stopped  ", TextRole::Strong, &text);
-    }
-    for text in summary.describe_blocks() {
-        doc.marked(TextRole::Bad, "no start ", TextRole::Strong, &text);
-    }
-    write_problems(
-        doc,
-        "STILL IN PLACE, not undone by Firstlight",
-        &remains.stays,
-    );
-    if !open.is_empty() {
-        doc.text(TextRole::Bad, "STILL CHANGED on the cluster");
-        open.iter().for_each(|change| doc.task("  - ", change));
-        doc.gap();
-    }
-}
-
-fn write_what_is_undone(state: &State, remains: &Leftovers, doc: &mut Doc) {
-    if state
-        .open_changes()
-        .chain(state.changes_left_as_found())
-        .next()
-        .is_some()
-    {
+fn write_what_is_undone(remains: &Leftovers, doc: &mut Doc) {
+    if remains.open().next().is_some() || remains.not_undone().next().is_some() {
         return;
     }
-    if model::has_followed_text(state) {
+    if remains.has_followed_text {
         doc.fact(
             "changed  ",
             "what you did by hand stays; Firstlight has nothing to undo",
         );
     } else if !remains.stays.is_empty()
         || remains.left_stopped.is_some()
-        || !state.follow_ups().is_empty()
+        || remains.to_repair().next().is_some()
     {
         doc.labelled("changed  ", TextRole::Good, "nothing else is left to undo");
     } else {
         doc.labelled("changed  ", TextRole::Good, "nothing is left to undo");
     }
-}
-
-/// Adds a list with its heading, unless it is empty. Returns whether it did.
-fn write_problems(doc: &mut Doc, heading: &str, list: &[String]) -> bool {
-    if !list.is_empty() {
-        doc.text(TextRole::Bad, heading);
-    }
-    for problem in list {
-        doc.marked(TextRole::Bad, "  - ", TextRole::Plain, problem);
-    }
-    !list.is_empty()
 }

@@ -143,7 +143,10 @@ fn the_pages_off_the_usual_path() {
         walk.end_with(text, Exit::Done);
         book.add(
             "the closing lines",
-            &ui::report::closing_lines(&walk.sim.state).join("\n"),
+            &ui::closing_text(
+                &ui::report::StatusReport::new(&walk.sim.state, walk.sim.now),
+                78,
+            ),
         );
     });
     insta::assert_snapshot!("book", book.0.into_inner());

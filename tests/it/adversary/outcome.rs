@@ -22,6 +22,7 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
         summary,
         remains,
         losses,
+        ..
     } = &status;
     ensure(
         state

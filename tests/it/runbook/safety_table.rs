@@ -106,6 +106,7 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
         _ if !step.has_changes() => {}
         UndoPolicy::Inverse => facts.push(("undo", "the inverse".to_owned())),
         UndoPolicy::None(why) => facts.push(("undo", format!("NONE: {why}"))),
+        UndoPolicy::Final => facts.push(("undo", "NONE".to_owned())),
         UndoPolicy::Unneeded(why) => facts.push(("undo", format!("unneeded: {why}"))),
         UndoPolicy::Actions(actions) => {
             let actions = actions.iter();

@@ -181,6 +181,16 @@ outputs! {
 }
 
 impl Spec for Edit {
+    fn facts(&self) -> runbook::kind::KindFacts<'_> {
+        runbook::kind::KindFacts {
+            original: match self {
+                Self::Restore { keep, .. } => Some(keep),
+                _ => None,
+            },
+            ..Default::default()
+        }
+    }
+
     fn change(&self) -> Option<ChangeSpec> {
         let (inverse, happened) = match self.clone() {
             Self::Set {

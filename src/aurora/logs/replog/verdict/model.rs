@@ -573,7 +573,7 @@ impl LogVerdict {
         const RISK: &str =
             "with this log, its schedulers could lose the rest of the data, or orphan every task";
         if self.allows_start() {
-            "is started again with the log that it had".to_owned()
+            "can start again with the log that it had".to_owned()
         } else if can_block_starts {
             format!(
                 "STAYS DOWN: {RISK}. If this session has stopped them, it blocks their start after the undo"

@@ -1,0 +1,142 @@
+//! Whether the change of a step has happened, for everything that Firstlight says about it.
+//!
+//! Safety rules do not use this. They ask `has_acted`, which is also true if the change may have happened.
+
+use crate::{
+    Finding, RowStatus, State, StepRow, StepState, UndoEntry, UndoStatus,
+    changes::irreversible::{has_row_changed, on_hosts},
+};
+use runbook::model::{HostName, Step, StepId};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Happened {
+    No,
+    /// An action is running, has failed or has lost its result, or only a part of the work is done.
+    Maybe,
+    Yes,
+}
+
+impl State {
+    /// A step has happened once it has on all of its included hosts.
+    pub fn happened(&self, id: &StepId) -> Happened {
+        let Some((step, model)) = self.step(id).zip(self.runbook_step(id)) else {
+            return Happened::No;
+        };
+        let of = |row| self.happened_on(model, row);
+        if step.rows.iter().all(|row| of(row) == Happened::No) {
+            return Happened::No;
+        }
+        // A host on which there was nothing to change is complete, too.
+        let is_complete = |row| match of(row) {
+            Happened::No => has_run_all_changes(model, row),
+            other => other == Happened::Yes,
+        };
+        let mut included = step.rows.iter().filter(|row| !row.status.is_excluded());
+        let is_anywhere = step.rows.iter().any(|row| of(row) == Happened::Yes);
+        if included.all(is_complete) && (is_anywhere || step.is_done()) {
+            Happened::Yes
+        } else {
+            Happened::Maybe
+        }
+    }
+
+    pub(crate) fn happened_on(&self, model: &Step, row: &StepRow) -> Happened {
+        let is_acting = self.attempts.values().any(|open| {
+            open.step == model.id && open.row_host == row.host && !open.kind.is_read_only()
+        });
+        if is_acting {
+            return Happened::Maybe;
+        }
+        if !has_row_changed(model, row) {
+            return Happened::No;
+        }
+        let is_contradicted = (row.gates.iter())
+            .any(|gate| gate.is_required() && gate.finding() == Some(Finding::Fails));
+        let has_given_up = self.given_up.iter().any(|(step, _)| *step == model.id);
+        // A person confirms a step once, for all hosts. Its checks may go host by host.
+        let awaits_person = !row.has_acted && row.status == RowStatus::Waiting;
+        if has_run_all_changes(model, row) && !is_contradicted && !has_given_up && !awaits_person {
+            Happened::Yes
+        } else {
+            Happened::Maybe
+        }
+    }
+
+    /// The last step on the cluster that has no undo, and that has or may have happened.
+    pub fn point_of_no_return(&self) -> Option<(&Step, Happened)> {
+        let steps = self.runbook().all_steps();
+        let passed = steps
+            .filter(|model| !model.id.is_of_team() && self.is_final(model))
+            .map(|model| (model, self.happened(&model.id)))
+            .filter(|(_, happened)| *happened != Happened::No);
+        passed
+            .last()
+            .or_else(|| Some((self.point_passed_by_others()?, Happened::Yes)))
+    }
+
+    /// Says on which hosts an incomplete step has happened, and on which it may have.
+    pub fn describe_incomplete(&self, model: &Step) -> String {
+        let hosts = |wanted| -> Vec<HostName> {
+            let is_wanted = |row: &StepRow| self.happened_on(model, row) == wanted;
+            let step = self.step(&model.id);
+            step.map(|step| step.hosts_where(is_wanted))
+                .unwrap_or_default()
+        };
+        let (sure, unsure) = (hosts(Happened::Yes), hosts(Happened::Maybe));
+        let title = &model.title;
+        if sure.is_empty() {
+            format!("“{title}” may have happened{}", on_hosts(&unsure))
+        } else if unsure.is_empty() {
+            format!("“{title}” has happened only{}", on_hosts(&sure))
+        } else {
+            format!(
+                "“{title}” has happened{}, and may have happened{}",
+                on_hosts(&sure),
+                on_hosts(&unsure)
+            )
+        }
+    }
+
+    /// True if a step has made changes, and Firstlight or a person has taken all of them back.
+    pub fn is_undone(&self, step: &StepState) -> bool {
+        let mut changes = self.undo.iter().filter(|entry| entry.step == step.id);
+        let is_undone = |status: &_| {
+            matches!(
+                status,
+                UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
+            )
+        };
+        let is_recorded = |row: &StepRow| {
+            self.runbook_step(&step.id).is_some_and(|model| {
+                !self.lacks_undo(model, row)
+                    && (!row.has_acted || self.has_undo(&step.id, &row.host))
+            })
+        };
+        changes.clone().next().is_some()
+            && changes.all(|entry| is_undone(&entry.status))
+            && step.rows.iter().all(is_recorded)
+    }
+
+    /// True if the undo of this change has failed, or has lost its result, in a step with `best_effort`. That takes it
+    /// off the list, and leaves it to a person.
+    pub fn is_given_up(&self, entry: &UndoEntry) -> bool {
+        matches!(&entry.status, UndoStatus::Settled { by } if entry.undo_started && self.is_best_effort(by))
+    }
+
+    /// True once the undo of a step has begun on any host.
+    pub(crate) fn has_begun_undo(&self, step: &StepId) -> bool {
+        self.undo.iter().any(|entry| {
+            entry.step == *step
+                && (entry.undo_started
+                    || matches!(
+                        entry.status,
+                        UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
+                    ))
+        })
+    }
+}
+
+fn has_run_all_changes(model: &Step, row: &StepRow) -> bool {
+    let mut left = model.action_kinds().skip(row.next_action);
+    left.all(runbook::kind::Kind::is_read_only)
+}
