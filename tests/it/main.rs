@@ -14,6 +14,7 @@ mod driver;
 mod e2e;
 mod engine;
 mod etcd;
+mod generated;
 mod hosts;
 mod machines;
 mod practice;

@@ -157,6 +157,8 @@ pub struct Cluster {
     pub blind_start: Option<usize>,
     /// Attempts that committed a backup, with the tasks in it.
     pub commits: Vec<(AttemptId, u32)>,
+    /// True once anybody has committed a backup, also a colleague.
+    pub was_committed: bool,
     /// Logs that an attempt moved aside: attempt, host, the version that it moved.
     pub moved: Vec<(AttemptId, usize, Option<u32>)>,
     /// Attempts that took effect, whether or not the session learned of it.
@@ -238,6 +240,7 @@ impl Cluster {
             real_starts: Vec::new(),
             blind_start: None,
             commits: Vec::new(),
+            was_committed: false,
             moved: Vec::new(),
             acted: BTreeSet::new(),
             twice: None,
@@ -442,6 +445,7 @@ impl Cluster {
             .filter(|process| !process.port_closed)?
             .staged
             .take()?;
+        self.was_committed = true;
         for machine in self
             .machines
             .iter_mut()

@@ -6,7 +6,7 @@ use super::{
     walk::Simulation,
 };
 use runbook::model::Danger;
-use session::{ActionRequest, Availability, Event, RecordedAnswer, State, UndoStatus};
+use session::{ActionRequest, Availability, Event, RecordedAnswer, State};
 
 /// This many changes in a row without user input count as an endless loop.
 const UNATTENDED_CHANGES_MAX: usize = 120;
@@ -173,7 +173,7 @@ fn is_forced_by_user(state: &State) -> bool {
     anyway || !state.overrides.is_empty()
 }
 
-/// A finished session reports the true state of the cluster, and lists every change that remains.
+/// A finished session reports the true state of the cluster.
 pub fn at_the_end(walk: &Simulation) -> Result<(), String> {
     let (state, cluster) = (&walk.sim.state, &walk.sim.world);
     let serves = state.cluster_health().map(|service| service.availability);
@@ -183,30 +183,6 @@ pub fn at_the_end(walk: &Simulation) -> Result<(), String> {
         .map_or(0, |at| at.mono_ms);
     if serves == Some(Availability::Up) && !is_healthy(state, cluster) && walk.interfered < looked {
         return Err("it says that the cluster serves, and it does not".to_owned());
-    }
-    for (host, machine) in HOSTS.iter().zip(&cluster.machines) {
-        let own = |by: &Option<String>| by.as_ref() == Some(&state.session.opened.session);
-        let left = [
-            (machine.flags == Flags::Prepared, "prepared flags"),
-            (
-                own(&machine.start_blocked_by) && !machine.stays_blocked,
-                "a mark that holds its scheduler down",
-            ),
-            (own(&machine.blocked), "rules that keep users out"),
-        ];
-        let told = state.undo.iter().any(|entry| {
-            entry.host.as_str() == *host
-                && matches!(entry.status, UndoStatus::Open | UndoStatus::ByHand { .. })
-        });
-        // For an excluded host, the session lists what to do when it returns.
-        let told = told || state.exclusion(&(*host).into()).is_some();
-        let word =
-            walk.operator.lied || !walk.operator.by_hand.is_empty() || !state.overrides.is_empty();
-        if let Some((_, what)) = left.iter().find(|(is_left, _)| *is_left && !told && !word) {
-            return Err(format!(
-                "{what} are left on {host}, and the session does not know"
-            ));
-        }
     }
     Ok(())
 }

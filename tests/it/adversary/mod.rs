@@ -2,7 +2,7 @@
 //!
 //! A model of the cluster answers every effect of the session. Between any two answers, colleagues,
 //! Puppet, supervisors and power cuts change the model, the driver is killed, and a user tries any command
-//! on offer. The invariants must be true after each event. Once the interference stops, a careful
+//! on offer. The invariants, and what Firstlight says, must be true after each event. Once the interference stops, a careful
 //! user must be able to finish the session.
 //!
 //! `FIRSTLIGHT_SEED=n` runs one seed and prints its trace. `FIRSTLIGHT_WALKS=n` sets the number of
@@ -32,6 +32,7 @@ mod plans;
 mod problems;
 mod puppet;
 mod resumes;
+mod statements;
 mod stories;
 mod unwatched;
 mod walk;
@@ -56,7 +57,7 @@ const WALKS: u64 = 2_000;
 /// The test stops after this many failed simulations.
 const FAILURES_MAX: usize = 20;
 
-fn number(name: &str) -> Option<u64> {
+pub fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| {
         text.parse()
             .unwrap_or_else(|_| panic!("{name} is not a number: {text}"))

@@ -12,8 +12,8 @@ use runbook::{
     model::{Confirm, HostName, Input, InputKind, StepId},
 };
 use session::{
-    ActionRequest, AttemptId, Command, GivenAnswer, RenderContext, RowStatus, SessionLifecycle,
-    StepRow, StepState, StepStatus, UndoStatus, row_gates,
+    ActionRequest, AttemptId, Command, Finding, GivenAnswer, Outcome, RenderContext, RowStatus,
+    SessionLifecycle, StepRow, StepState, StepStatus, UndoStatus, row_gates,
 };
 
 const WHY: &str = "so it is";
@@ -25,18 +25,30 @@ const CHECKS_MAX: usize = 10_000;
 pub struct Operator {
     /// The user claimed that something was done when it was not, or the reverse.
     pub lied: bool,
+    /// The steps about which the user has said something false, also by mistake.
+    pub misreported: Vec<StepId>,
     /// The user overrides whatever can be overridden, before trying anything else.
     pub overrides_all: bool,
     /// The user takes every recommended answer that needs no reason, however often it has failed.
     pub follows_advice: bool,
     /// How often each step has blocked progress.
     tries: Vec<(StepId, usize)>,
-    /// Steps that the user did by hand. The user is responsible for undoing them.
-    pub by_hand: Vec<StepId>,
     /// Steps from which the user has already gone back once.
     went_back: Vec<StepId>,
     /// Steps in which a gate had to be overridden, or actions had to be done by hand.
     pub forced: Vec<StepId>,
+}
+
+impl Operator {
+    fn lie_about(&mut self, step: StepId) {
+        self.lied = true;
+        self.misreported.push(step);
+    }
+
+    pub fn has_misreported(&self, steps: &[&str]) -> bool {
+        let mut misreported = self.misreported.iter();
+        misreported.any(|step| steps.contains(&step.as_str()))
+    }
 }
 
 impl Simulation<'_> {
@@ -294,12 +306,18 @@ impl Simulation<'_> {
 
     fn settle(&mut self, attempt: AttemptId, truly: bool) -> bool {
         let acted = self.sim.world.acted.contains(&attempt);
+        let open = &self.sim.state.attempts[&attempt];
+        let mut undone = self.sim.state.undo.iter();
+        let undone = undone.find(|entry| Some(entry.id) == open.undoes);
+        let step = undone.map_or(&open.step, |entry| &entry.step).clone();
         let said = self.send_command(&Command::ResolveDoubt {
             attempt,
             happened: acted == truly,
             reason: WHY.to_owned(),
         });
-        self.operator.lied |= said && !truly;
+        if said && !truly {
+            self.operator.lie_about(step);
+        }
         said
     }
 
@@ -346,9 +364,10 @@ impl Simulation<'_> {
             host: None,
             reason: WHY.to_owned(),
         });
-        self.operator.lied |= said && !truly;
+        if said && !truly {
+            self.operator.lie_about(step.id.clone());
+        }
         if said && truly {
-            self.operator.by_hand.push(step.id.clone());
             let rows = self
                 .sim
                 .state
@@ -368,7 +387,7 @@ impl Simulation<'_> {
         };
         let Some(at) = host_index(host.as_str()).filter(|at| self.sim.world.machines[*at].on)
         else {
-            return;
+            return self.operator.misreported.push(step.clone());
         };
         for action in model.actions.clone() {
             let context = RenderContext::new(&self.sim.state, host);
@@ -380,7 +399,11 @@ impl Simulation<'_> {
                 continue;
             }
             let rendered = context.render_kind(&action.kind);
-            let Some(mut kind) = rendered.ok().filter(|kind| !kind.is_read_only()) else {
+            if action.kind.is_read_only() {
+                continue;
+            }
+            let Ok(mut kind) = rendered else {
+                self.operator.misreported.push(step.clone());
                 continue;
             };
             kind.assign_attempt_names(&format!("{}-a0", self.sim.state.session.opened.session));
@@ -406,7 +429,10 @@ impl Simulation<'_> {
             timeout_ms: 0,
         };
         let (starts, moved) = (self.sim.world.real_starts.len(), self.sim.world.moved.len());
-        drop(acts::act(&mut self.sim.world, at, &order));
+        let outcome = acts::act(&mut self.sim.world, at, &order);
+        if !matches!(outcome, Outcome::Done(report) if report.finding == Finding::Holds) {
+            self.operator.misreported.push(order.step.clone());
+        }
         self.sim.world.real_starts.truncate(starts);
         self.sim.world.moved.truncate(moved);
     }
@@ -425,7 +451,9 @@ impl Simulation<'_> {
             entry: entry.id,
             reason: WHY.to_owned(),
         });
-        self.operator.lied |= said && !truly;
+        if said && !truly {
+            self.operator.lie_about(entry.step.clone());
+        }
         if said
             && truly
             && let Some(at) = host_index(entry.host.as_str())

@@ -1,10 +1,6 @@
 //! Compares the outcome of a finished session with the model's true state.
 
-use super::{
-    cluster::{Flags, TASKS},
-    looks::HOSTS,
-    walk::Simulation,
-};
+use super::{cluster::TASKS, looks::HOSTS, walk::Simulation};
 use runbook::model::HostName;
 use session::{Availability, Event};
 use ui::report::StatusReport;
@@ -46,14 +42,6 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
             "an excluded host",
         )?;
     }
-    // Firstlight reports what people tell it.
-    if walk.operator.lied || !walk.operator.by_hand.is_empty() || !state.overrides.is_empty() {
-        return Ok(());
-    }
-    ensure(
-        summary.no_way_back.is_some() || world.commits.is_empty(),
-        "the commit",
-    )?;
     if let Some(counted) = losses
         .happened()
         .filter(|counted| counted.loss.facts().has_owners)
@@ -69,9 +57,10 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
             "the killed tasks",
         )?;
     }
-    let is_warned = losses.predicted().is_some() && summary.no_way_back.is_some();
+    let is_warned =
+        summary.no_way_back.is_some() && (losses.predicted().is_some() || is_unpredicted(walk));
     ensure(
-        world.commits.is_empty() || is_warned,
+        world.commits.is_empty() || is_warned || walk.operator.has_misreported(&["commit"]),
         "the tasks that the commit kills",
     )?;
 
@@ -106,6 +95,12 @@ pub fn is_true(walk: &Simulation) -> Result<(), String> {
         .try_for_each(|at| host_is_true(walk, &status, at))
 }
 
+/// True if a person has gone on without the prediction of the kills.
+fn is_unpredicted(walk: &Simulation) -> bool {
+    let doomed = walk.sim.state.step(&"doomed".into()).unwrap();
+    !doomed.is_done() || doomed.rows.iter().any(|row| row.by_hand.is_some())
+}
+
 fn host_is_true(
     walk: &Simulation,
     StatusReport {
@@ -116,23 +111,18 @@ fn host_is_true(
     let (host, machine) = (HostName::from(HOSTS[at]), &walk.sim.world.machines[at]);
     let own = Some(&walk.sim.state.session.opened.session);
     let is_blocked = machine.start_blocked_by.as_ref() == own;
-    let is_changed = machine.flags == Flags::Prepared
-        || machine.blocked.as_ref() == own
-        || is_blocked && !machine.stays_blocked;
-    let mut changes = remains.changed.iter().filter(|change| change.host == host);
-    if let Some(out) = remains.left_out.iter().find(|out| out.host == host) {
-        return ensure(
-            !is_changed
-                || !out.todo.is_empty()
-                || out.seen_to.is_some()
-                || changes.any(|change| change.status.contains("by hand")),
-            "the repair of an excluded host",
-        );
+    if remains.left_out.iter().any(|out| out.host == host) {
+        return Ok(());
     }
-    ensure(
-        !is_changed || changes.any(|change| change.open || change.status.contains("by hand")),
-        "an open change",
-    )?;
+    // Firstlight knows only what a person has said about these steps.
+    let state = &walk.sim.state;
+    let mut misreported = walk.operator.misreported.iter();
+    if misreported.any(|id| {
+        let mut kinds = state.runbook_step(id).unwrap().action_kinds();
+        kinds.any(|kind| kind.name() == "service")
+    }) {
+        return Ok(());
+    }
     let is_held = summary.held_down.contains(&host);
     ensure(!is_held || is_blocked, "a block that is not there")?;
     ensure(

@@ -80,6 +80,8 @@ pub struct Simulation<'a> {
     quiet: u32,
     /// No answer is lost or delayed.
     pub steady: bool,
+    /// The last event after which the statements were checked. `None` if this simulation does not check them.
+    checked_seq: Option<u64>,
     wrong: Option<String>,
     trace: Option<Vec<String>>,
 }
@@ -144,6 +146,7 @@ impl<'a> Simulation<'a> {
             fresh: None,
             quiet: 0,
             steady: false,
+            checked_seq: None,
             wrong: None,
             trace,
         }
@@ -156,6 +159,7 @@ impl<'a> Simulation<'a> {
 
     /// Runs to the end: first with interference, then without.
     pub fn run(&mut self) -> Result<(), String> {
+        self.checked_seq = Some(0);
         self.begin();
         if self.rng.u8(..3) == 0 {
             self.take_direct_route();
@@ -540,6 +544,11 @@ impl<'a> Simulation<'a> {
 
     pub fn check(&mut self) -> Result<(), String> {
         self.wrong.take().map_or(Ok(()), Err)?;
+        let seq = self.sim.state.seq;
+        if self.checked_seq.is_some_and(|checked| checked != seq) {
+            self.checked_seq = Some(seq);
+            super::statements::check(self)?;
+        }
         invariants::after(self)
     }
 
