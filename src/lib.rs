@@ -31,7 +31,9 @@
 //!    use it. A resume only adds `Command::Resume`.
 //! 3. An effect starts only after its `AttemptStarted` is on disk. If it changes something, a host of the cluster must
 //!    have the record too, so that another machine can resume the session, unless no host can write a copy at all.
-//!    Later steps wait until its `AttemptFinished` is on disk. If the journal cannot be written, the session stops. A failed sync is not repeated.
+//!    An action of `on_pause` on this machine needs no copy. Nothing starts once someone is known to have taken over.
+//!    Later steps wait until its `AttemptFinished` is on disk. If the journal cannot be written, the session stops. A
+//!    failed sync is not repeated.
 //! 4. An attempt without a result is *in doubt*: it neither failed nor succeeded, unless its host kept the result. A
 //!    check decides, or else the engineer. Firstlight repeats the attempt without asking only if the runbook declares
 //!    it idempotent. No host begins the same attempt twice. A step with `best_effort` only warns, and goes on.

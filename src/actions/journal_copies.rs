@@ -4,7 +4,8 @@
 //! Every writable host gets every record. One copy is enough to start a change: the copies are needed if the
 //! engineer's machine is lost, and in a recovery some hosts are usually down. A host that does not answer
 //! delays the session once; after that, it is retried in the background. If no host has a copy, no change is
-//! started, unless nobody can write there at all, which is reported at the beginning.
+//! started, unless nobody can write there at all, which is reported at the beginning. A team's steps for a
+//! pause on this machine need no copy.
 //!
 //! The records on a host are compared before anything is appended, so that lost connections and incomplete records do
 //! no harm. The next record or heartbeat shows whether somebody took the session over. The outputs of

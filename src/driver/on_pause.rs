@@ -1,12 +1,15 @@
 //! Runs a team's steps for a pause, after the engine of an unfinished session has ended.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use crate::run::RunningSession;
 use actions::{Environment, HostExecutor};
 use engine::{Engine, Mirror, WriteAccess, journal::Journal, system_clock};
 use hosts::Hosts;
 use session::{Command, State};
+
+/// Time for the hosts to show that someone has taken over. The steps run if no host answers within it.
+const TAKEOVER_CHECK_MAX: Duration = Duration::from_secs(2);
 
 /// Returns the state after them. A signal ends the wait. Every action has a time limit.
 pub async fn run(
@@ -23,8 +26,11 @@ pub async fn run(
         env.with_journal(journal.file()),
         running.dir.clone(),
     ));
+    let head = journal.head();
     let (mut engine, handle) = Engine::new(state, journal, executor, system_clock);
     if let Some(mirror) = mirror {
+        // After a takeover, the engine refuses the steps.
+        drop(tokio::time::timeout(TAKEOVER_CHECK_MAX, mirror.wait_until_copied(head)).await);
         engine = engine.with_mirror(mirror);
     }
     let mut snapshots = handle.snapshots.clone();

@@ -99,7 +99,7 @@ impl Engine {
         (engine, handle)
     }
 
-    /// Copies the journal to a second place. No action that changes something starts before the copy is there.
+    /// Copies the journal to a second place. Changes wait for the copy: see `State::needs_journal_copy`.
     #[must_use]
     pub fn with_mirror(mut self, mirror: Arc<dyn Mirror>) -> Self {
         // Send older records now, so that nobody has to wait for them later.
@@ -252,7 +252,11 @@ impl Engine {
         let (executor, output) = (Arc::clone(&self.executor), self.output.clone());
         match effect {
             Effect::Attempt(request) => {
-                let mirror = self.mirror.clone().filter(|_| !request.kind.is_read_only());
+                let mirror = if self.state.needs_journal_copy(&request) {
+                    self.mirror.clone()
+                } else {
+                    None
+                };
                 self.spawn_attempt(request.attempt, request.timeout_ms, mirror, async move {
                     executor.attempt(request, output).await
                 });

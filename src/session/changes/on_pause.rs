@@ -139,6 +139,14 @@ impl State {
         running.is_some_and(|(attempt, _)| *attempt == id)
     }
 
+    /// True if an action may start only after a host has its record. Every change waits for that, except a team's step
+    /// for a pause on this machine: lost hosts are a likely reason for the pause, and the team has to hear of it.
+    pub fn needs_journal_copy(&self, request: &ActionRequest) -> bool {
+        let is_local_pause_action =
+            self.is_pause_attempt(request.attempt) && request.host.as_str() == LOCAL;
+        !request.kind.is_read_only() && !is_local_pause_action
+    }
+
     /// The next action with its time limit, or why it cannot run.
     fn next_pause_action(&self) -> Option<(PauseAction, Result<Kind, String>, u64)> {
         let results = &self.pause.as_ref()?.results;

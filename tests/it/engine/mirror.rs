@@ -8,13 +8,19 @@ use std::sync::{
 use async_trait::async_trait;
 use tokio::sync::{mpsc, watch};
 
-use crate::session::sim::opened;
+use crate::{
+    runbook::team::joined,
+    session::sim::{Healthy, Sim, opened},
+};
 use engine::{
     Engine, EngineHandle, Executor, Mirror, WriteAccess,
     journal::{Journal, JournalHead, MemoryDisk},
     system_clock,
 };
-use runbook::model::{HostName, StepId};
+use runbook::{
+    Mode,
+    model::{HostName, StepId},
+};
 use session::{
     ActionRequest, CheckRequest, Command, Outcome, OutputStore, Report, RowStatus, State,
 };
@@ -121,14 +127,12 @@ struct MirrorFixture {
 }
 
 impl MirrorFixture {
-    /// A session whose second step waits for its record to be mirrored.
-    async fn at_a_change() -> (Self, JournalHead) {
-        let state = State::open(opened(RUNBOOK), system_clock()).unwrap();
+    fn start(state: State, place: MirrorState) -> Self {
         let journal = Journal::new(Box::new(MemoryDisk::default()), JournalHead::EMPTY);
         let (does, done) = mpsc::unbounded_channel();
         let (asks, asked) = mpsc::unbounded_channel();
         let fake = Arc::new(FakeMirror {
-            place: watch::channel(MirrorState::Silent).0,
+            place: watch::channel(place).0,
             asked: asks,
             newest: AtomicU64::new(0),
         });
@@ -138,12 +142,34 @@ impl MirrorFixture {
                 .with_mirror(Arc::clone(&fake) as Arc<dyn Mirror>)
                 .run(),
         );
-        let mut setting = Self {
+        Self {
             handle,
             fake,
             asked,
             done,
-        };
+        }
+    }
+
+    /// A session that was left before its change. It has a step for a pause on this machine, and then one on a host.
+    fn after_leaving(place: MirrorState) -> Self {
+        let runbook = RUNBOOK.replace(
+            "phases:",
+            "points: { before_stop: look, after_start: change }\nphases:",
+        );
+        let team = "format: 1\non_pause:\n\
+            - { title: Call, do: [command: { argv: [call] }] }\n\
+            - { title: Mark, on: schedulers, do: [command: { argv: [mark] }] }\n";
+        let mut sim = Sim::new(&joined(&runbook, team), Mode::Recovery, Healthy);
+        sim.begin();
+        let why = "no host answers".to_owned();
+        sim.send(&Command::Leave { why }).unwrap();
+        Self::start(sim.state, place)
+    }
+
+    /// A session whose second step waits for its record to be mirrored.
+    async fn at_a_change() -> (Self, JournalHead) {
+        let state = State::open(opened(RUNBOOK), system_clock()).unwrap();
+        let mut setting = Self::start(state, MirrorState::Silent);
         setting.handle.send(Command::Begin).await.unwrap();
         // A read-only step does not wait for the mirror.
         setting.run("look").await;
@@ -255,5 +281,23 @@ async fn a_session_that_is_taken_over_writes_nothing_more() {
         .unwrap_err();
     assert_eq!(refused.to_string(), "ben has it");
     assert_eq!(setting.handle.snapshots.borrow().state.seq, known);
+    assert!(setting.done.try_recv().is_err());
+}
+
+#[tokio::test]
+async fn only_a_step_for_a_pause_on_this_machine_needs_no_copy() {
+    let mut setting = MirrorFixture::after_leaving(MirrorState::Silent);
+    setting.handle.send(Command::RunPauseSteps).await.unwrap();
+    setting.asked.recv().await.unwrap();
+    let step = setting.done.try_recv().unwrap();
+    assert!(step.as_str().contains("call"), "{step}");
+    assert!(setting.done.try_recv().is_err());
+}
+
+#[tokio::test]
+async fn no_step_for_a_pause_runs_after_a_takeover() {
+    let mut setting = MirrorFixture::after_leaving(MirrorState::TakenOver);
+    let refused = setting.handle.send(Command::RunPauseSteps).await;
+    assert_eq!(refused.unwrap_err().to_string(), "ben has it");
     assert!(setting.done.try_recv().is_err());
 }

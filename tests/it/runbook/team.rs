@@ -25,7 +25,7 @@ pub fn example() -> &'static str {
         .trim_start_matches("yaml\n")
 }
 
-fn joined(runbook: &str, team: &str) -> String {
+pub fn joined(runbook: &str, team: &str) -> String {
     let team = TeamFile {
         file: "team.yaml".to_owned(),
         text: team.to_owned(),
