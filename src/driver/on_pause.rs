@@ -4,21 +4,21 @@ use std::{sync::Arc, time::Duration};
 
 use crate::run::RunningSession;
 use actions::{Environment, HostExecutor};
-use engine::{Engine, Mirror, WriteAccess, journal::Journal, system_clock};
+use engine::{Engine, Mirror, SessionSnapshot, WriteAccess, journal::Journal, system_clock};
 use hosts::Hosts;
 use session::{Command, State};
 
 /// Time for the hosts to show that someone has taken over. The steps run if no host answers within it.
 const TAKEOVER_CHECK_MAX: Duration = Duration::from_secs(2);
 
-/// Returns the state after them. A signal ends the wait. Every action has a time limit.
+/// Returns the session after them. A signal ends the wait. Every action has a time limit.
 pub async fn run(
     state: State,
     journal: Journal,
     running: &RunningSession,
     hosts: &Hosts,
     mirror: Option<Arc<dyn Mirror>>,
-) -> Arc<State> {
+) -> SessionSnapshot {
     // A signal may have stopped the session's executor for good.
     let inventory = Arc::new(state.inventory().clone());
     let env = Environment::with_hosts(inventory, running.secrets.clone(), hosts.clone());
@@ -49,7 +49,8 @@ pub async fn run(
         () = steps => {}
         _ = crate::run::wait_for_signal() => {}
     }
-    let state = handle.snapshots.borrow().state.clone();
+    let last = handle.snapshots.borrow().clone();
+    let state = &last.state;
     if let Some(run) = &state.pause {
         let unknown = session::Report::unknown("Firstlight did not wait for it");
         let open = run.running.iter().map(|(_, what)| (what, &unknown));
@@ -65,5 +66,5 @@ pub async fn run(
             );
         }
     }
-    state
+    last
 }

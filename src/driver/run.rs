@@ -32,7 +32,7 @@ use crate::{
 };
 use actions::{Environment, HostExecutor, Secrets};
 use engine::{
-    Engine, EngineHandle, Executor, Observer, WriteAccess,
+    Engine, EngineHandle, Executor, Observer, SessionSnapshot, WriteAccess,
     journal::{Journal, JournalError, SessionDir, SessionStore, session_id},
     system_clock,
 };
@@ -441,7 +441,7 @@ async fn run_engine(
     let stops_here = running.warning.is_some() && is_covered && !confirm_warning().await;
     let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {
-        running.handle.send(resume_command()).await?;
+        running.send(resume_command()).await?;
     }
     let goes_on_learning = running.state().has_lessons()
         && !stops_here
@@ -450,7 +450,7 @@ async fn run_engine(
         && (LEARNS.load(Ordering::Relaxed) || goes_on_learning)
         && !running.state().is_over()
     {
-        running.handle.send(Command::Learn).await?;
+        running.send(Command::Learn).await?;
     }
     let report = is_driver.then(|| ReportWriter::new(sessions, &id, &running.dir, hooks));
     let following = report
@@ -473,15 +473,15 @@ async fn run_engine(
         }
     };
     following.inspect(JoinHandle::abort);
-    let mut final_state = running.state();
+    let mut last = running.handle.snapshots.borrow().clone();
     let mut engine = Some(engine);
     // Leaving has ended the engine.
-    if let Some(ended) = engine.take_if(|_| is_driver && final_state.pause.is_some())
+    if let Some(ended) = engine.take_if(|_| is_driver && last.state.pause.is_some())
         && let Ok(Ok(Some((state, journal)))) = timeout(Duration::from_secs(1), ended).await
         && let (Some(_), Some(hosts)) = (exit, &hosts)
     {
         let mirror = locks.as_ref().map(|(copies, _)| copies.clone() as _);
-        final_state = Box::pin(crate::on_pause::run(
+        last = Box::pin(crate::on_pause::run(
             state, journal, &running, hosts, mirror,
         ))
         .await;
@@ -495,17 +495,33 @@ async fn run_engine(
         print_notices(hosts.remove_session_files(&id).await);
     }
     if is_driver && exit.is_some() {
-        print_what_stays(&final_state);
+        print_what_stays(&last.state);
     }
     drop(running.handle);
     // The engine ends when the session was left. Actions that it still waits for have an unknown result.
     if let Some(engine) = engine {
         drop(timeout(Duration::from_secs(1), engine).await);
     }
+    let is_taken_over =
+        (locks.as_ref()).is_some_and(|(copies, _)| copies.takeover_reason().is_some());
     if let Some((copies, locks)) = locks {
-        locks.release(&copies, &running.dir, &final_state).await;
+        locks.release(&copies, &running.dir, &last.state).await;
+    }
+    if is_driver && !is_taken_over {
+        return Ok(exit.map(|exit| exit_of_driver(exit, &last)));
     }
     Ok(exit)
+}
+
+/// A journal that cannot be written decides the exit code of an unfinished session, whatever else has stopped it.
+fn exit_of_driver(exit: Exit, last: &SessionSnapshot) -> Exit {
+    match last.access.why_read_only() {
+        Some(why) if exit != Exit::Journal && !last.state.is_over() => {
+            tell!("firstlight: {}", text::clean::line(why));
+            Exit::Journal
+        }
+        _ => exit,
+    }
 }
 
 fn read_secrets(frontend: &Frontend, runbook: &Runbook) -> Result<Secrets> {
@@ -553,6 +569,19 @@ pub struct RunningSession {
 impl RunningSession {
     pub fn state(&self) -> Arc<State> {
         self.handle.snapshots.borrow().state.clone()
+    }
+
+    /// Sends a command without which the session cannot go on.
+    async fn send(&self, command: Command) -> Result<()> {
+        let Err(refusal) = self.handle.send(command).await else {
+            return Ok(());
+        };
+        Err(
+            match self.handle.snapshots.borrow().access.why_read_only() {
+                Some(why) => Exit::Journal.error(why),
+                None => refusal.into(),
+            },
+        )
     }
 
     /// Records why the session is left before its end.

@@ -13,7 +13,7 @@ use super::{
     validate::{is_different, recorded_answer},
 };
 use crate::exit::Exit;
-use engine::{EngineHandle, system_clock};
+use engine::{EngineHandle, WriteAccess, system_clock};
 use runbook::model::{
     ChecklistItem, Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target,
 };
@@ -168,7 +168,10 @@ pub async fn drive(
             }
             DriverMove::Send(command) => {
                 let what = command_name(&command);
-                if let Err(refusal) = handle.send(command).await {
+                // If the journal has failed, the next round says so.
+                if let Err(refusal) = handle.send(command).await
+                    && handle.snapshots.borrow().access == WriteAccess::Writable
+                {
                     return (Exit::MissingAnswer, format!("{what}: {refusal}"));
                 }
             }

@@ -347,6 +347,42 @@ impl Drop for Small {
     }
 }
 
+/// The disk is full from the start, or fills at one of many answers.
+#[test]
+#[ignore = "long"]
+fn a_journal_that_cannot_be_written_always_gives_its_exit_code() {
+    if !needs::mounts() {
+        return;
+    }
+    let step =
+        |number| format!("      - {{ title: Step {number}, danger: reads, confirm: key }}\n");
+    let steps: String = (0..60).map(step).collect();
+    let text =
+        format!("format: 1\nid: list\ntitle: List\nphases:\n  - title: Work\n    steps:\n{steps}");
+    for free_kib in (0..48).step_by(4) {
+        let mut rig = Rig::bare();
+        let runbook = rig.file("list.yaml", &text);
+        let plan = rig
+            .run(&["plan", &runbook, "--mode", "recovery", "--digest"])
+            .expect(0)
+            .out;
+        let answers = rig.file(
+            "answers.yaml",
+            &format!(
+                "format: 1\nrunbook: list\nmode: recovery\nrun: {{ all: true }}\nplan: {plan}"
+            ),
+        );
+        let small = Small::mount(&rig.path("small"));
+        rig.state_at(&small.0.join("state"));
+        fs::write(small.0.join("ballast"), vec![0; (1536 - free_kib) << 10]).unwrap();
+        rig.run(&["run", &runbook, "--answers", &answers]).expect(8);
+        if free_kib >= 24 {
+            rig.run(&["resume", "last", "--answers", &answers])
+                .expect(8);
+        }
+    }
+}
+
 #[test]
 #[ignore = "long"]
 fn a_full_disk_stops_the_session_and_loses_nothing() {
