@@ -26,13 +26,14 @@ pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<Usabl
     let here = doctor.env.host(&name).ok()?;
     let context = Context::new(&doctor.env, &name, here, &outputs, READING_MAX);
     let row = match SnapshotReadiness::of_group(&context, GROUP).await {
-        SnapshotReadiness::Usable(newest, problems) => {
+        SnapshotReadiness::Usable { newest, unusable, unchecked } => {
             let row = CheckKind::Backups.good(format!(
-                "{} on {} can be restored{}{}",
+                "{} on {} can be restored{}{}{}",
                 newest.name,
                 newest.host,
                 phrase("; it is from ", newest.written_ms.map(words::utc_time), ""),
-                phrase(". NOT USABLE: ", problems, "")
+                phrase(". NOT USABLE: ", unusable, ""),
+                phrase(". NOT CHECKED: ", unchecked, "")
             ));
             let backup = UsableBackup {
                 host: newest.host,
@@ -47,6 +48,8 @@ pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<Usabl
         SnapshotReadiness::Unknown(why) => CheckKind::Backups
             .unknown(format!("no usable snapshot was found. {why}"))
             .with_advice(format!("`firstlight backup list --cluster {}` shows every file", doctor.cluster_arg)),
+        SnapshotReadiness::Unchecked(why) => CheckKind::Backups
+            .good(format!("note: the snapshots were NOT CHECKED. {why}")),
         SnapshotReadiness::NoSnapshots(why) => CheckKind::Backups.good(format!(
             "note: the hosts have NO SNAPSHOT{}. Without one from elsewhere, only a member's own data can be restored",
             phrase(" (", why, ")")

@@ -266,11 +266,16 @@ fn unpacking_error(error: io::Error) -> ReadError {
     error.downcast().unwrap_or(ReadError::Unpacking)
 }
 
+/// Takes the output of gzip. An archive in it is unpacked to its end, so that a damaged one is not taken for sound.
 impl Write for PlainReader {
     fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
-        self.feed(piece)
-            .map(|()| piece.len())
-            .map_err(io::Error::other)
+        if self.archive.is_none() {
+            match self.feed(piece) {
+                Err(error @ ReadError::Packed(_)) => self.archive = Some(error),
+                other => other.map_err(io::Error::other)?,
+            }
+        }
+        Ok(piece.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -284,6 +289,8 @@ struct PlainReader {
     digest: Sha256,
     /// The last bytes, which are not in the digest yet.
     tail: Vec<u8>,
+    /// The result, if the bytes are an archive instead of a database.
+    archive: Option<ReadError>,
 }
 
 impl Default for PlainReader {
@@ -293,6 +300,7 @@ impl Default for PlainReader {
             bytes: 0,
             digest: Sha256::new(),
             tail: Vec::new(),
+            archive: None,
         }
     }
 }
@@ -308,6 +316,9 @@ impl PlainReader {
     }
 
     fn finish(mut self) -> Result<Database, ReadError> {
+        if let Some(error) = self.archive {
+            return Err(error);
+        }
         let mut buckets = self.pages.finish()?;
         let has_checksum = !self.bytes.is_multiple_of(SECTOR_BYTES);
         if has_checksum && self.digest.hex() != hex(&self.tail) {

@@ -9,7 +9,13 @@ use crate::{SourceSurvey, limits, observe_all, ranking::RestoreSource, survey::S
 #[derive(Debug)]
 pub enum SnapshotReadiness {
     /// The newest one that can be restored, and what is wrong with newer files.
-    Usable(RestoreSource, Option<String>),
+    Usable {
+        newest: RestoreSource,
+        unusable: Option<String>,
+        unchecked: Option<String>,
+    },
+    /// Each file has to be unpacked first, and none is known to be of no use.
+    Unchecked(String),
     NoneUsable(String),
     /// A file or a place that could not be read may have a usable one.
     Unknown(String),
@@ -22,7 +28,7 @@ impl SnapshotReadiness {
         limits::refresh(context, &mut members).await;
         let newest = SourceSurvey::of_newest(context, group, members.clone(), 1).await;
         let readiness = Self::judge(&newest);
-        if newest.sources.is_empty() || matches!(readiness, Self::Usable(..)) {
+        if newest.sources.is_empty() || matches!(readiness, Self::Usable { .. }) {
             return readiness;
         }
         let mut all = SourceSurvey::of_newest(context, group, members, SNAPSHOTS_MAX).await;
@@ -45,17 +51,25 @@ impl SnapshotReadiness {
                 None => usable.push(source),
             }
         }
-        let why = (!unusable.is_empty()).then(|| clean::line(unusable.iter().first_few(SHOWN_MAX)));
-        let unread = survey.unsearched.as_ref().or(survey.unread.first());
-        match (
-            usable.into_iter().max_by_key(|source| source.written_ms),
-            unread,
-            why,
-        ) {
-            (Some(newest), _, why) => Self::Usable(newest.clone(), why),
-            (None, Some(unread), _) => Self::Unknown(clean::line(unread)),
-            (None, None, Some(why)) => Self::NoneUsable(why),
-            (None, None, None) => Self::NoSnapshots(survey.problems.first().cloned()),
+        let unusable =
+            (!unusable.is_empty()).then(|| clean::line(unusable.iter().first_few(SHOWN_MAX)));
+        let unchecked = survey.unchecked.first().map(clean::line);
+        if let Some(newest) = usable.into_iter().max_by_key(|source| source.written_ms) {
+            return Self::Usable {
+                newest: newest.clone(),
+                unusable,
+                unchecked,
+            };
+        }
+        if let Some(unread) = survey.unsearched.as_ref().or(survey.unread.first()) {
+            return Self::Unknown(clean::line(unread));
+        }
+        match (unusable, unchecked) {
+            // The packed file may be no snapshot at all, so it does not make up for a damaged one.
+            (Some(unusable), Some(unchecked)) => Self::Unknown(format!("{unusable}. {unchecked}")),
+            (Some(unusable), None) => Self::NoneUsable(unusable),
+            (None, Some(unchecked)) => Self::Unchecked(unchecked),
+            (None, None) => Self::NoSnapshots(survey.problems.first().cloned()),
         }
     }
 }

@@ -32,8 +32,10 @@ pub struct SourceSurvey {
     pub problems: Vec<String>,
     /// The problems of snapshots that are known to be of no use.
     pub damaged: Vec<String>,
-    /// The problems of files whose contents are unknown.
+    /// The problems of files that could not be opened or read to their end.
     pub unread: Vec<String>,
+    /// The problems of files that have to be unpacked first.
+    pub unchecked: Vec<String>,
     /// Why there may be more snapshots.
     pub unsearched: Option<String>,
     /// The newest file that is compressed in a way that Firstlight cannot read: its time, and its problem.
@@ -86,7 +88,7 @@ impl SourceSurvey {
         let damaged = self.members.iter().filter(|member| {
             member.has_only_log || matches!(member.data, MemberData::Damaged | MemberData::Corrupt)
         });
-        let files = (self.damaged.len() + self.unread.len()) as u64;
+        let files = (self.damaged.len() + self.unread.len() + self.unchecked.len()) as u64;
         let left = [
             Some(hosts_of(damaged))
                 .filter(|hosts| !hosts.is_empty())
@@ -167,6 +169,7 @@ impl SourceSurvey {
             all.sources.extend(found.sources);
             all.damaged.extend(found.damaged);
             all.unread.extend(found.unread);
+            all.unchecked.extend(found.unchecked);
             all.packed = all.packed.max(found.packed);
             all.problems.extend(
                 found
@@ -247,7 +250,8 @@ impl SourceSurvey {
                         found.packed = found.packed.max(written_ms.map(|at| (at, problem.clone())));
                     }
                     let list = match error {
-                        ReadError::Packed(_) | ReadError::Access(_) => &mut found.unread,
+                        ReadError::Packed(_) => &mut found.unchecked,
+                        ReadError::Access(_) => &mut found.unread,
                         _ => &mut found.damaged,
                     };
                     list.push(format!("{name}: {problem}"));

@@ -51,9 +51,21 @@ fn doctor_fails_only_if_there_are_snapshots_and_none_is_usable() {
     fs::copy(foreign, drill.cluster().join("m1/snapshots/other.db.gz")).unwrap();
     expect(0, "old.db on m1 can be restored", true);
 
-    fs::remove_file(good).unwrap();
+    fs::remove_file(&good).unwrap();
     expect(22, "no snapshot can be restored", false);
 
     drill.shell(r"printf '\375\067zXZ\000%9000s' '' >m2/snapshots/packed.db.xz");
     expect(16, "packed.db.xz is compressed", false);
+
+    drill.shell("rm m1/snapshots/*");
+    expect(0, "NOT CHECKED. m2: packed.db.xz is compressed", false);
+
+    drill.ctl("m1", &["snapshot", "save", good.to_str().unwrap()]);
+    expect(0, "NOT CHECKED: m2: packed.db.xz", true);
+
+    drill.shell("rm m2/snapshots/*; cd m1/snapshots; tar czf all.tgz old.db; rm old.db");
+    expect(0, "NOT CHECKED. m1: all.tgz is compressed", false);
+
+    drill.shell("truncate -s -20 m1/snapshots/all.tgz");
+    expect(22, "all.tgz is DAMAGED", false);
 }

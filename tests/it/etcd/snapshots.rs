@@ -229,6 +229,25 @@ fn a_torn_last_write_is_no_damage_of_the_log() {
 }
 
 #[test]
+fn an_archive_in_gzip_is_damaged_if_it_is_cut_off() {
+    let mut tar = vec![b'a'; 512];
+    tar[257..262].copy_from_slice(b"ustar");
+    tar.extend(data("hourly-1.db"));
+    let mut packed = Vec::new();
+    flate2::read::GzEncoder::new(&tar[..], flate2::Compression::fast())
+        .read_to_end(&mut packed)
+        .unwrap();
+    assert_eq!(
+        Database::read(&packed[..]),
+        Err(ReadError::Packed("tar xf".to_owned()))
+    );
+    assert_eq!(
+        Database::read(&packed[..packed.len() - 20]),
+        Err(ReadError::Unpacking)
+    );
+}
+
+#[test]
 fn a_compressed_snapshot_is_read_whatever_its_name() {
     let packed = fs::read("tests/data/kubernetes/hourly-1.db.gz").unwrap();
     let sha256 = text::digest::sha256_hex(&packed);
