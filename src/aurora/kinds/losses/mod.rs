@@ -133,7 +133,7 @@ fn affected_jobs(prediction: &ImpactOutputs) -> impl Iterator<Item = CountedJob>
 
 /// True if a task's id is one of this job: role, environment, name, instance and a unique part.
 fn is_task_of_job(task: &str, job: &str) -> bool {
-    let rest = task.strip_prefix(&(job.replace('/', "-") + "-"));
+    let rest = task.strip_prefix(&(aurora::mesos::state::job_in_task_id(job) + "-"));
     rest.and_then(|rest| rest.split_once('-'))
         .is_some_and(|(instance, _)| {
             !instance.is_empty() && instance.bytes().all(|byte| byte.is_ascii_digit())
@@ -278,6 +278,7 @@ mod tests {
     fn a_task_id_matches_only_its_own_job() {
         let id = "search-prod-indexer-3-2681cb9e-5d6b-4064-acea-ef845ec9533a";
         assert!(is_task_of_job(id, "search/prod/indexer"));
+        assert!(is_task_of_job("www-prod-api-v2-3-2681", "www/prod/api.v2"));
         assert!(
             !is_task_of_job(id, "search/prod/index")
                 && !is_task_of_job(id, "search/prod")

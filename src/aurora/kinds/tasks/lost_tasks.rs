@@ -15,6 +15,7 @@ use actions::prelude::*;
 use aurora::{
     author::Author,
     impact::{ImpactPrediction, MasterAnswer, TaskFate},
+    mesos::state::job_in_task_id,
 };
 use session::shared_outputs::GoneSoFar;
 use text::words::count;
@@ -134,9 +135,9 @@ impl LostTasks {
                 authors.get(id).filter(|author| author.explains_end()),
             );
             let is_resumed = |author| {
-                predicted
-                    .as_ref()
-                    .is_some_and(|predicted| may_resume(predicted, author, job))
+                predicted.as_ref().is_some_and(|predicted| {
+                    job.iter().any(|job| may_resume(predicted, author, job))
+                })
             };
             let list = if author.is_none_or(is_resumed) {
                 &mut lost
@@ -147,8 +148,9 @@ impl LostTasks {
         }
         let backups = self.backups.as_deref().filter(|_| !lost.is_empty());
         let owners = OwnersInBackup::read(context, backups, &live).await;
-        let line = |((job, author), tasks): (&(&str, Option<&str>), &u64)| {
-            let owners = owners.of(job);
+        let line = |((job, author), tasks): (&(Vec<&str>, Option<&str>), &u64)| {
+            let owners: Vec<_> = job.iter().flat_map(|job| owners.of(job)).collect();
+            let job = job.join(" or ");
             let owners = (!owners.is_empty()).then(|| owners.join(", "));
             clean::line(format!(
                 "{job} ({tasks}{}{})",
@@ -232,19 +234,23 @@ async fn remove_counted(
     Ok(())
 }
 
-/// The jobs, by the form that they have in a task's id.
-struct JobNames<'a>(BTreeMap<String, &'a str>);
+/// The jobs, by the form that they have in a task's id. Jobs such as `api.v2` and `api-v2` share one.
+struct JobNames<'a>(BTreeMap<String, Vec<&'a str>>);
 
 impl<'a> JobNames<'a> {
     fn new(jobs: impl Iterator<Item = &'a String>) -> Self {
-        Self(
-            jobs.map(|job| (job.replace('/', "-"), job.as_str()))
-                .collect(),
-        )
+        let mut by_form = BTreeMap::<_, Vec<_>>::new();
+        for job in jobs {
+            by_form
+                .entry(job_in_task_id(job))
+                .or_default()
+                .push(job.as_str());
+        }
+        Self(by_form)
     }
 
     /// An id is `JOB-INSTANCE-UUID`, up to 0.12 after a time. Any other id stands for itself.
-    fn of(&self, id: &'a str) -> &'a str {
+    fn of(&self, id: &'a str) -> Vec<&'a str> {
         let without_time = id.split_once('-').map(|(_, rest)| rest);
         let found = [Some(id), without_time]
             .into_iter()
@@ -253,7 +259,7 @@ impl<'a> JobNames<'a> {
                 id.rmatch_indices('-')
                     .find_map(|(at, _)| self.0.get(id.get(..at)?))
             });
-        found.copied().unwrap_or(id)
+        found.cloned().unwrap_or_else(|| vec![id])
     }
 }
 
@@ -263,7 +269,14 @@ mod tests {
 
     #[test]
     fn an_id_of_any_release_leads_to_its_job() {
-        let jobs = ["web/prod/late", "web/prod/late-night"].map(str::to_owned);
+        let jobs = [
+            "web/prod/late",
+            "web/prod/late-night",
+            "a.b/prod/api.v2",
+            "c/prod/d-e",
+            "c/prod/d.e",
+        ]
+        .map(str::to_owned);
         let names = JobNames::new(jobs.iter());
         for (id, job) in [
             (
@@ -271,9 +284,11 @@ mod tests {
                 "web/prod/late",
             ),
             ("web-prod-late-night-1-245c6938-921d", "web/prod/late-night"),
+            ("a-b-prod-api-v2-1-245c6938-921d", "a.b/prod/api.v2"),
+            ("c-prod-d-e-1-245c6938-921d", "c/prod/d-e or c/prod/d.e"),
             ("other-1", "other-1"),
         ] {
-            assert_eq!(names.of(id), job);
+            assert_eq!(names.of(id).join(" or "), job);
         }
     }
 }

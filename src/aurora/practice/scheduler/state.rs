@@ -433,7 +433,8 @@ pub fn pending_task(assigned: Struct) -> Struct {
 
 /// Creates a task of an instance, with a new id and without events.
 pub fn new_task((role, environment, name): &JobKey, instance: i32, config: Struct) -> Struct {
-    let id = format!("{role}-{environment}-{name}-{instance}-{}", uuid());
+    let job = aurora::mesos::state::job_in_task_id(&format!("{role}/{environment}/{name}"));
+    let id = format!("{job}-{instance}-{}", uuid());
     pending_task(field(1, id).with(4, config).with(6, instance))
 }
 

@@ -27,6 +27,7 @@ mod task_state;
 
 pub use model::{
     Agents, FrameworkRemoval, FrameworkStatus, MasterCounters, MasterState, MesosFramework,
+    job_in_task_id,
 };
 pub use ownership::{Belonging, ClusterIdentity, SchedulerAddress};
 pub use read::{MasterStateError, TEXT_BYTES_MAX};

@@ -164,10 +164,15 @@ impl MesosFramework {
     }
 }
 
+/// Returns a job's key as the ids of its tasks have it, with a hyphen for each slash and each dot.
+pub fn job_in_task_id(job: &str) -> String {
+    job.replace(['/', '.'], "-")
+}
+
 /// Returns whether Aurora created this task: it is named after its job, and its id begins with
 /// `role-environment-job-`, up to 0.12 after a time.
 pub(super) fn is_named_by_aurora(id: &str, name: &str) -> bool {
-    name.matches('/').count() == 2 && id.contains(&format!("{}-", name.replace('/', "-")))
+    name.matches('/').count() == 2 && id.contains(&(job_in_task_id(name) + "-"))
 }
 
 /// Agents by their ids.
@@ -330,5 +335,17 @@ impl MasterState {
             }
             None => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_task_of_a_job_with_dots_is_auroras() {
+        let id = "www-eu-prod-api-v2-0-dbd2ca9c";
+        assert!(is_named_by_aurora(id, "www.eu/prod/api.v2"));
+        assert!(!is_named_by_aurora(id, "www.eu/prod/api.v"));
     }
 }
