@@ -3,10 +3,13 @@
 use std::sync::Arc;
 
 use crate::{
-    Cause, Finding, GateState, ProblemKind, RowStatus, Stamp, State, StepRow, StepState,
+    Attempt, Cause, Finding, GateState, ProblemKind, RowStatus, Stamp, State, StepRow, StepState,
     problems::problem::on,
 };
-use runbook::model::{HostName, Step, StepId};
+use runbook::{
+    model::{HostName, Step, StepId},
+    plan::describe_on,
+};
 
 /// After this many answers that led to the same failure, none is recommended.
 const FAILED_ANSWERS_MAX: usize = 2;
@@ -115,6 +118,20 @@ impl State {
         })
     }
 
+    /// Names the check that shows whether an attempt has happened, or else its action.
+    fn describe_doubt(&self, model: &Step, attempt: &Attempt) -> String {
+        let rule = model.in_doubt.as_ref().filter(|_| attempt.undoes.is_none());
+        let context = crate::RenderContext::new(self, &attempt.host);
+        let check = rule
+            .and_then(|rule| context.render_kind(&rule.happened).ok())
+            .or_else(|| attempt.kind.happened_check());
+        let describe = |kind| describe_on(kind, self.inventory(), &attempt.host);
+        match &check {
+            Some(check) => format!("Check: {}", describe(check)),
+            None => format!("The action was: {}", describe(&attempt.kind)),
+        }
+    }
+
     /// Says what to find out, if the usual answer to a problem has failed twice in the same way.
     pub(crate) fn advice_after_failed_answers(
         &self,
@@ -171,7 +188,11 @@ impl State {
             ProblemKind::InDoubt(host, attempt) => (
                 Failure::Doubt(*attempt),
                 1,
-                format!("by hand whether it has happened{}", on(host)),
+                format!(
+                    "by hand whether it has happened{}. {}",
+                    on(host),
+                    self.describe_doubt(model, self.attempts.get(attempt)?)
+                ),
             ),
         };
         let answered = self.answered_failures.iter();

@@ -41,6 +41,37 @@ impl World for Fails {
     }
 }
 
+/// Neither the action nor a check has a result.
+struct Unclear;
+
+impl World for Unclear {
+    fn attempt(&mut self, _: &ActionRequest) -> Outcome {
+        let why = "its answer was lost".to_owned();
+        Outcome::InDoubt { why }
+    }
+
+    fn check(&mut self, _: &CheckRequest) -> Report {
+        Report::unknown("no answer")
+    }
+}
+
+#[test]
+fn an_unknown_result_names_the_command_that_shows_it() {
+    let rule = "in_doubt: { happened: { command: { argv: [has-started, '{{ cluster.name }}'], reads: true } } }";
+    let runbook = RUNBOOK.replace("idempotent: true", rule);
+    let mut sim = Sim::new(&runbook, Mode::Recovery, Unclear);
+    sim.begin();
+    sim.run().unwrap();
+    for _ in 0..3 {
+        sim.settle(10);
+        let attempt = *sim.state.attempts.keys().next().unwrap();
+        sim.send(&session::Command::CheckAgain { attempt }).unwrap();
+    }
+    sim.settle(10);
+    let problem = sim.state.problem(sim.now).unwrap();
+    assert_advises(&problem, "whether it has happened. Check: has-started west");
+}
+
 impl Sim<Fails> {
     fn started(runbook: &str, messages: &[&'static str]) -> Self {
         let world = Fails(messages.iter().rev().copied().collect());

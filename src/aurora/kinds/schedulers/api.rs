@@ -21,7 +21,7 @@ use aurora::{
     selection::Selection,
     types::{ScheduledTask, TaskQuery},
 };
-use runbook::model::Danger;
+use runbook::{describe::HostLookup, model::Danger};
 
 fields! {
     /// One call of a scheduler's API. `url` is the scheduler's base URL. The answer must come from the cluster `cluster`,
@@ -264,6 +264,22 @@ impl Spec for Aurora {
             ),
         };
         format!("{} {call}", api_url(url))
+    }
+
+    fn describe_on(&self, on: &HostLookup<'_>) -> String {
+        if let Self::Committed {
+            snapshot,
+            after,
+            path_var,
+            ..
+        } = self
+            && let Some(dir) = on
+                .host
+                .and_then(|host| on.inventory.host_text(host, path_var))
+        {
+            return committed::describe_by_hand(&dir, snapshot, after);
+        }
+        self.describe()
     }
 
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
