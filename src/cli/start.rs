@@ -19,11 +19,15 @@ use driver::{
     page::TextPage,
     plain::terminal as plain,
     run::{Frontend, OpenSession, SessionSetup, has_terminal, reopen, run_and_print_paths},
-    sessions::{RECENT_SESSIONS_MAX, listing_line, status_line},
+    sessions::{RECENT_SESSIONS_MAX, load, remaining_changes},
 };
-use engine::journal::{SessionStore, StoredStatus, UnfinishedSession};
+use engine::{
+    journal::{SessionListing, SessionStore, StoredStatus, UnfinishedSession},
+    system_clock,
+};
 use runbook::Mode;
-use text::clean;
+use session::SessionLifecycle;
+use text::{clean, compose::only_if, words::ago};
 
 /// Most sessions in the list to choose from.
 const OFFERED_MAX: usize = 9;
@@ -192,6 +196,45 @@ pub fn list_unfinished(sessions: &SessionStore) -> Result<Vec<UnfinishedSession>
         .collect())
 }
 
+/// Says where a session stands. Further lines have what is unusual about it, and what it has left on its cluster.
+fn describe_unfinished(
+    sessions: &SessionStore,
+    session: &UnfinishedSession,
+    listing: &SessionListing,
+    all: &[UnfinishedSession],
+) -> Vec<String> {
+    let inventory = &session.opened.inventory;
+    let state = match load(sessions.root(), &session.id) {
+        Ok((_, state)) => state,
+        Err(error) => return vec![clean::line(format!("{}: {error}", inventory.cluster))],
+    };
+    let age_ms = system_clock().utc_ms - state.last_driven_at().utc_ms;
+    let place = match state.current_step() {
+        Some(step) if state.lifecycle != SessionLifecycle::Opening => {
+            format!("at “{}”", state.step_title(&step.id))
+        }
+        _ => "before its first step".to_owned(),
+    };
+    let first = format!(
+        "{}{}, {}, {place}",
+        inventory.cluster,
+        only_if(session.opened.mode == Mode::Training, " (training)"),
+        ago(u64::try_from(age_ms).unwrap_or_default())
+    );
+    let has_namesake = all.iter().any(|other| {
+        let other = &other.opened.inventory;
+        other.cluster == inventory.cluster && !cluster_identity::may_be_same(inventory, other)
+    });
+    let lines = [
+        Some(first),
+        has_namesake.then(|| cluster_identity::describe(inventory)),
+        (listing.held_by.as_ref()).map(|holder| format!("in use by {holder}")),
+        listing.continued_elsewhere.clone(),
+        remaining_changes(&state),
+    ];
+    lines.into_iter().flatten().map(clean::line).collect()
+}
+
 /// Asks which of these sessions to continue. Returns none if there are none, or if a new one is wanted.
 pub fn choose_unfinished(
     sessions: &SessionStore,
@@ -214,16 +257,12 @@ pub fn choose_unfinished(
     let mut out = stderr();
     writeln!(out, "Unfinished sessions:")?;
     for (index, (session, listing)) in offered.iter().enumerate() {
-        let cluster = clean::line(cluster_identity::describe(&session.opened.inventory));
-        let line = listing_line(listing, true);
         let mut page = TextPage::default();
-        page.hanging(
-            &format!("{:>3}  ", index + 1),
-            &status_line(sessions, &session.id),
-        );
-        page.hanging("     ", &line.trim_end().replace("  ", ", "));
-        if !cluster.is_empty() {
-            page.hanging("     ", &cluster);
+        let mut lines = describe_unfinished(sessions, session, listing, open_sessions).into_iter();
+        let first = lines.next().unwrap_or_default();
+        page.hanging(&format!("{:>3}  ", index + 1), &first);
+        for line in lines {
+            page.hanging("     ", &line);
         }
         write!(out, "{}", page.text())?;
     }

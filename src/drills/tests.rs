@@ -203,6 +203,7 @@ impl Drill {
             machine: "vm".to_owned(),
             version: "0".to_owned(),
             pid: 2,
+            asks_first: false,
         };
         self.state.apply(self.now, &event).unwrap();
         self.append(event);

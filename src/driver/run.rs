@@ -436,12 +436,12 @@ async fn run_engine(
         hooks,
     };
     // The wizard would cover the warning. A resumed session must not continue before it is read.
-    let is_covered =
+    let is_wizard =
         !matches!(frontend, Frontend::Headless { .. }) && !plain::is_enabled() && has_terminal();
-    let stops_here = running.warning.is_some() && is_covered && !confirm_warning().await;
+    let stops_here = running.warning.is_some() && is_wizard && !confirm_warning().await;
     let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {
-        running.send(resume_command()).await?;
+        running.send(resume_command(is_wizard)).await?;
     }
     let goes_on_learning = running.state().has_lessons()
         && !stops_here
@@ -543,12 +543,14 @@ fn print_what_stays(state: &State) {
     print_notices(notices.into_iter().flatten().map(text::clean::line));
 }
 
-fn resume_command() -> Command {
+/// Only the wizard asks first: scripts type into line mode, and expect no further question.
+fn resume_command(asks_first: bool) -> Command {
     Command::Resume {
         operator: locate::operator(),
         machine: locate::machine(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         pid: std::process::id(),
+        asks_first,
     }
 }
 

@@ -67,6 +67,7 @@ pub use progress::output::{
 };
 pub use progress::proofs::{Proof, ProofResult};
 pub use progress::recovered_results::RecoveredResult;
+pub use progress::resumption::Interruption;
 pub use progress::step_status::{
     Countdown, StepDisplayStatus, active_countdowns, awaits_recheck, block_reasons,
     countdowns_after_end, display_status, row_gates, why_cannot_go_back,

@@ -97,6 +97,7 @@ pub struct State {
     pub(crate) stopped_at_leave: BTreeSet<HostName>,
     /// True from a resume until a person decides something.
     pub(crate) is_just_resumed: bool,
+    pub(crate) resumption: crate::progress::resumption::Resumption,
     /// From the confirmation of an outdated step after a resume, until the next question.
     pub(crate) repetition: Option<crate::progress::interruption::Repetition>,
     /// Since when the gates find the cluster serving, after the last start or stop of a service.
@@ -362,6 +363,23 @@ impl RowStatus {
     /// True while its checks run.
     pub fn is_verifying(&self) -> bool {
         matches!(self, Self::Verifying { .. })
+    }
+
+    /// True if this step no longer waits for the host.
+    pub(crate) fn has_ended_in(&self, model: &Step) -> bool {
+        self.is_over() || model.best_effort && self.is_stopped() && !self.is_due()
+    }
+
+    /// True if its next action starts without a question.
+    pub(crate) fn is_due(&self) -> bool {
+        matches!(
+            self,
+            Self::Waiting
+                | Self::Stopped {
+                    auto_retry: true,
+                    ..
+                }
+        )
     }
 
     /// True if nothing more will happen here.

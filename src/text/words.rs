@@ -76,6 +76,28 @@ pub fn time_of_day(ms: i64) -> String {
     )
 }
 
+/// A time such as `11:56 UTC`, with its date if that is another day than `now_ms`.
+pub fn minute_seen_from(ms: i64, now_ms: i64) -> String {
+    const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
+    let format = if ms.div_euclid(DAY_MS) == now_ms.div_euclid(DAY_MS) {
+        "%H:%M UTC"
+    } else {
+        "%H:%M UTC on %Y-%m-%d"
+    };
+    let time = jiff::Timestamp::from_millisecond(ms);
+    time.map_or_else(|_| utc_time(ms), |time| time.strftime(format).to_string())
+}
+
+/// A time in the past, in its largest unit: `3 minutes ago`.
+pub fn ago(ms: u64) -> String {
+    match ms / 60_000 {
+        0 => "less than a minute ago".to_owned(),
+        minutes @ ..120 => count(minutes, "minute") + " ago",
+        minutes @ ..2_880 => count(minutes / 60, "hour") + " ago",
+        minutes => count(minutes / 1_440, "day") + " ago",
+    }
+}
+
 /// A size such as `41.1 kB`, in powers of ten like `ls --si`.
 pub fn bytes(number: u64) -> String {
     if number < 1_000 {
@@ -150,6 +172,22 @@ mod tests {
             ("41:07".to_owned(), "02:41:07".to_owned())
         );
         assert_eq!(utc_time(1_795_363_493_636), "2026-11-22 16:04:53 UTC");
+        assert_eq!(
+            [1, 8].map(|hours| minute_seen_from(
+                1_795_363_493_636,
+                1_795_363_493_636 + hours * 3_600_000
+            )),
+            ["16:04 UTC", "16:04 UTC on 2026-11-22"]
+        );
+        assert_eq!(
+            [1, 119, 120, 4_320].map(|minutes| ago(minutes * 60_000)),
+            [
+                "1 minute ago",
+                "119 minutes ago",
+                "2 hours ago",
+                "3 days ago"
+            ]
+        );
     }
 
     #[test]

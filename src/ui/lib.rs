@@ -49,5 +49,5 @@ pub use view::DebriefLine;
 pub use view::{
     RECORD_WIDTH, awaited_check, closing_text, cluster_text, evidence_text, instructions_text,
     last_page_text, lesson_text, meanwhile_text, offers_text, page_text, proof_text, question_text,
-    table_hosts, tables_text,
+    resume_text, table_hosts, tables_text,
 };

@@ -80,6 +80,8 @@ pub struct UiState {
     /// True once a corrected inventory is accepted: the caller resumes the session with it after the wizard has ended.
     pub has_new_inventory: bool,
 
+    /// The time of the resume whose checks have ended.
+    pub checked_resume: Option<session::Stamp>,
     /// How many changed results were already listed in a dialog.
     pub drift_shown: usize,
     /// The problem whose page the engineer has closed.

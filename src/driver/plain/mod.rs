@@ -97,6 +97,7 @@ pub async fn run(
     dialogue.print(
         "Answer each question with one line. An empty line accepts the answer in brackets.\n:help lists all commands.",
     );
+    dialogue.print_resume();
     loop {
         let snapshot = dialogue.handle.snapshots.borrow_and_update().clone();
         for line in live.take_lines(&snapshot.state, &dialogue.handle.output, system_clock()) {
@@ -167,6 +168,16 @@ struct Dialogue {
 impl Dialogue {
     fn print(&self, text: &str) {
         (self.terminal.print)(text);
+    }
+
+    /// Says where a resumed session was interrupted, and what it continues without a question.
+    fn print_resume(&self) {
+        let snapshot = self.handle.snapshots.borrow().clone();
+        if snapshot.access.why_read_only().is_none()
+            && let Some(text) = ui::resume_text(&snapshot.state, question::WIDTH)
+        {
+            self.print(&text);
+        }
     }
 
     fn report_activity(&self, activity: Activity) {

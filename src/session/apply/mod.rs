@@ -92,6 +92,7 @@ impl State {
             return Err(ApplyError::Over);
         }
         self.follow_interruption(event);
+        self.follow_resumption(at, event)?;
         self.dispatch(at, event)?;
         if matches!(event, Event::AttemptFinished { .. }) {
             self.note_failed_entry();

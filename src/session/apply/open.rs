@@ -87,6 +87,7 @@ impl State {
             saved_paths: Vec::new(),
             stopped_at_leave: BTreeSet::new(),
             is_just_resumed: false,
+            resumption: crate::progress::resumption::Resumption::default(),
             repetition: None,
             serving_since: None,
             was_seen_serving: None,

@@ -206,7 +206,7 @@ pub(crate) fn is_safe_to_repeat(step: &Step) -> bool {
     step.idempotent && step.danger <= Danger::Changes && !step.with.is_empty()
 }
 
-fn is_complete(state: &State, with: &ConfirmedWith) -> bool {
+pub(crate) fn is_complete(state: &State, with: &ConfirmedWith) -> bool {
     match with {
         ConfirmedWith::Begin => true,
         ConfirmedWith::Abandon => matches!(state.end_reason(), Some(EndReason::Abandoned { .. })),

@@ -46,6 +46,10 @@ impl DecisionDraft<'_> {
         if step.is_unconfirmed(model) && !action.kind.is_read_only() {
             return self.stop_row(id, host, NOT_CONFIRMED);
         }
+        let ends_block = model.starts_service() && self.state.absence_block(host).is_some();
+        if (ends_block || !action.kind.is_read_only()) && self.state.holds_back(model) {
+            return Ok(());
+        }
         // The step continues when that service is stopped.
         if !action.kind.is_read_only() && self.state.waits_for_returned_host(id) {
             return Ok(());

@@ -76,7 +76,7 @@ impl DecisionDraft<'_> {
 
     /// Starts a step immediately if it has no confirmation, checklist or question.
     fn start_if_automatic(&mut self, model: &Step) -> DecideResult {
-        let needs_operator = model.confirm != Confirm::None
+        let needs_operator = model.confirm != Confirm::None && !self.state.blocks_unasked(model)
             || !model.checklist.is_empty()
             || !model.inputs.is_empty();
         if needs_operator
@@ -93,17 +93,7 @@ impl DecisionDraft<'_> {
 
     fn continue_step(&mut self, model: &Step) -> DecideResult {
         let id = &model.id;
-        let has_ended = |status: &RowStatus| {
-            status.is_over()
-                || model.best_effort
-                    && matches!(
-                        status,
-                        RowStatus::Stopped {
-                            auto_retry: false,
-                            ..
-                        }
-                    )
-        };
+        let has_ended = |status: &RowStatus| status.has_ended_in(model);
         let rows = self.step(id)?.rows.iter();
         let rows: Vec<_> = rows
             .map(|row| (row.host.clone(), row.status.clone()))

@@ -117,7 +117,10 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
         }
         // The resume starts all checks again.
         Command::ClockJumped { .. } if state.pause.is_some() => return Ok(draft.into_decision()),
-        _ => draft.execute(command)?,
+        _ => {
+            draft.allow_changes(command)?;
+            draft.execute(command)?;
+        }
     }
     if matches!(
         command,
@@ -282,7 +285,8 @@ impl<'a> DecisionDraft<'a> {
                 machine,
                 version,
                 pid,
-            } => self.resume(operator, machine, version, *pid),
+                asks_first,
+            } => self.resume(operator, machine, version, *pid, *asks_first),
             Command::ClockJumped { by_ms } => self.clock_jumped(*by_ms),
             Command::Finished { attempt, outcome } => self.attempt_finished(*attempt, outcome),
             Command::Checked { purpose, report } => self.check_finished(purpose, report),

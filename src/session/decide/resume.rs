@@ -2,7 +2,7 @@
 
 use super::{DecideResult, DecisionDraft, not_yet};
 use crate::{
-    AttemptId, Event, Outcome, RowStatus, Stamp, StepStatus,
+    AttemptId, Command, Event, Outcome, RowStatus, Stamp, StepStatus,
     hosts::inventory_change::{inventory_differences, why_cannot_replace_inventory},
     progress::outdated::OutdatedCause,
 };
@@ -22,12 +22,14 @@ impl DecisionDraft<'_> {
         machine: &str,
         version: &str,
         pid: u32,
+        asks_first: bool,
     ) -> DecideResult {
         self.emit(Event::Resumed {
             operator: operator.to_owned(),
             machine: machine.to_owned(),
             version: version.to_owned(),
             pid,
+            asks_first,
         })?;
         if self.state.is_over() {
             self.poll_excluded_hosts();
@@ -48,6 +50,15 @@ impl DecisionDraft<'_> {
         self.poll_silent_hosts(&[]);
         self.poll_failed_hosts();
         self.check_stored_problems()
+    }
+
+    /// After a resume that asks first, the person's first decision lets changes begin. A pause stays.
+    pub(super) fn allow_changes(&mut self, command: &Command) -> DecideResult {
+        if !(self.state.awaits_key() && command.is_decision()) {
+            return Ok(());
+        }
+        self.stop_rows_with_expired_phrase()?;
+        self.emit_unless(self.state.is_paused, Event::Continued)
     }
 
     fn continue_attempt(&mut self, id: AttemptId) -> DecideResult {
@@ -91,16 +102,7 @@ impl DecisionDraft<'_> {
                     .is_some_and(|started| self.is_phrase_expired(&step.id, started))
             })
             .flat_map(|step| step.rows.iter().map(|row| (step.id.clone(), row)))
-            .filter(|(_, row)| {
-                matches!(
-                    row.status,
-                    RowStatus::Waiting
-                        | RowStatus::Stopped {
-                            auto_retry: true,
-                            ..
-                        }
-                )
-            })
+            .filter(|(_, row)| row.status.is_due())
             .map(|(step, row)| (step, row.host.clone()))
             .collect();
         for (step, host) in rows {

@@ -126,7 +126,9 @@ impl DecisionDraft<'_> {
         let must_ask = step
             .started_at
             .is_some_and(|at| self.is_phrase_expired(&id, at))
-            || self.state.first_invalidated_step().is_some();
+            || self.state.first_invalidated_step().is_some()
+            || (self.state.runbook_step(&id))
+                .is_some_and(|model| model.has_changes() && self.state.holds_back(model));
         for host in step.hosts_where(|row| row.stop_cause() == Some(cause)) {
             match if must_ask {
                 None

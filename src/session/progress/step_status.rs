@@ -75,10 +75,13 @@ fn active_display_status(state: &State, step: &StepState, now: Stamp) -> StepDis
     if any(RowStatus::is_in_doubt) {
         return StepDisplayStatus::InDoubt;
     }
-    if any(RowStatus::is_stopped) {
+    // An interrupted action that only waits for a key has not failed.
+    if any(|status| status.is_stopped() && !status.is_due())
+        || any(RowStatus::is_stopped) && !state.awaits_key()
+    {
         return StepDisplayStatus::Failed;
     }
-    if any(|status| matches!(status, RowStatus::Running { .. } | RowStatus::Waiting)) {
+    if any(|status| matches!(status, RowStatus::Running { .. }) || status.is_due()) {
         return StepDisplayStatus::Running;
     }
     let Some(model) = state.runbook_step(&step.id) else {

@@ -147,6 +147,8 @@ pub enum Command {
         /// With which version of Firstlight.
         version: String,
         pid: u32,
+        /// True if no change may begin before the person has decided something.
+        asks_first: bool,
     },
     /// Continue with a corrected inventory of the same cluster. A resume has to follow.
     ReplaceInventory {
@@ -172,6 +174,35 @@ pub enum Command {
         purpose: CheckPurpose,
         report: Report,
     },
+}
+
+impl Command {
+    /// True if a person decides with it how the session goes on.
+    pub(crate) fn is_decision(&self) -> bool {
+        matches!(
+            self,
+            Self::Answer { .. }
+                | Self::Run { .. }
+                | Self::Retry { .. }
+                | Self::Kill { .. }
+                | Self::StopService { .. }
+                | Self::AskColleague { .. }
+                | Self::SkipSection { .. }
+                | Self::GoBack { .. }
+                | Self::Skip { .. }
+                | Self::ByHand { .. }
+                | Self::Override { .. }
+                | Self::Waive { .. }
+                | Self::EnterValue { .. }
+                | Self::ResolveDoubt { .. }
+                | Self::UndoByHand { .. }
+                | Self::Abandon { .. }
+                | Self::ExcludeHost { .. }
+                | Self::IncludeHost { .. }
+                | Self::Continue
+                | Self::ReplaceInventory { .. }
+        )
+    }
 }
 
 /// An answer to a question, as it was given.

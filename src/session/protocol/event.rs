@@ -367,7 +367,7 @@ pub enum Event {
     /// The session is paused.
     #[serde(rename = "held")]
     Paused,
-    /// The session continues after a pause.
+    /// The session continues after a pause, or after a resume that asks first.
     #[serde(rename = "released")]
     Continued,
     /// The process ended in an orderly way.
@@ -378,6 +378,9 @@ pub enum Event {
         machine: String,
         version: String,
         pid: u32,
+        /// True if changes wait for [`Self::Continued`].
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        asks_first: bool,
     },
     /// The session continues with a corrected inventory.
     #[serde(rename = "inventory_taken")]

@@ -23,7 +23,7 @@ use text::{
 
 pub struct Decision<'a> {
     /// After a resume: what came before, and what has changed since.
-    pub news: Vec<Fact>,
+    pub news: Option<super::resume::News>,
     pub headline: String,
     pub is_bad_news: bool,
     pub reason: String,
@@ -89,16 +89,12 @@ impl<'a> Decision<'a> {
             model, decision, ..
         } = pending;
         let context = RenderContext::local(state);
-        let mut news = super::resume::news(state);
+        let news = super::resume::news(state);
         let mut rows = facts(state, decision);
         let (headline, reason) = match &model.decision {
             Some(own) => (context.headline(own), own.means.as_ref()),
             // The news is all that there is to say.
-            None if !news.is_empty() => {
-                let before = news.remove(0).text;
-                rows.append(&mut news);
-                (before, None)
-            }
+            None if news.is_some() => (format!("Go on with “{}”?", model.title), None),
             None => (format!("Continue with “{}”", model.title), Some(&model.why)),
         };
         let input = answers(state, pending);
@@ -191,11 +187,7 @@ fn evidence(state: &State, decision: &DecisionScreen) -> Vec<(Fact, bool)> {
 fn effects(state: &State, PendingDecision { step, model, .. }: PendingDecision<'_>) -> Vec<Fact> {
     let mut rows = Vec::new();
     if model.decision.is_none() && state.since_interruption().is_some() {
-        let title = &model.title;
-        rows.push(Fact::new(
-            "Enter",
-            &format!("goes on with “{title}”, up to the next decision."),
-        ));
+        rows.push(Fact::new("Enter", "goes on, up to the next decision"));
     } else if model.decision.is_none() {
         let mut hosts = model::step_hosts(state, step, model);
         hosts.retain(|host| host.as_str() != LOCAL);

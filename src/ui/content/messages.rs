@@ -30,6 +30,7 @@ pub fn not_available(label: &str) -> String {
 
 /// The record has this in place of a reason.
 pub const NO_REASON_NEEDED: &str = "nothing had been changed";
+pub const CHECKING: &str = "wait until the checks have ended, or leave with q";
 pub const WORKING: &str = "Firstlight is working, and needs no answer now";
 pub const LEAVING: &str =
     "Firstlight leaves when the running actions have ended; it starts nothing new";

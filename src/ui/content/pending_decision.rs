@@ -4,6 +4,7 @@ use crate::{
     content::{
         messages,
         model::{self, PageItem},
+        resume,
         switch::switches,
     },
     flows::correction,
@@ -142,7 +143,7 @@ pub fn lesson_id(state: &State, ui: &UiState) -> Option<QuestionId> {
 /// The decision on the screen. A step that is already confirmed asks only if it runs again.
 pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<PendingDecision<'a>> {
     let state = situation.state;
-    followed_step(state, ui)?;
+    followed_step(state, ui).filter(|_| !resume::is_checking(situation, ui))?;
     let Question::Step(StepQuestion {
         step,
         model,
@@ -207,8 +208,11 @@ pub fn has_decisions(state: &State) -> bool {
 /// steps.
 pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
     let state = situation.state;
-    let Some((step, model)) =
-        followed_step(state, ui).filter(|_| !state.is_paused && has_decisions(state))
+    if resume::is_checking(situation, ui) {
+        return true;
+    }
+    let Some((step, model)) = followed_step(state, ui)
+        .filter(|_| !state.is_paused && has_decisions(state) && state.held_change().is_none())
     else {
         return false;
     };
@@ -462,6 +466,19 @@ pub fn covered_step_titles(state: &State, id: &StepId) -> Vec<String> {
             step.title.clone() + text::compose::only_if(is_open, " (only if the plan needs it)")
         })
         .collect()
+}
+
+/// Lets the step go on that a resume holds back. That also confirms the steps that follow it without a question,
+/// but stands for no phrase.
+pub fn go_on(state: &State, ui: &mut UiState) {
+    if let Some((held, _)) = state.held_change()
+        && !(state.runbook().all_steps())
+            .any(|other| other.has_phrase_of(held) || held.has_phrase_of(other))
+    {
+        let with = ConfirmedWith::Step(held.id.clone());
+        ui.confirmations.pending.push((ui.next_request_id, with));
+    }
+    ui.send(Command::Continue);
 }
 
 /// Selects the answer with this number.

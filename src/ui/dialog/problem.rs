@@ -49,7 +49,7 @@ impl ProblemPage {
 
     /// Opens, updates or closes the page, so that it shows the session's problem.
     pub fn follow(situation: Situation<'_>, ui: &mut UiState) {
-        if ui.outdated_page().is_some() {
+        if ui.outdated_page().is_some() || crate::content::resume::is_checking(situation, ui) {
             return;
         }
         let problem = current_problem(situation).filter(|problem| {
@@ -249,10 +249,7 @@ impl DialogContent for ProblemPage {
             } else {
                 TextRole::Bad
             };
-            if !news.is_empty() {
-                page.facts(&news);
-                page.gap();
-            }
+            crate::view::resume::write_news(news.as_ref(), &mut page);
             page.text(role, &problem.headline);
             write_problem(&problem, &mut page, detail_lines);
             page

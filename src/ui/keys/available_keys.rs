@@ -4,7 +4,7 @@ use crate::{
     content::{
         evidence_files,
         model::{self, PageItem},
-        pending_decision,
+        pending_decision, resume,
     },
     flows::{exclusion, go_back},
     keys::{
@@ -25,6 +25,9 @@ pub fn is_available(
     intent: Intent,
 ) -> bool {
     let state = situation.state;
+    if resume::is_checking(situation, ui) {
+        return intent.needs_no_page();
+    }
     if intent == Intent::TakeOver {
         return *situation.health == engine::WriteAccess::Vacant;
     }
@@ -38,7 +41,8 @@ pub fn is_available(
     if acts && !situation.is_writing() {
         return false;
     }
-    if acts && pending_decision::lesson_id(state, ui).is_some() {
+    let pause = pending_decision::lesson_id(state, ui).or(resume::question_id(situation, ui));
+    if acts && pause.is_some() {
         return matches!(intent, Intent::Activate | Intent::Abandon);
     }
     if intent == Intent::Note && secret::may_be_typed(state) {

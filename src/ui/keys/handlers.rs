@@ -10,7 +10,7 @@ use crate::{
         evidence_files::SavedFile,
         messages,
         model::{self, PageItem},
-        pending_decision,
+        pending_decision, resume,
     },
     dialog::{self, Choices, DialogKind, ReasonFor},
     flows::{exclusion, go_back, held_page, table_viewer},
@@ -96,6 +96,7 @@ impl KeyPress {
 
 /// Brings the screen state up to date for a frame. A check that runs out of time causes no event.
 pub fn prepare_frame(situation: Situation<'_>, ui: &mut UiState) {
+    resume::follow(situation, ui);
     held_page::follow(situation, ui);
     dialog::ProblemPage::follow(situation, ui);
 }
@@ -106,6 +107,9 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
         return;
     }
     ui.message = None;
+    if waits_for_checks(situation, ui, pressed) {
+        return ui.show_message(messages::CHECKING);
+    }
     if held_page::handle_key(situation, ui, pressed)
         || pane::handle_key(situation, ui, pressed)
         || dialog::ProblemPage::handle_key(situation, ui, pressed)
@@ -154,6 +158,13 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
                 ui.send(Command::Continue);
             }
         }
+        Some(Intent::Run | Intent::Activate)
+            if let Some(question) = resume::question_id(situation, ui) =>
+        {
+            if pending_decision::check_was_visible(ui, Some(question), pressed) {
+                pending_decision::go_on(situation.state, ui);
+            }
+        }
         Some(Intent::SelectNumber) => {
             pending_decision::select_number(situation, ui, pressed.event.code);
         }
@@ -189,10 +200,18 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
     }
 }
 
+/// True for a key that does nothing until the checks of a resume have ended.
+fn waits_for_checks(situation: Situation<'_>, ui: &UiState, pressed: KeyPress) -> bool {
+    let context = ui.key_context(situation.state);
+    context.is_page()
+        && resume::is_checking(situation, ui)
+        && !keymap::intent_for(context, pressed.event).is_some_and(Intent::needs_no_page)
+}
+
 /// Handles pasted text.
 pub fn handle_paste(situation: Situation<'_>, ui: &mut UiState, pasted: &str) {
     ui.message = None;
-    if ui.key_context(situation.state).is_page() {
+    if ui.key_context(situation.state).is_page() && !resume::is_checking(situation, ui) {
         secret::open_selected(situation, ui);
     }
     if let Some(dialog) = &mut ui.dialog {
@@ -235,6 +254,11 @@ pub fn handle_reply(ui: &mut UiState, request_id: u64, answer: Result<u64, Refus
 /// that.
 pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
+    resume::follow(situation, ui);
+    let is_checking = resume::is_checking(situation, ui);
+    if ui.is_showing(messages::CHECKING) && !is_checking {
+        ui.message = None;
+    }
     held_page::follow(situation, ui);
     if ui.is_showing(messages::WORKING) && !pending_decision::shows_progress(situation, ui) {
         ui.message = None;
@@ -262,6 +286,7 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
         .any(|drift| drift.finding == session::Finding::Fails);
     // With decisions, the page of the problem says the same.
     if has_changed
+        && !is_checking
         && !pending_decision::has_decisions(state)
         && drift_count > ui.drift_shown
         && ui.dialog.is_none()
@@ -273,7 +298,9 @@ pub fn handle_state_change(situation: Situation<'_>, ui: &mut UiState) {
     if !model::has_drifted(state) && matches!(ui.dialog_kind(), Some(DialogKind::Drift(_))) {
         ui.dialog = None;
     }
-    secret::ask_for_lost(situation, ui);
+    if !is_checking {
+        secret::ask_for_lost(situation, ui);
+    }
     dialog::ProblemPage::follow(situation, ui);
     if ui.is_showing(messages::CHOOSE_AN_ANSWER) && !pending_decision::is_undecided(situation, ui) {
         ui.message = None;

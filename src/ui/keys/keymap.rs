@@ -43,6 +43,12 @@ macro_rules! commands {
 }
 
 impl Intent {
+    /// True if it works whatever the page shows.
+    pub fn needs_no_page(self) -> bool {
+        matches!(self, Self::Leave | Self::Interrupt)
+            || self.section() == HelpSection::Screen && self != Self::Palette
+    }
+
     /// The position after this command, from a position in a list or a text; `None` if the command does not move. A
     /// page has at least one line.
     pub fn move_position(self, from: usize, page: usize) -> Option<usize> {

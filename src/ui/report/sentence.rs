@@ -304,6 +304,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             machine,
             version,
             pid,
+            ..
         } => format!("{operator} resumed on {machine} with version {version} (process {pid})"),
         Event::InventoryReplaced {
             operator,

@@ -213,6 +213,7 @@ fn a_resume_resets_the_waiting_time() {
         machine: "bastion".to_owned(),
         version: "0".to_owned(),
         pid: 1,
+        asks_first: false,
     };
     fixture.send(&resume).unwrap();
     fixture.wait(2_000);

@@ -240,6 +240,7 @@ fn drift() -> Fixture {
         machine: "ops2".to_owned(),
         version: "0.1.0".to_owned(),
         pid: 7,
+        asks_first: false,
     };
     fixture.send(&resume).unwrap();
     fixture.finish_checks(|_| Report::new(Finding::Unknown, "connection timed out"));

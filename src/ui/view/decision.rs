@@ -182,10 +182,7 @@ fn write_situation(
     } else {
         TextRole::Strong
     };
-    if !decision.news.is_empty() {
-        doc.facts(&decision.news);
-        doc.gap();
-    }
+    super::resume::write_news(decision.news.as_ref(), doc);
     doc.text(role, &decision.headline);
     doc.optional_fact("", &decision.reason);
     // A text has no pane for the table and the background.

@@ -229,6 +229,7 @@ impl KeyHints<'_> {
                 return format!("[C] ask {}", favour.say);
             }
             Intent::Activate if matches!(scene.page(), PageKind::Lesson) => "go on",
+            Intent::Activate if matches!(scene.page(), PageKind::GoOn) => "continue",
             Intent::Activate if ui.outdated_page().is_some() => "new page",
             Intent::Activate if self.has_unread => "read on",
             Intent::Activate if matches!(scene.page(), PageKind::Debrief(_)) => "result",

@@ -18,6 +18,7 @@ mod plan;
 mod progress;
 pub mod proof;
 mod proof_grid;
+pub mod resume;
 mod screen;
 mod space;
 mod status_line;
@@ -38,6 +39,7 @@ pub use meanwhile::meanwhile_text;
 pub use offers::{AnswerRow, offers_text, write_details, write_rows as write_answer_rows};
 pub use progress::awaited_check;
 pub use proof::proof_text;
+pub use resume::resume_text;
 pub use screen::{PageKind, Scene, StaticInfo, draw};
 pub use step_page::{
     answer_text, instructions_text, page_text, row_text, write_commands, write_confirmation,

@@ -41,6 +41,11 @@ pub fn build(scene: Scene<'_>, page: PageKind<'_>, width: u16) -> Doc {
         doc.marked(TextRole::Bad, "read-only: ", TextRole::Bad, why);
     }
     match &scene.state().lifecycle {
+        _ if matches!(page, PageKind::Checking) => {
+            if scene.ui.is_leaving {
+                write_leaving(scene, &mut doc);
+            }
+        }
         SessionLifecycle::Opening if !scene.situation.is_writing() => {}
         SessionLifecycle::Opening => doc.labelled(NEXT, TextRole::Strong, &how_to_start(scene)),
         SessionLifecycle::Running => write_session_notices(scene, page, &mut doc),
@@ -128,14 +133,11 @@ fn write_session_notices(scene: Scene<'_>, page: PageKind<'_>, doc: &mut Doc) {
         // These pages begin with the news.
         PageKind::Decision(_) if state.since_interruption().is_some() => {}
         _ if scene.problem_page().is_some() && state.since_interruption().is_some() => {}
-        PageKind::Progress if state.since_interruption().is_some() => {}
+        PageKind::Progress | PageKind::GoOn if state.since_interruption().is_some() => {}
         _ => {
-            let news = crate::content::resume::news(state);
-            if !news.is_empty() {
-                doc.message(&format!(
-                    "resumed. {}",
-                    news.iter().map(|fact| &fact.text).joined(" ")
-                ));
+            if let Some(news) = crate::content::resume::news(state) {
+                let since = text::compose::prefixed(" ", news.since);
+                doc.message(&format!("{} {}{since}", news.interrupted, news.done));
             }
             write_resolved_doubts(state, doc);
         }

@@ -29,11 +29,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         doc.text(TextRole::Bad, &text);
         doc.gap();
     }
-    let news = crate::content::resume::news(state);
-    if !news.is_empty() {
-        doc.facts(&news);
-        doc.gap();
-    }
+    super::resume::write_news(crate::content::resume::news(state).as_ref(), doc);
     // The remaining waits concern only the engineer.
     let seen = crate::report::standing::Standing::new(state, scene.situation.leader, now).service;
     if seen.is_some_and(|seen| seen.is_up) && matches!(state.downtime(), Some((_, false))) {
@@ -42,18 +38,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
             &format!("{} is up again: users can work", state.inventory().cluster),
         );
     }
-    let frame = now.utc_ms.div_euclid(SPINNER_FRAME_MS).rem_euclid(4) as usize;
-    let sign = *scene
-        .theme
-        .symbol(SPINNER, SPINNER_ASCII)
-        .get(frame)
-        .unwrap_or(&'*');
-    doc.marked(
-        TextRole::Busy,
-        &format!("{sign} "),
-        TextRole::Strong,
-        &model.title,
-    );
+    write_spinner(scene, doc, &model.title);
     for row in step
         .rows
         .iter()
@@ -131,6 +116,17 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         let title = scene.theme.fit(&title, doc.remaining_width(4));
         doc.marked(role, &format!("{mark} "), TextRole::Dim, &title);
     }
+}
+
+pub fn write_spinner(scene: Scene<'_>, doc: &mut Doc, text: &str) {
+    let now = scene.situation.now;
+    let frame = now.utc_ms.div_euclid(SPINNER_FRAME_MS).rem_euclid(4) as usize;
+    let sign = *scene
+        .theme
+        .symbol(SPINNER, SPINNER_ASCII)
+        .get(frame)
+        .unwrap_or(&'*');
+    doc.marked(TextRole::Busy, &format!("{sign} "), TextRole::Strong, text);
 }
 
 /// Adds how far each slow check is.

@@ -15,6 +15,7 @@ use crate::{
     content::{
         model::PageItem,
         pending_decision::{self, PendingDecision},
+        resume,
     },
     dialog::{self, DialogFooter, DialogKind},
     drawing::{
@@ -66,6 +67,10 @@ pub enum PageKind<'a> {
     Decision(PendingDecision<'a>),
     Progress,
     Lesson,
+    /// The checks of a resume.
+    Checking,
+    /// After them: whether a step that had begun goes on.
+    GoOn,
     Step,
     Summary,
     /// The debrief of a drill.
@@ -125,6 +130,8 @@ impl<'a> Scene<'a> {
                 PageKind::Debrief(debrief)
             }
             SessionLifecycle::Ended { .. } if self.ui.viewing.is_none() => PageKind::Summary,
+            _ if resume::is_checking(self.situation, self.ui) => PageKind::Checking,
+            _ if resume::question_id(self.situation, self.ui).is_some() => PageKind::GoOn,
             _ if pending_decision::lesson_id(self.state(), self.ui).is_some() => PageKind::Lesson,
             _ if pending_decision::shows_progress(self.situation, self.ui) => PageKind::Progress,
             // An answer to a problem has opened this dialog.
@@ -301,8 +308,8 @@ fn page_title(scene: Scene<'_>, page: PageKind<'_>) -> &'static str {
         _ if scene.state().own_stop().is_some() && scene.problem_page().is_some() => "Decision",
         _ if scene.problem_page().is_some() => "Problem",
         PageKind::Plan => "Before you start",
-        PageKind::Decision(_) => "Decision",
-        PageKind::Progress => "Now",
+        PageKind::Decision(_) | PageKind::GoOn => "Decision",
+        PageKind::Progress | PageKind::Checking => "Now",
         PageKind::Lesson => "Learn",
         PageKind::Step => "Step",
         PageKind::Summary => "Result",
@@ -348,6 +355,11 @@ fn draw_page(scene: Scene<'_>, page: PageKind<'_>, full_area: Rect, canvas: &mut
         PageKind::Lesson => {
             question = pending_decision::lesson_id(scene.state(), scene.ui);
             lesson::write_page(scene.state(), &mut doc);
+        }
+        PageKind::Checking => super::resume::write_checks(scene, &mut doc),
+        PageKind::GoOn => {
+            question = resume::question_id(scene.situation, scene.ui);
+            super::resume::write_question(scene, &mut doc);
         }
         PageKind::Progress => progress::write_page(scene, &mut doc, height),
         PageKind::Step => {

@@ -42,6 +42,8 @@ pub enum ChecklistPlace {
 pub fn place_of_checklist(scene: Scene<'_>, page: PageKind<'_>, area: Rect) -> ChecklistPlace {
     let (place, width, border) = match page {
         _ if area.height < CHECKLIST_HEIGHT_MIN => return ChecklistPlace::Nowhere,
+        // Its marks are from before the interruption.
+        PageKind::Checking => return ChecklistPlace::Nowhere,
         _ if area.width >= PANELS_WIDTH_MIN => {
             let width = (area.width / 10 * 3).clamp(PANEL_WIDTH.0, PANEL_WIDTH.1);
             (ChecklistPlace::Panel(width), width, 2)
@@ -103,7 +105,7 @@ fn fits(scene: Scene<'_>, page: PageKind<'_>, width: u16, height: u16) -> bool {
             summary::write_page(&scene.account(), &mut doc);
             doc.len()
         }
-        PageKind::Lesson => needed_height(scene, page, width, true),
+        PageKind::Lesson | PageKind::GoOn => needed_height(scene, page, width, true),
         _ => 0,
     };
     needed <= height.into()
@@ -132,7 +134,8 @@ pub fn divide(scene: Scene<'_>, page: PageKind<'_>, area: Rect, border: u16) -> 
     let is_large = border > 0 || area.height >= LARGE_HEIGHT_MIN;
     let (may_have_pane, may_have_hosts) = match page {
         _ if is_problem => (is_large, true),
-        PageKind::Plan | PageKind::Debrief(_) | PageKind::Lesson => (false, true),
+        PageKind::Plan | PageKind::Debrief(_) | PageKind::Lesson | PageKind::GoOn => (false, true),
+        PageKind::Checking => (false, false),
         PageKind::Decision(pending) => (
             is_large && (has_affected(scene) || pending.runs_step() || scene.ui.tab.is_some()),
             is_large,
@@ -206,6 +209,11 @@ fn needed_height(scene: Scene<'_>, page: PageKind<'_>, width: u16, is_tight: boo
         }
         PageKind::Lesson => {
             lesson::write_page(scene.state(), &mut doc);
+            doc.len() + notices + 1
+        }
+        PageKind::Checking => 0,
+        PageKind::GoOn => {
+            super::resume::write_question(scene, &mut doc);
             doc.len() + notices + 1
         }
         PageKind::Step if scene.shows_instructions() => {

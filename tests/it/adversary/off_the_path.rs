@@ -73,10 +73,10 @@ fn revert_while_away(walk: &mut Simulation<'_>, text: &str) {
 fn the_pages_off_the_usual_path() {
     let book = Book::default();
     for (step, awaited) in [
-        ("hold", "goes on with"),
-        ("prove-isolation", "goes on with"),
+        ("hold", "Go on with"),
+        ("prove-isolation", "Go on with"),
         ("commit", "type to confirm"),
-        ("put-back", "goes on with"),
+        ("put-back", "Go on with"),
     ] {
         corrupt(|walk, text| {
             walk.reach(text, step);
@@ -103,7 +103,7 @@ fn the_pages_off_the_usual_path() {
         book.add_screen(
             "a resume after a crash during the commit",
             walk,
-            "goes on with",
+            "Go on with",
         );
     });
     corrupt(|walk, text| {

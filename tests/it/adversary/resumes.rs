@@ -20,6 +20,7 @@ impl Simulation<'_> {
             machine: "m".into(),
             version: "9.0.0".into(),
             pid: 1,
+            asks_first: true,
         })
         .unwrap();
     }
@@ -76,11 +77,79 @@ fn one_enter_continues_a_resumed_series_of_steps() {
         walk.reach(&answers(Scenario::CorruptLog), "hold");
         walk.resume();
         let mut wizard = ScriptedWizard::default();
-        insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "goes on with"));
+        insta::assert_snapshot!("continue", walk.wait_for(&mut wizard, "Go on with"));
+        assert!(walk.sim.state.step(&"hold".into()).unwrap().is_done());
         wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: move the log");
         let report = walk.report_text();
         assert_eq!(report.matches("**Continued with").count(), 1, "{report}");
+    });
+}
+
+#[test]
+fn a_crash_behind_the_stop_phrase_stops_nothing_before_a_key() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "stop-schedulers");
+        walk.follow_file(&text, &|walk| walk.sim.state.is_busy());
+        walk.drop_effects();
+        walk.sim.world.start(0);
+        walk.resume();
+        let mut wizard = ScriptedWizard::default();
+        insta::assert_snapshot!("go_on", walk.wait_for(&mut wizard, "Go on with"));
+        for _ in 0..100 {
+            walk.run_next();
+        }
+        assert!(!walk.sim.state.is_busy() && walk.sim.state.awaits_key());
+        wizard.press(walk, &[KeyCode::Enter]);
+        let page = walk.wait_for(&mut wizard, "type to confirm: move the log");
+        assert!(!page.contains("Resumed"), "{page}");
+    });
+}
+
+#[test]
+fn a_resume_shows_no_question_until_its_checks_have_ended() {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "commit");
+        walk.drop_effects();
+        walk.sim.now.utc_ms += 2 * 24 * 3_600_000;
+        walk.resume();
+        let mut wizard = ScriptedWizard::default();
+        insta::assert_snapshot!("checking", wizard.screen(walk));
+        let seq = walk.sim.state.seq;
+        wizard.press(
+            walk,
+            &[KeyCode::Enter, KeyCode::Char(' '), KeyCode::Char('p')],
+        );
+        assert_eq!(walk.sim.state.seq, seq);
+        wizard.press(walk, &[KeyCode::Char('q')]);
+        assert!(wizard.screen(walk).contains("Leave?"));
+        wizard.press(walk, &[KeyCode::Esc]);
+        while walk.sim.state.is_rechecking() {
+            let page = wizard.screen(walk);
+            assert!(page.contains("Checking the cluster"), "{page}");
+            walk.run_next();
+        }
+        let page = walk.wait_for(&mut wizard, "type to confirm: overwrite");
+        assert!(page.contains("Resumed. Interrupted at"), "{page}");
+    });
+}
+
+#[test]
+fn line_mode_says_what_a_resume_continues() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "stop-schedulers");
+        assert_eq!(ui::resume_text(&walk.sim.state, 200), None);
+        walk.follow_file(&text, &|walk| walk.sim.state.is_busy());
+        walk.drop_effects();
+        walk.reopen();
+        let said = ui::resume_text(&walk.sim.state, 200).unwrap();
+        assert!(
+            said.starts_with("Resumed. Interrupted at ")
+                && said.contains("Firstlight continues “Stop every scheduler”."),
+            "{said}"
+        );
     });
 }
 

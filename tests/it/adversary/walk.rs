@@ -539,6 +539,7 @@ impl<'a> Simulation<'a> {
             machine: "m".into(),
             version: "0".into(),
             pid: 1,
+            asks_first: false,
         });
     }
 

@@ -59,9 +59,19 @@ fn a_session_of_another_cluster_with_the_same_name_is_not_offered() {
         "{text}"
     );
     assert!(
-        offered.contains("ZooKeeper 127.0.0.1:1") && !offered.contains("127.0.0.1:2"),
+        offered.matches("ago, before its first step").count() == 1 && !offered.contains("127.0.0"),
         "{text}"
     );
     again.press("\r");
     leave(again);
+    // Only the addresses tell the two apart.
+    let mut both = Terminal::run(program(&[], rig.state()), (30, 120));
+    both.wait("[Enter] for the first");
+    let text = both.text();
+    assert!(
+        text.contains("ZooKeeper 127.0.0.1:1") && text.contains("ZooKeeper 127.0.0.1:2"),
+        "{text}"
+    );
+    both.press("n\r");
+    both.code();
 }

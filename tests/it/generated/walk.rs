@@ -224,7 +224,7 @@ impl<'a> Walk<'a> {
         let Some(step) = self.sim.state.current_step().cloned() else {
             return;
         };
-        if self.sim.state.is_paused {
+        if self.sim.state.is_paused || self.sim.state.held_change().is_some() {
             self.send(&Command::Continue);
         } else if step.status == StepStatus::Ready {
             self.confirm(&step);
@@ -473,7 +473,9 @@ impl<'a> Walk<'a> {
         self.has_died_unseen = false;
         self.check();
         self.is_driven = true;
+        let asks_first = self.rng.bool();
         self.send(&Command::Resume {
+            asks_first,
             operator: "bob".to_owned(),
             machine: "m".to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),

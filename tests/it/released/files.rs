@@ -468,6 +468,7 @@ fn unfinished_records_are_read_and_continue_with_their_answers() {
                 machine: "laptop".to_owned(),
                 version: "0".to_owned(),
                 pid: 1,
+                asks_first: false,
             };
             let state = decide(&state, state.last_event_at, &resume).unwrap().next;
             let name = match state.runbook().id.as_str() {

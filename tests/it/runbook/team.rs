@@ -293,6 +293,7 @@ fn take_over(sim: &mut Sim<Silent>) {
         machine: "m".into(),
         version: "0".into(),
         pid: 1,
+        asks_first: false,
     })
     .unwrap();
     sim.settle(100);

@@ -419,6 +419,7 @@ fn resume() -> Command {
         machine: "m".into(),
         version: "0".into(),
         pid: 2,
+        asks_first: false,
     }
 }
 

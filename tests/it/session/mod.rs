@@ -1,5 +1,6 @@
 //! Tests the session core in a simulated world, without clock, disk or processes.
 
+mod asks_first;
 mod cases;
 mod failed_answers;
 mod ignores_stop;

@@ -154,6 +154,7 @@ fn resume_command() -> Command {
         machine: "m".into(),
         version: "0".into(),
         pid: 1,
+        asks_first: false,
     }
 }
 

@@ -151,6 +151,7 @@ impl<W: World> Sim<W> {
             machine: "m".to_owned(),
             version: "0".to_owned(),
             pid: 1,
+            asks_first: false,
         };
         sim.send(&resume).unwrap();
         sim

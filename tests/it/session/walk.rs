@@ -481,6 +481,7 @@ fn a_commit_whose_answer_was_lost_is_not_done_again_for_the_next_leader() {
         machine: "m".into(),
         version: "0".into(),
         pid: 1,
+        asks_first: false,
     };
     sim.send(&resume).unwrap();
     while advance(&mut sim) {}

@@ -188,6 +188,7 @@ fn troubled() -> Sim<Troubled> {
             machine,
             version,
             pid: 7,
+            asks_first: false,
         },
     );
     // A check with an unknown result is repeated forever.

@@ -52,6 +52,7 @@ fn run_seed(starts: &[Sim<Healthy>; 2], seed: u64) -> bool {
                     machine: "m".into(),
                     version: "9.0.0".into(),
                     pid: 1,
+                    asks_first: false,
                 };
                 run.sim.send(&resume).unwrap();
             }
