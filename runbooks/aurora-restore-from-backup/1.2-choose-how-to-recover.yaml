@@ -63,7 +63,7 @@ steps:
       title: What do you want to do?
       help: If an excluded host comes back while this question is open, Firstlight offers “look again”.
       type: choice
-      columns: [kills, also]
+      columns: [kills, other costs]
       choices:
         - choice: wait
           shown: wait for {{ session.left_out }}

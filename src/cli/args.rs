@@ -199,7 +199,9 @@ fn parse() -> Result<Cli, clap::Error> {
         None if args.get(1).is_some_and(|first| first == "-h") => help::command()
             .override_help(help::short())
             .try_get_matches_from(&args)?,
-        None => help::command().try_get_matches_from(&args)?,
+        None => help::command()
+            .try_get_matches_from(&args)
+            .map_err(|error| help::with_hint(error, &args))?,
     };
     let cli = Cli::from_arg_matches(&matches)?;
     unused_options::warn(&matches);

@@ -1,8 +1,8 @@
 //! The text of `--help`: commands in groups, and `--plain` only where it has an effect.
 
-use std::{fmt::Write as _, iter};
+use std::{ffi::OsString, fmt::Write as _, iter};
 
-use clap::{Arg, Command, CommandFactory as _};
+use clap::{Arg, Command, CommandFactory as _, error::ErrorKind};
 
 use super::args::Cli;
 
@@ -65,6 +65,30 @@ pub fn short() -> String {
         "{}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\nOther commands:\n{lines}\n`firstlight --help` lists all commands and options.",
         about(&command)
     )
+}
+
+/// Says what to do instead of a command that people expect, but that does not exist.
+pub fn with_hint(error: clap::Error, args: &[OsString]) -> clap::Error {
+    let word = args.get(1).and_then(|word| word.to_str());
+    let (word, hint) = match word.filter(|_| error.kind() == ErrorKind::InvalidSubcommand) {
+        Some(word @ ("train" | "training")) => (
+            word,
+            "To train on a small local cluster:  firstlight practice\n\
+             To train on your own cluster:       firstlight start --cluster NAME --mode training",
+        ),
+        Some(word @ "abort") => (
+            word,
+            "To abort a session and undo its changes, run `firstlight resume`, and press A.",
+        ),
+        Some(word @ ("recover" | "restore")) => (
+            word,
+            "To recover a cluster:  firstlight start --host HOST\n\
+             It diagnoses, and asks before it stops anything.",
+        ),
+        _ => return error,
+    };
+    let text = format!("there is no command '{word}'\n\n{hint}\n");
+    clap::Error::raw(ErrorKind::InvalidSubcommand, text)
 }
 
 /// The command line for `man`, which prints no template.
@@ -146,6 +170,23 @@ mod tests {
         );
         for line in help.lines() {
             assert!(line.chars().count() <= 80, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_command_that_people_expect_gets_a_hint() {
+        for (word, hint) in [
+            ("train", "--mode training"),
+            ("abort", "firstlight resume"),
+            ("recover", "firstlight start"),
+            ("resum", "similar"),
+        ] {
+            let args = ["firstlight", word].map(OsString::from);
+            let error = with_hint(command().try_get_matches_from(&args).unwrap_err(), &args);
+            assert!(
+                error.use_stderr() && error.to_string().contains(hint),
+                "{error}"
+            );
         }
     }
 

@@ -123,25 +123,13 @@ impl ClusterWatch {
     }
 }
 
-/// A closed port shows that the host is alive. It is no news if most ports are closed, as after the stop.
-fn describe_ports(ports: &[(&str, PortState)]) -> Vec<String> {
-    let mut closed = Vec::new();
-    let mut silent = Vec::new();
-    for (host, port) in ports {
-        if *port == PortState::Refused {
-            closed.push(*host);
-        } else if matches!(port, PortState::NoResponse(_)) {
-            silent.push(*host);
-        }
-    }
-    let mut parts = Vec::new();
-    if !silent.is_empty() {
-        parts.push(format!("no answer from {}", silent.join(", ")));
-    }
-    if !closed.is_empty() && 2 * closed.len() < ports.len() {
-        parts.push(format!("port closed on {}", closed.join(", ")));
-    }
-    parts
+/// A closed port shows that the host is alive, and the table of hosts has it.
+fn describe_ports(ports: &[(&str, PortState)]) -> Option<String> {
+    let silent = ports
+        .iter()
+        .filter(|(_, port)| matches!(port, PortState::NoResponse(_)));
+    let hosts = silent.map(|(host, _)| host).joined(", ");
+    (!hosts.is_empty()).then(|| format!("no answer from {hosts}"))
 }
 
 #[cfg(test)]
@@ -153,7 +141,7 @@ mod tests {
         use PortState::{Open, Refused};
         assert_eq!(
             describe_ports(&[("s1", Open), ("s2", Open), ("s3", Refused)]),
-            ["port closed on s3"]
+            None
         );
         assert_eq!(
             describe_ports(&[
@@ -161,7 +149,7 @@ mod tests {
                 ("s2", Refused),
                 ("s3", PortState::NoResponse(String::new()))
             ]),
-            ["no answer from s3"]
+            Some("no answer from s3".to_owned())
         );
     }
 }

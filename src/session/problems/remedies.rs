@@ -392,8 +392,10 @@ impl State {
     fn rerun_title(&self, model: &Step) -> String {
         if self.own_stop().is_some() {
             "Start them again".to_owned()
-        } else if self.is_just_resumed && self.outdated_changes().nth(1).is_some() {
-            "Repeat the outdated steps".to_owned()
+        } else if self.is_just_resumed
+            && let steps @ 2.. = self.outdated_changes().count()
+        {
+            format!("Repeat {steps} steps, from “{}”", model.title)
         } else {
             format!("Repeat “{}”", model.title)
         }
@@ -653,7 +655,7 @@ impl State {
         if matches!(model.confirm, Confirm::Phrase(_)) || model.decision.is_some() {
             "you confirm it first"
         } else if self.is_just_resumed && self.own_stop().is_none() {
-            "in their order, up to the next decision"
+            "then goes on, up to the next decision"
         } else if self
             .runbook()
             .all_steps()

@@ -14,8 +14,14 @@ pub struct RecoveredResult {
 }
 
 impl State {
-    /// Keeps a result that a check has recovered, until the engineer confirms another step.
+    /// Keeps a result that a check has recovered, until the engineer confirms another step. It is no news if the first
+    /// check has found it in the same process, because no page has then called it unknown.
     pub(crate) fn record_recovered_result(&mut self, attempt: &Attempt, explanation: &str) {
+        let was_interrupted =
+            (self.resumed_at).is_some_and(|at| attempt.started_at.utc_ms < at.utc_ms);
+        if !was_interrupted && !attempt.was_checked {
+            return;
+        }
         let (step, host) = (attempt.step.clone(), attempt.host.clone());
         match self
             .recovered_results
@@ -49,7 +55,7 @@ impl State {
             let title = self.step_title(&result.step);
             let on = on_hosts(&result.hosts);
             format!(
-                "“{title}” HAS HAPPENED{on}. Its result was lost, so Firstlight checked: {}",
+                "“{title}” has happened{on}. Its result was lost, so Firstlight checked: {}",
                 result.explanation
             )
         });

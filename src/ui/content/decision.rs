@@ -48,6 +48,8 @@ pub struct Evidence<'a> {
 
 pub struct Answers<'a> {
     pub question: Option<(&'a Input, Vec<Offer>)>,
+    /// The answer that also has a letter.
+    pub exit: Option<PageItem>,
     /// Why an answer is recommended, or that none is.
     pub advice: Option<String>,
     /// Corrections and settings. Their numbers follow those of the answers.
@@ -279,6 +281,7 @@ fn answers<'a>(state: &'a State, pending: PendingDecision<'a>) -> Answers<'a> {
         advice: question
             .as_ref()
             .and_then(|(input, offers)| advice(state, input, offers)),
+        exit: pending.exit(state),
         settings: only_if(question.is_some(), settings(state, pending)),
         question,
         phrase: match &pending.model.confirm {

@@ -1,5 +1,7 @@
 //! The current decision: its answers, and the later steps that it also confirms.
 
+use std::sync::Arc;
+
 use crate::{
     content::{
         messages,
@@ -114,6 +116,21 @@ impl PendingDecision<'_> {
     /// Identifies the question as it is now.
     pub fn question_id(&self, state: &State) -> Option<QuestionId> {
         Some((state.position(&self.step.id)?, self.step.prompt_seq))
+    }
+
+    /// The one answer with which this step ends the session. Its number differs from page to page.
+    pub fn exit(&self, state: &State) -> Option<PageItem> {
+        let end = self.model.ends.as_ref().filter(|end| end.then.is_none())?;
+        let input = decision_question(state, self.model)?;
+        let mut answered = state.clone();
+        let offered = RenderContext::local(state).offered_choices(input);
+        let mut exits = offered.into_iter().filter(|choice| {
+            let answer = RecordedAnswer::Text(choice.value.clone());
+            Arc::make_mut(&mut answered.answers).insert(input.id.clone(), answer);
+            RenderContext::local(&answered).applies_if_known(Some(&end.when)) == Some(true)
+        });
+        let only = exits.next().filter(|_| exits.next().is_none())?;
+        Some(PageItem::Offer(input.id.clone(), only.value.clone()))
     }
 
     /// True if there are findings to read.

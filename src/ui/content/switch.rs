@@ -1,4 +1,4 @@
-//! A second question on the page of a decision: one line that shows its answer, and changes it.
+//! A second question on the page of a decision: one line that changes its answer.
 
 use super::pending_decision::{Offer, offers, proposed_answer};
 use super::{decision::Setting, model::PageItem};
@@ -56,12 +56,12 @@ impl Switch<'_> {
             .map(|means| means.trim().trim_end_matches('.'));
         Setting {
             item: PageItem::Question(self.input.id.clone()),
-            label: format!("{}: {}", self.input.title, self.now.label),
+            label: format!("{}: switch to {}", self.input.title, self.next.label),
             meaning: format!(
-                "{}{}Choose it to switch to {}",
-                only_if(self.now.is_recommended, "(recommended) "),
-                phrase("", means, ". "),
-                self.next.label
+                "It is {} now{}{}",
+                self.now.label,
+                only_if(self.now.is_recommended, " (recommended)"),
+                phrase(": ", means, ""),
             ),
             is_unusual: !self.is_first,
         }

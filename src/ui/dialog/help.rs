@@ -1,4 +1,4 @@
-//! Shows the keys of the page first, then the others by topic. The list of commands has those that few people need.
+//! Shows the keys of the page. The list of commands has the others.
 
 use super::{DialogContent, DialogOptions};
 use crate::{
@@ -7,7 +7,7 @@ use crate::{
     keys::{
         available_keys::is_available,
         handlers::Situation,
-        keymap::{self, Binding, HelpSection, Intent},
+        keymap::{self, Binding, Intent, IntentGroup},
         selection::selected_item,
     },
     ui_state::UiState,
@@ -15,11 +15,12 @@ use crate::{
 };
 
 /// Width of the column with the keys.
-const KEYS_WIDTH: usize = 12;
+const KEYS_WIDTH: usize = 10;
 
 #[derive(Clone)]
 pub struct Help {
     here: Vec<&'static Binding>,
+    is_behind_field: bool,
 }
 
 /// The pages offer these commands as answers.
@@ -44,10 +45,10 @@ impl Help {
                 matches!(selected, Some(PageItem::Offer(..)))
                     || situation.state.problem(situation.now).is_some()
             }
-            _ if intent.section() == HelpSection::Screen || RARE.contains(&intent) => false,
+            _ if intent.group() == IntentGroup::Screen || RARE.contains(&intent) => false,
             _ => {
                 !context.is_page()
-                    || intent.section() != HelpSection::Move
+                    || intent.group() != IntentGroup::Move
                         && is_available(situation, ui, selected.as_ref(), intent)
             }
         };
@@ -55,6 +56,15 @@ impl Help {
             here: keymap::bindings(context)
                 .filter(|binding| is_useful(binding.intent))
                 .collect(),
+            is_behind_field: false,
+        }
+    }
+
+    /// For a page whose phrase field takes the letters.
+    pub fn behind_field(self) -> Self {
+        Self {
+            is_behind_field: true,
+            ..self
         }
     }
 }
@@ -68,32 +78,12 @@ impl DialogContent for Help {
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
-        doc.text(TextRole::Strong, "On this page");
+        if self.is_behind_field {
+            let text =
+                "Letters go into the phrase's field. Press Esc there, and then one of these keys.";
+            doc.text(TextRole::Plain, text);
+        }
         for binding in &self.here {
-            show_keys(doc, binding);
-        }
-        let is_listed = |binding: &Binding| {
-            RARE.contains(&binding.intent)
-                || self.here.iter().any(|shown| shown.help == binding.help)
-        };
-        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::BINDINGS
-            .iter()
-            .filter(|binding| !is_listed(binding))
-            .partition(|binding| binding.contexts.iter().any(|context| context.is_page()));
-        for section in HelpSection::ALL {
-            let mut bindings = on_pages
-                .iter()
-                .filter(|binding| binding.intent.section() == *section)
-                .peekable();
-            if bindings.peek().is_some() {
-                doc.gap();
-                doc.text(TextRole::Strong, section.title());
-            }
-            bindings.for_each(|binding| show_keys(doc, binding));
-        }
-        doc.gap();
-        doc.text(TextRole::Strong, "In tables, output and dialogs");
-        for binding in elsewhere {
             show_keys(doc, binding);
         }
         "Keys".to_owned()

@@ -9,7 +9,7 @@ use crate::{
     flows::{exclusion, go_back},
     keys::{
         handlers::Situation,
-        keymap::{HelpSection, Intent, KeyContext},
+        keymap::{Intent, IntentGroup, KeyContext},
         secret,
         step_keys::{failed_checks, has_unknowns},
     },
@@ -31,13 +31,11 @@ pub fn is_available(
     if intent == Intent::TakeOver {
         return *situation.health == engine::WriteAccess::Vacant;
     }
-    let acts = matches!(
-        intent.section(),
-        HelpSection::Continue | HelpSection::Trouble
-    ) || matches!(
-        intent,
-        Intent::Abandon | Intent::GoBack | Intent::Pause | Intent::Note
-    );
+    let acts = matches!(intent.group(), IntentGroup::Continue | IntentGroup::Trouble)
+        || matches!(
+            intent,
+            Intent::Abandon | Intent::GoBack | Intent::Pause | Intent::Note
+        );
     if acts && !situation.is_writing() {
         return false;
     }
@@ -59,6 +57,7 @@ pub fn is_available(
         match intent {
             Intent::Activate | Intent::ToggleDetails => return true,
             Intent::Evidence => return pending.has_evidence(),
+            Intent::SelectExit => return pending.exit(state).is_some(),
             // Enter does the same there.
             Intent::Run | Intent::NextRow | Intent::Copy => return false,
             _ => {}
@@ -141,6 +140,7 @@ pub fn is_available(
         }
         Intent::ExcludeHost => exclusion::is_available(situation, ui),
         Intent::GoBack => go_back::can_go_back(state, ui),
+        Intent::SelectExit => false,
         Intent::Drift => model::has_drifted(state),
         Intent::Copy => in_steps || context == KeyContext::Over && ui.viewing.is_some(),
         Intent::NextRow => selected.is_some(),

@@ -336,6 +336,10 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
             ui.output.get_or_insert_default();
             ui.open_dialog(dialog::Search::default());
         }
+        Intent::SelectExit => match pending_decision::pending_decision(situation, ui).and_then(|pending| pending.exit(state)) {
+            None => ui.show_message(&messages::not_available("end")),
+            exit => ui.select(exit),
+        },
         Intent::Checklist => ui.open_dialog(dialog::Checklist::new(situation)),
         Intent::Owners => dialog::OwnerMessages::open(state, ui),
         Intent::AskColleague => ask_colleague(state, ui),

@@ -5,39 +5,27 @@ use crossterm::event::{KeyCode, KeyEvent};
 
 use crate::{drawing::compose::unique, keys::key::KeyCombo};
 
-/// Declares the commands and the sections of the help page that they belong to.
+/// Declares the commands, in groups.
 macro_rules! commands {
-    ($($section:ident $title:literal: $($intent:ident)+;)+) => {
-        /// A command of the engineer. The help page explains each one.
+    ($($group:ident: $($intent:ident)+;)+) => {
+        /// A command of the engineer.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Intent {
             $($($intent),+),+
         }
 
         impl Intent {
-            /// The section of a command.
-            pub fn section(self) -> HelpSection {
+            pub fn group(self) -> IntentGroup {
                 match self {
-                    $($(Self::$intent)|+ => HelpSection::$section),+
+                    $($(Self::$intent)|+ => IntentGroup::$group),+
                 }
             }
         }
 
-        /// The sections of the help page.
+        /// What a command is for.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum HelpSection {
-            $($section),+
-        }
-
-        impl HelpSection {
-            /// All sections in their order.
-            pub const ALL: &[Self] = &[$(Self::$section),+];
-
-            pub fn title(self) -> &'static str {
-                match self {
-                    $(Self::$section => $title),+
-                }
-            }
+        pub enum IntentGroup {
+            $($group),+
         }
     };
 }
@@ -46,7 +34,7 @@ impl Intent {
     /// True if it works whatever the page shows.
     pub fn needs_no_page(self) -> bool {
         matches!(self, Self::Leave | Self::Interrupt)
-            || self.section() == HelpSection::Screen && self != Self::Palette
+            || self.group() == IntentGroup::Screen && self != Self::Palette
     }
 
     /// The position after this command, from a position in a list or a text; `None` if the command does not move. A
@@ -65,22 +53,22 @@ impl Intent {
 }
 
 commands! {
-    Continue "Continue":
-        Run Activate Acknowledge SelectNumber Submit NextField UseAsAnswer TakeOffer TakeOver;
-    Understand "See more before you decide":
+    Continue:
+        Run Activate Acknowledge SelectNumber SelectExit Submit NextField UseAsAnswer TakeOffer TakeOver;
+    Understand:
         Pane Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
-    Trouble "Solve a problem":
+    Trouble:
         Retry ResolveDoubt Override ByHand DidByHand Skip SkipSection ExcludeHost AskColleague ReloadInventory;
-    Record "Report and take notes":
+    Record:
         Note Brief Owners Copy;
-    Stop "Stop, go back, leave":
+    Stop:
         Pause GoBack Abandon Leave Interrupt Close StepOut;
-    Move "Move around":
+    Move:
         NextItem PreviousItem NextRow PreviousRow NextStep PreviousStep CurrentStep
         PageDown PageUp Top Bottom Search Follow NextMatch PreviousMatch Filter Mark
         MarkRange MarkShown Invert Unmark SortNext ReverseSort Group Details ColumnsRight
         ColumnsLeft;
-    Screen "Screen":
+    Screen:
         Palette Help Redraw ToggleMouse Suspend;
 }
 
@@ -214,6 +202,8 @@ table! {
         "Show why the step is needed. Press it again for the whole step, and once more to go back.";
     SelectNumber ['1' '2' '3' '4' '5' '6' '7' '8' '9'] RUNNING "choose"
         "Select the answer with this number.";
+    SelectExit ['E'] RUNNING "end"
+        "Select the answer that ends the session.";
     ResolveDoubt ['d'] RUNNING "happened?"
         "Say whether an action with an unknown result has happened, or let Firstlight check again.";
     Retry ['R'] RUNNING "run again"
@@ -278,7 +268,7 @@ table! {
     ReloadInventory ['I'] RUNNING "inventory"
         "Read the corrected inventory file, show what differs, and continue with it.";
     Palette [':'] PAGES "commands"
-        "Find any command by its name.";
+        "Find any other command by its name.";
     Help ['?'] [Plan Running Over Table] "help"
         "Show this list of keys.";
     Leave ['q'] PAGES "leave"

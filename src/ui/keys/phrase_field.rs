@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 
 use crate::{
     content::pending_decision::{check_was_visible, pending_decision},
-    dialog::{DialogKind, Run},
+    dialog::{DialogKind, Help, Run},
     keys::{
         editor::Editor,
         handlers::{KeyPress, Situation},
@@ -55,6 +55,13 @@ pub fn follow(situation: Situation<'_>, ui: &mut UiState) -> bool {
     true
 }
 
+/// True if `?` opens the help, because it cannot be a part of the phrase.
+pub fn takes_help(situation: Situation<'_>, ui: &UiState) -> bool {
+    matches!(ui.dialog_kind(), Some(DialogKind::Run(Run { phrase: Some((phrase, editor)), .. }))
+        if editor.text().is_empty() && !phrase.starts_with('?'))
+        && pending_decision(situation, ui).is_some()
+}
+
 /// Handles the keys that belong to the page above the field. Returns false for all others.
 pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress) -> bool {
     let (Some(DialogKind::Run(open)), Some(pending)) =
@@ -72,6 +79,10 @@ pub fn handle_key(situation: Situation<'_>, ui: &mut UiState, pressed: KeyPress)
         KeyCode::Esc => {
             ui.dialog = None;
             ui.closed_phrase = situation.state.position(&pending.step.id);
+        }
+        KeyCode::Char('?') if takes_help(situation, ui) => {
+            ui.dialog = None;
+            ui.open_dialog(Help::new(situation, ui).behind_field());
         }
         _ if is_tick && step_keys::is_open_box_selected(situation, ui) => {
             if check_was_visible(ui, pending.question_id(situation.state), pressed) {

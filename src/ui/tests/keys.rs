@@ -321,13 +321,23 @@ fn the_next_page_says_that_an_action_with_a_lost_result_has_happened() {
         how,
         outputs: serde_json::Value::Null,
     };
+    let mut undisturbed = fixture.state.clone();
+    undisturbed.apply(fixture.now, &settled).unwrap();
+    assert_eq!(undisturbed.describe_recovered_results(), [""; 0]);
+    let unknown = Event::AttemptDoubted {
+        attempt,
+        why: "checked, but could not tell".to_owned(),
+        asked: false,
+        silent: false,
+    };
+    fixture.state.apply(fixture.now, &unknown).unwrap();
     fixture.state.apply(fixture.now, &settled).unwrap();
     let said = fixture.state.describe_recovered_results();
     let screen = fixture.screen();
     let shown = |words: &str| screen.contains(words);
     assert_eq!(said.len(), 1, "{screen}");
     assert!(
-        shown("HAS HAPPENED on s1") && shown("the unit is stopped"),
+        shown("has happened on s1") && shown("the unit is stopped"),
         "{said:?} is not on\n{screen}"
     );
 }
@@ -445,28 +455,19 @@ fn no_key_means_two_things() {
 }
 
 #[test]
-fn help_lists_every_key_binding() {
+fn help_lists_the_keys_of_the_page_and_names_the_list_of_commands() {
     let mut fixture = ready("stop");
     fixture.char('?');
     fixture.size = (160, 200);
     let screen = fixture.screen();
     assert!(
-        screen.find("Abort the session") < screen.find("Select the next entry")
-            && screen.lines().nth(2).unwrap().contains("On this page")
+        screen.contains("Abort the session") && screen.contains("Find any other command"),
+        "{screen}"
     );
-    let is_rare = |binding: &&keymap::Binding| "rRdoIDw".contains(&binding.key_name());
-    for binding in keymap::BINDINGS.iter().filter(|binding| !is_rare(binding)) {
-        let keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
-        let line = screen.lines().find(|line| line.contains(binding.help));
-        let line = line.unwrap_or_else(|| panic!("{} is not in the help", binding.help));
-        // For a range of keys, the help names the first and the last.
-        let row = binding.keys.len() > 3;
-        let mut said = keys
-            .iter()
-            .enumerate()
-            .filter(|(at, _)| !row || *at == 0 || *at + 1 == keys.len());
-        assert!(said.all(|(_, key)| line.contains(key)), "{line}");
-    }
+    assert!(
+        !screen.contains("In a table") && !screen.contains("Scroll"),
+        "{screen}"
+    );
 }
 
 #[test]

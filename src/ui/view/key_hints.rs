@@ -40,7 +40,8 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let close = (keys.context == KeyContext::Table).then_some(Intent::Close);
     // A problem passes letters on to the page of its step.
     let is_problem = scene.problem_page().is_some();
-    let context = if is_problem {
+    let has_help = crate::keys::phrase_field::takes_help(scene.situation, scene.ui);
+    let context = if is_problem || has_help {
         KeyContext::Running
     } else {
         keys.context
@@ -48,7 +49,8 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let last: Vec<_> = is_problem
         .then_some(Intent::Pane)
         .into_iter()
-        .chain([Intent::Help, Intent::Leave])
+        .chain([Intent::Help])
+        .chain((!has_help).then_some(Intent::Leave))
         .chain(close)
         .filter_map(|intent| keymap::binding(context, intent))
         .map(|binding| (keys.hint(binding), binding))
@@ -158,6 +160,7 @@ impl KeyHints<'_> {
             | Intent::PreviousItem
             | Intent::PreviousRow
             | Intent::SelectNumber
+            | Intent::SelectExit
             | Intent::Help
             | Intent::Leave => false,
             Intent::Acknowledge if scene.decision().is_some() || context == KeyContext::Plan => {
@@ -241,7 +244,7 @@ impl KeyHints<'_> {
                 "tick the box"
             }
             Intent::NextField if scene.phrase_field().is_some() => "details",
-            Intent::Close if scene.phrase_field().is_some() => "back, abort, more",
+            Intent::Close if scene.phrase_field().is_some() => "other keys",
             Intent::Close if scene.problem_page().is_some() => "whole step",
 
             Intent::Activate if matches!(self.selected, Some(PageItem::Question(_))) => "answer",

@@ -64,10 +64,16 @@ pub fn write_answers(state: &State, answers: &Answers<'_>, max_entries: usize, d
     let Some((input, offers)) = &answers.question else {
         return;
     };
+    let mut offers = offers.clone();
+    for offer in &mut offers {
+        if !doc.is_text && answers.exit == Some(offer.item(input)) {
+            offer.label.push_str(" [E]");
+        }
+    }
     let listed = match &input.kind {
         InputKind::Pick { show, .. } => {
             doc.text(TextRole::Dim, &input.title);
-            write_pick_list(state, doc, input, show, offers, max_entries);
+            write_pick_list(state, doc, input, show, &offers, max_entries);
             offers.len()
         }
         _ => {

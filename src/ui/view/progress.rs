@@ -100,12 +100,13 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         doc.text(TextRole::Dim, &format!("Next decision: {}", next.title));
         doc.gap();
     }
-    // The steps before it fill the rest, the newest first.
+    // The steps before it fill the rest, in their order.
     let done: Vec<_> = model::steps(state)
         .take_while(|(step, _)| step.is_closed())
         .filter(|(step, _)| step.is_done())
         .collect();
-    for (_, model) in done.iter().rev().take(height.saturating_sub(doc.len())) {
+    let hidden = done.len().saturating_sub(height.saturating_sub(doc.len()));
+    for (_, model) in done.iter().skip(hidden) {
         let ((mark, role), title) = match state.unblockable_hosts(|_, step| *step == model.id) {
             Some(hosts) => (
                 ('!', TextRole::Warn),

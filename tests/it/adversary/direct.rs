@@ -432,7 +432,7 @@ fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
             walk.sim.world.refuses_login = is_recommended;
             walk.reach(&text, "decide");
             if !is_recommended {
-                let page = walk.wait_for(&mut wizard, " route: official");
+                let page = walk.wait_for(&mut wizard, " route: switch to direct");
                 let number = page
                     .split(" backup route: ")
                     .next()
@@ -442,7 +442,7 @@ fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
                     .unwrap();
                 wizard.press(walk, &[KeyCode::Char(number), KeyCode::Enter]);
             }
-            let page = walk.wait_for(&mut wizard, "route: direct");
+            let page = walk.wait_for(&mut wizard, "It is direct now");
             assert_eq!(page.contains("(recommended)"), is_recommended, "{page}");
             wizard.press(walk, &[KeyCode::Enter]);
             walk.wait_for(&mut wizard, "stop west");

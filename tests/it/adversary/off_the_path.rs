@@ -190,12 +190,43 @@ fn a_failed_host_whose_scheduler_runs_is_not_left_behind() {
 }
 
 #[test]
+fn the_exit_of_a_decision_has_a_letter() {
+    corrupt(|walk, text| {
+        walk.reach(text, "decide");
+        let mut wizard = ScriptedWizard::default();
+        walk.wait_for(&mut wizard, "end without changes [E]");
+        wizard.press(walk, &[KeyCode::Char('E')]);
+        assert!(walk.sim.state.end_reason().is_none());
+        wizard.press(walk, &[KeyCode::Enter]);
+        walk.wait_for(&mut wizard, "stopped by you");
+        assert!(!walk.sim.state.has_changed_anything());
+    });
+}
+
+#[test]
+fn a_question_mark_opens_the_help_only_in_an_empty_phrase_field() {
+    corrupt(|walk, text| {
+        walk.reach(text, "stop-schedulers");
+        let mut wizard = ScriptedWizard::default();
+        walk.wait_for(&mut wizard, "[Esc] other keys  [?] help");
+        wizard.press(walk, &[KeyCode::Char('?')]);
+        insta::assert_snapshot!("help", wizard.screen(walk));
+        wizard.press(
+            walk,
+            &[KeyCode::Esc, KeyCode::Char('s'), KeyCode::Char('?')],
+        );
+        let page = wizard.screen(walk);
+        assert!(page.contains("> s?") && !page.contains("[?]"), "{page}");
+    });
+}
+
+#[test]
 fn one_page_repeats_all_outdated_steps_in_their_order() {
     corrupt(|walk, text| {
         revert_while_away(walk, text);
         let since = walk.sim.events.len();
         let mut wizard = ScriptedWizard::default();
-        walk.wait_for(&mut wizard, "Repeat the outdated steps");
+        walk.wait_for(&mut wizard, " steps, from “Isolate the schedulers");
         wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: overwrite");
         let confirmed = walk.sim.events[since..]

@@ -221,7 +221,7 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
     let before = run_check(&world, kind("none"), &known).await.outputs;
     assert_eq!(before["best"], "backup");
     assert!(
-        before.to_string().contains("may lack other changes"),
+        before.to_string().contains("may lose changes after"),
         "{before}"
     );
     let chosen = aurora_kinds::outputs::PlansOutputs::read(&before)

@@ -146,6 +146,17 @@ impl RestoreImpact {
         }
     }
 
+    /// The same in minutes, with Aurora's default flags.
+    pub fn usual_kill_time(&self) -> &'static str {
+        match self.counts.sum(TaskFate::is_killed_early) {
+            early if !self.words().reconciles() || early > 0 && early == self.kills() => {
+                self.kill_time()
+            }
+            0 => "usually 31 minutes after the start",
+            _ => "usually within 31 minutes of the start",
+        }
+    }
+
     /// Returns how many running tasks are killed up to the first implicit reconciliation and later. People confirm the
     /// first number.
     pub fn describe_kills(&self) -> String {

@@ -260,6 +260,9 @@ impl Offer {
             Way::Moment => format!("the cluster {}", self.source),
             Way::Log => format!("the log {}", self.source),
             Way::Replay | Way::Adopt => format!("{backup}, {}", self.source),
+            Way::Backup | Way::OtherBackup if self.loses_nothing() => {
+                format!("{backup}; no job has changed since")
+            }
             Way::Backup | Way::OtherBackup => format!("{backup}, without later changes"),
         };
         let guesses = text_if(
@@ -323,7 +326,16 @@ impl Offer {
             (Completeness::Whole, _) => {}
             (Completeness::Holes, Some(entries)) => costs.push(format!("lacks {entries}")),
             (Completeness::Holes | Completeness::Unknown, _) => {
-                costs.push("may lack other changes".to_owned());
+                let backup_ms = self.base.as_ref().and_then(|base| base.taken_ms);
+                let since = match self.way {
+                    Way::Backup | Way::OtherBackup => backup_ms,
+                    _ if self.is_uncompared => backup_ms,
+                    _ => self.holes_from_ms,
+                };
+                costs.push(since.map_or_else(
+                    || "may lose other changes".to_owned(),
+                    |since| format!("may lose changes after {}", short_time(since)),
+                ));
             }
         }
         costs
@@ -337,17 +349,8 @@ impl Offer {
         );
         let mut also = self.other_costs();
         if !self.adopts.is_empty() {
-            let doubts = text_if(
-                !self.doubts.is_empty(),
-                format!(", {} in doubt", self.doubts.len()),
-            );
-            also.insert(
-                0,
-                format!(
-                    "guesses {}{doubts}",
-                    count(self.adopts.len() as u64, "config")
-                ),
-            );
+            let jobs = count(self.adopts.len() as u64, "job");
+            also.insert(0, format!("guesses the configuration of {jobs}"));
         }
         Some(PlanRow {
             backup,
@@ -436,4 +439,47 @@ fn describe_setbacks(setbacks: &BTreeSet<Setback>) -> Vec<String> {
         parts.push(format!("revives {}", count(revived, "job")));
     }
     parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_says_what_is_guessed_and_from_when_changes_may_be_lost() {
+        let mut offer = Offer {
+            way: Way::Adopt,
+            base: Some(BaseBackup {
+                file: String::new(),
+                age_ms: None,
+                taken_ms: Some(0),
+                is_amended: true,
+            }),
+            kills: KillCount::Exact(0),
+            has_holes: true,
+            holes_from_ms: Some(60_000),
+            adopts: vec!["a/b/c".to_owned()],
+            ..Offer::default()
+        };
+        assert_eq!(
+            offer.row().unwrap().also,
+            "guesses the configuration of 1 job; may lose changes after 1970-01-01 00:01:00 UTC"
+        );
+        offer.way = Way::Backup;
+        assert!(offer.costs().ends_with("after 1970-01-01 00:00:00 UTC"));
+    }
+
+    #[test]
+    fn a_backup_that_loses_nothing_lacks_no_later_changes() {
+        let mut offer = Offer {
+            kills: KillCount::Exact(0),
+            ..Offer::default()
+        };
+        assert_eq!(
+            offer.words(None).state,
+            "the backup; no job has changed since"
+        );
+        offer.is_uncompared = true;
+        assert_eq!(offer.words(None).state, "the backup, without later changes");
+    }
 }

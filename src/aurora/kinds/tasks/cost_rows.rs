@@ -73,7 +73,7 @@ fn kills(impact: &RestoreImpact) -> String {
     format!(
         "{total} of {}, {}{when}",
         roles.iter().first_few(NAMED_MAX),
-        impact.kill_time()
+        impact.usual_kill_time()
     )
 }
 
@@ -97,6 +97,25 @@ fn updates(impact: &RestoreImpact, change: RevertedChange) -> String {
 mod tests {
     use super::*;
     use aurora::impact::{BackupSide, LiveSide, assess};
+
+    #[test]
+    fn kills_have_their_time_in_minutes() {
+        let mut impact = assess(
+            &BackupSide::default(),
+            &LiveSide::without_answers(String::new()),
+        );
+        impact.counts = serde_json::from_str(r#"{"killed": 1}"#).unwrap();
+        impact.by_job.push(aurora::impact::JobGroup {
+            job: "search/prod/a".to_owned(),
+            counts: serde_json::from_str(r#"{"killed": 1}"#).unwrap(),
+            ..Default::default()
+        });
+        let text = kills(&impact);
+        assert!(
+            text.ends_with("of search, usually 31 minutes after the start"),
+            "{text}"
+        );
+    }
 
     #[test]
     fn every_kind_of_loss_has_its_words_and_unknown_kills_are_not_zero() {

@@ -224,8 +224,10 @@ impl Probe for Impact {
             .optional_result(self.plans.as_ref())
             .unwrap_or_default();
         let setbacks = self.setbacks(context, &plans).await;
-        let plain = plain_backup(&plans, setbacks.is_some());
+        let mut plain = plain_backup(&plans, setbacks.is_some());
         let setbacks = setbacks.unwrap_or_default();
+        (plain.kills, plain.kills_later) = (kills, impact.counts.get(TaskFate::PendingRuns));
+        plain.setbacks = setbacks.iter().cloned().collect();
         let made = plans
             .backups
             .into_iter()

@@ -51,7 +51,10 @@ impl Duty {
                 count(kills, "task")
             ),
             (Self::Check { kills }, _) => format!("{} would be killed", count(kills, "task")),
-            (_, Some(verb)) => format!("you would have to {verb} it"),
+            (_, Some(verb)) => match verb.strip_suffix(" of") {
+                Some(verb) => format!("you would have to {}", verb.replace(" the ", " its ")),
+                None => format!("you would have to {verb} it"),
+            },
             (_, None) => "its latest change would be undone".to_owned(),
         }
     }
@@ -290,6 +293,17 @@ mod tests {
         assert!(
             text.contains("media/test/thumbs: Aurora restarts 2 tasks"),
             "{text}"
+        );
+    }
+
+    #[test]
+    fn an_exercise_names_each_duty_in_plain_words() {
+        assert_eq!(
+            [super::Duty::CheckUpdate, super::Duty::Deploy].map(super::Duty::supposed),
+            [
+                "you would have to check its update",
+                "you would have to deploy it"
+            ]
         );
     }
 
