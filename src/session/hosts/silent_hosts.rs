@@ -80,7 +80,9 @@ impl DecisionDraft<'_> {
         // A host that was off may have started its services: the earlier steps are checked first.
         let is_checked = self.state.rechecking.is_empty()
             && self.state.relevant_drift().all(|drift| &drift.host != host);
-        if report.finding != Finding::Unknown && is_checked && !self.state.is_paused {
+        // After a resume that asks first, this only takes the old failure off the page.
+        let may_go_on = is_checked || self.state.holds_back_current();
+        if report.finding != Finding::Unknown && may_go_on && !self.state.is_paused {
             self.continue_after_silence(host)?;
         }
         if self.state.silent_hosts().contains(host) {
@@ -127,8 +129,7 @@ impl DecisionDraft<'_> {
             .started_at
             .is_some_and(|at| self.is_phrase_expired(&id, at))
             || self.state.first_invalidated_step().is_some()
-            || (self.state.runbook_step(&id))
-                .is_some_and(|model| model.has_changes() && self.state.holds_back(model));
+            || self.state.holds_back_current();
         for host in step.hosts_where(|row| row.stop_cause() == Some(cause)) {
             match if must_ask {
                 None

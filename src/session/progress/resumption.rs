@@ -75,7 +75,7 @@ impl State {
             .filter(|step| step.status == StepStatus::Active && !self.is_paused)?;
         let model = self
             .runbook_step(&step.id)
-            .filter(|model| model.has_changes() && self.holds_back(model))?;
+            .filter(|_| self.holds_back_current())?;
         let mut open = (step.rows.iter()).filter(|row| !row.status.has_ended_in(model));
         let is_due = if model.order == RowOrder::OneAtATime {
             open.next().is_some_and(|row| row.status.is_due())
@@ -89,6 +89,12 @@ impl State {
     /// True if the changes of this step wait for a key.
     pub(crate) fn holds_back(&self, model: &Step) -> bool {
         self.awaits_key() && !self.is_block_after_stop(model)
+    }
+
+    pub(crate) fn holds_back_current(&self) -> bool {
+        (self.current_step())
+            .and_then(|step| self.runbook_step(&step.id))
+            .is_some_and(|model| model.has_changes() && self.holds_back(model))
     }
 
     /// True for a start block that was confirmed with the stop. Without it, anything could start the service while

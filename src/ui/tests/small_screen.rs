@@ -282,7 +282,11 @@ fn plans_keep_their_losses_at_every_width_and_the_pane_follows_them() {
             screen.contains(" 31") && screen.matches("quotas").count() == 2,
             "{screen}"
         );
-        assert_eq!(screen.contains("kills  other costs"), width >= 50, "{screen}");
+        assert_eq!(
+            screen.contains("kills  other costs"),
+            width >= 50,
+            "{screen}"
+        );
     }
     fixture.changed();
     fixture.assert_shows("kills www/prod/web");

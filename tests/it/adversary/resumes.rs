@@ -50,22 +50,31 @@ fn every_prefix_of_a_recovery_resumes_on_a_page_of_the_wizard() {
         let opened = walk.sim.state.clone();
         walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
         for cut in crate::sample(1..=walk.sim.events.len()) {
-            let mut sim = walk.sim.resumed_after_crash(&opened, cut, Healthy);
+            let mut sim = walk.sim.crashed_after(&opened, cut, Healthy);
+            sim.resume(true);
             let mut wizard = ScriptedWizard::default();
             wizard.size = Some((120, 30));
             // Before and after the checks of the resume have answered.
-            for _ in 0..2 {
+            for _ in 0..3 {
                 let screen = wizard.screen(&mut sim);
-                let border = screen.lines().find(|line| line.starts_with('╭')).unwrap();
+                let border = screen.lines().find(|line| line.starts_with('╭'));
                 assert!(
-                    ["Before you start", "Now", "Decision", "Problem", "Result"]
-                        .iter()
-                        .any(|page| border.contains(page)),
+                    screen.contains("Checking the cluster")
+                        || ["Before you start", "Now", "Decision", "Problem", "Result"]
+                            .iter()
+                            .any(|page| border.unwrap().contains(page)),
                     "after {cut} records:\n{screen}"
                 );
                 for _ in 0..sim.pending.len() {
                     sim.run_one_effect();
                 }
+            }
+            // No key was pressed.
+            for (.., kind) in &sim.done {
+                assert!(
+                    kind.is_read_only() || kind.blocks_start(),
+                    "after {cut} records: {kind:?}"
+                );
             }
         }
     });

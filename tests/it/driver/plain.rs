@@ -188,6 +188,7 @@ fn plain_mode_resumes_a_session_that_the_wizard_started() {
             .env("XDG_STATE_HOME", home.state()),
     );
     assert_eq!(code, Some(0), "{said}");
+    assert_eq!(said.matches("Resumed. Interrupted at").count(), 1, "{said}");
     assert_restored(&home, None);
     // On a capable terminal, the same command opens the wizard again.
     let mut terminal = Terminal::run(program(&["resume", "last"], &home.state()), (24, 80));

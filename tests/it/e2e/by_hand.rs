@@ -80,7 +80,7 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     );
 
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
-    terminal.wait("Since");
+    terminal.wait("The backup is staged");
     // Pages change while earlier results are checked, and a dialog drops keys until it is drawn.
     for _ in 0..100 {
         let keys = match terminal.text() {

@@ -187,7 +187,7 @@ fn drill_continues_when_a_colleague_takes_over() {
     terminal.wait("Checklist");
     terminal.follow_until(|text| text.contains("The session is over"));
     terminal.press("?");
-    terminal.wait("See more before you decide");
+    terminal.wait("Find any other command");
     terminal.press("\u{1b}");
     terminal.wait("The session is over");
     terminal.press("q");

@@ -2,7 +2,7 @@
 
 use super::sim::{Healthy, Sim};
 use runbook::Mode;
-use session::{Command, Event, RowStatus, State};
+use session::{Cause, Command, Event, Outcome, ProblemKind, RowStatus, State};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -43,8 +43,8 @@ phases:
         do: [{ command: { argv: [touch, /x] } }]
 "#;
 
-/// A session that was killed after this many hosts had stopped, and is resumed.
-fn resumed(stopped: usize, asks_first: bool) -> Sim<Healthy> {
+/// A session that was killed after this many hosts had stopped.
+fn killed(stopped: usize) -> Sim<Healthy> {
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, Healthy);
     sim.begin();
     sim.send(&Command::Run {
@@ -60,14 +60,12 @@ fn resumed(stopped: usize, asks_first: bool) -> Sim<Healthy> {
     }
     sim.pending.clear();
     sim.done.clear();
-    sim.send(&Command::Resume {
-        operator: "bob".into(),
-        machine: "m".into(),
-        version: "9.0.0".into(),
-        pid: 1,
-        asks_first,
-    })
-    .unwrap();
+    sim
+}
+
+fn resumed(stopped: usize, asks_first: bool) -> Sim<Healthy> {
+    let mut sim = killed(stopped);
+    sim.resume(asks_first);
     work(&mut sim);
     sim
 }
@@ -133,4 +131,21 @@ fn the_interruption_has_the_time_of_the_last_driver() {
     let why = "no host answers".to_owned();
     sim.send(&Command::NoteMissingLock { why }).unwrap();
     assert_eq!(sim.state.last_driven_at(), last);
+}
+
+#[test]
+fn a_host_that_answers_again_waits_for_a_key_and_is_not_called_silent() {
+    let mut sim = killed(0);
+    let cause = Cause::HostUnreachable { host: "s1".into() };
+    sim.send(&Command::Finished {
+        attempt: *sim.state.attempts.keys().next().unwrap(),
+        outcome: Outcome::refused("no route".to_owned()).with_cause(Some(cause)),
+    })
+    .unwrap();
+    sim.pending.clear();
+    sim.resume(true);
+    sim.run_one_effect();
+    assert!(!sim.state.is_busy());
+    let problem = sim.state.problem(sim.now).unwrap();
+    assert_eq!(problem.kind, ProblemKind::Stopped("s1".into(), None));
 }

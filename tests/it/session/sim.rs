@@ -130,6 +130,12 @@ impl<W: World> Sim<W> {
     /// Returns this session as if it had crashed after `cut` events, and another engineer had resumed it. `opened` is
     /// the state after the first event. It is passed in because parsing the runbook takes longer than most of the rest.
     pub fn resumed_after_crash<V: World>(&self, opened: &State, cut: usize, world: V) -> Sim<V> {
+        let mut sim = self.crashed_after(opened, cut, world);
+        sim.resume(false);
+        sim
+    }
+
+    pub fn crashed_after<V: World>(&self, opened: &State, cut: usize, world: V) -> Sim<V> {
         let events: Vec<_> = self.events.iter().take(cut).cloned().collect();
         let mut state = opened.clone();
         for (at, event) in &events[1..] {
@@ -138,23 +144,25 @@ impl<W: World> Sim<W> {
                 .unwrap_or_else(|error| panic!("cut {cut}: {error}"));
         }
         let now = state.last_event_at;
-        let mut sim = Sim {
+        Sim {
             state,
             events,
             world,
             now,
             pending: VecDeque::new(),
             done: Vec::new(),
-        };
+        }
+    }
+
+    pub fn resume(&mut self, asks_first: bool) {
         let resume = Command::Resume {
             operator: "bob".to_owned(),
             machine: "m".to_owned(),
             version: "0".to_owned(),
             pid: 1,
-            asks_first: false,
+            asks_first,
         };
-        sim.send(&resume).unwrap();
-        sim
+        self.send(&resume).unwrap();
     }
 
     pub fn send(&mut self, command: &Command) -> Result<(), Refusal> {
