@@ -73,8 +73,8 @@ pub fn with_hint(error: clap::Error, args: &[OsString]) -> clap::Error {
     let (word, hint) = match word.filter(|_| error.kind() == ErrorKind::InvalidSubcommand) {
         Some(word @ ("train" | "training")) => (
             word,
-            "To train on a small local cluster:  firstlight practice\n\
-             To train on your own cluster:       firstlight start --cluster NAME --mode training",
+            "On a small local cluster:  firstlight practice\n\
+             On your own cluster:       firstlight start --cluster NAME --mode training",
         ),
         Some(word @ "abort") => (
             word,

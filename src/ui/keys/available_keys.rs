@@ -15,6 +15,7 @@ use crate::{
     },
     ui_state::{UiState, page_context},
 };
+use runbook::model::StepId;
 use session::{RowStatus, StepDisplayStatus, StepStatus, display_status};
 
 /// True if a command does something at this moment.
@@ -52,34 +53,8 @@ pub fn is_available(
             Intent::Help | Intent::Leave | Intent::Note | Intent::Palette | Intent::Run
         );
     };
-    // The pages of a decision and of the progress differ from the page of the step.
-    if let Some(pending) = pending_decision::pending_decision(situation, ui) {
-        match intent {
-            Intent::Activate | Intent::ToggleDetails => return true,
-            Intent::Evidence => return pending.has_evidence(),
-            Intent::SelectExit => return pending.exit(state).is_some(),
-            // Enter does the same there.
-            Intent::Run | Intent::NextRow | Intent::Copy => return false,
-            _ => {}
-        }
-    } else if pending_decision::shows_progress(situation, ui) {
-        match intent {
-            // The page already reports a host that has returned.
-            Intent::ExcludeHost if state.running_excluded_host().is_some() => {}
-            Intent::Override if has_unknowns(state, &step.id) => {}
-            Intent::Activate
-            | Intent::Acknowledge
-            | Intent::Retry
-            | Intent::Override
-            | Intent::ByHand
-            | Intent::ExcludeHost
-            | Intent::Copy
-            | Intent::NextRow
-            | Intent::Preview
-            | Intent::OpenTable
-            | Intent::Evidence => return false,
-            _ => {}
-        }
+    if let Some(is_available) = on_short_page(situation, ui, &step.id, intent) {
+        return is_available;
     }
     let context = page_context(state);
     let in_steps = context == KeyContext::Running;
@@ -157,4 +132,43 @@ pub fn is_available(
         Intent::Pause | Intent::ReloadInventory | Intent::Abandon => in_steps,
         _ => true,
     }
+}
+
+/// The pages of a decision and of the progress differ from the page of the step. `None` if they do not for this command.
+fn on_short_page(
+    situation: Situation<'_>,
+    ui: &UiState,
+    step: &StepId,
+    intent: Intent,
+) -> Option<bool> {
+    let state = situation.state;
+    if let Some(pending) = pending_decision::pending_decision(situation, ui) {
+        match intent {
+            Intent::Activate | Intent::ToggleDetails => return Some(true),
+            Intent::Evidence => return Some(pending.has_evidence()),
+            Intent::SelectExit => return Some(pending.exit(state).is_some()),
+            // Enter does the same there.
+            Intent::Run | Intent::NextRow | Intent::Copy => return Some(false),
+            _ => {}
+        }
+    } else if pending_decision::shows_progress(situation, ui) {
+        match intent {
+            // The page already reports a host that has returned.
+            Intent::ExcludeHost if state.running_excluded_host().is_some() => {}
+            Intent::Override if has_unknowns(state, step) => {}
+            Intent::Activate
+            | Intent::Acknowledge
+            | Intent::Retry
+            | Intent::Override
+            | Intent::ByHand
+            | Intent::ExcludeHost
+            | Intent::Copy
+            | Intent::NextRow
+            | Intent::Preview
+            | Intent::OpenTable
+            | Intent::Evidence => return Some(false),
+            _ => {}
+        }
+    }
+    None
 }
