@@ -48,6 +48,7 @@ mod step;
 pub mod team;
 pub mod template;
 pub mod text;
+mod undo_policy;
 mod watch;
 
 pub use checker::parse_duration_ms;
