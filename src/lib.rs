@@ -63,6 +63,8 @@
 //!     are a type (`outputs!`) for writing, for reading and for `lint`. Raw JSON is for templates, users' commands and
 //!     the formats of other programs.
 //! 15. `State::question` says what a person answers next, and `State::problem` what blocks a step. Views only present them.
+//! 16. A change has happened, has not, or may have (`Happened`). Safety rules treat "may have" as done, and no text does.
+//!     Every summary lays out one account, `StatusReport`.
 //!
 //! # Words in the code
 //!

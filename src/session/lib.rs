@@ -53,7 +53,7 @@ pub use values::shared_outputs;
 
 pub use asking::namesakes::exact_answer;
 pub use asking::picks::last_resort_warning;
-pub use changes::happened::Happened;
+pub use changes::happened::{Extent, Happened};
 pub use changes::irreversible::IrreversibleChange;
 pub use changes::service_changes::ServiceChange;
 pub use hosts::inventory_change::inventory_differences;

@@ -6,7 +6,8 @@ use crate::{
     Finding, RowStatus, State, StepRow, StepState, UndoEntry, UndoStatus,
     changes::irreversible::{has_row_changed, on_hosts},
 };
-use runbook::model::{HostName, Step, StepId};
+use runbook::model::{Step, StepId};
+use text::compose::JoinExt as _;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Happened {
@@ -14,6 +15,19 @@ pub enum Happened {
     /// An action is running, has failed or has lost its result, or only a part of the work is done.
     Maybe,
     Yes,
+}
+
+/// How much of a step's change is known to be on one host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    Whole,
+    /// One of its actions has succeeded, and a later one has not.
+    Part,
+    Unknown,
+}
+
+impl Extent {
+    pub(super) const ALL: [Self; 3] = [Self::Whole, Self::Part, Self::Unknown];
 }
 
 impl State {
@@ -74,27 +88,41 @@ impl State {
             .or_else(|| Some((self.point_passed_by_others()?, Happened::Yes)))
     }
 
+    /// `None` if the step has changed nothing on this host.
+    pub(super) fn extent_on(&self, model: &Step, row: &StepRow) -> Option<Extent> {
+        let has_part = self.undo.iter().any(|entry| {
+            entry.step == model.id
+                && entry.host == row.host
+                && !entry.is_partial
+                && !entry.has_failed
+        });
+        match self.happened_on(model, row) {
+            Happened::No => None,
+            Happened::Yes => Some(Extent::Whole),
+            Happened::Maybe if has_part && !has_run_all_changes(model, row) => Some(Extent::Part),
+            Happened::Maybe => Some(Extent::Unknown),
+        }
+    }
+
     /// Says on which hosts an incomplete step has happened, and on which it may have.
     pub fn describe_incomplete(&self, model: &Step) -> String {
-        let hosts = |wanted| -> Vec<HostName> {
-            let is_wanted = |row: &StepRow| self.happened_on(model, row) == wanted;
-            let step = self.step(&model.id);
-            step.map(|step| step.hosts_where(is_wanted))
-                .unwrap_or_default()
-        };
-        let (sure, unsure) = (hosts(Happened::Yes), hosts(Happened::Maybe));
-        let title = &model.title;
-        if sure.is_empty() {
-            format!("“{title}” may have happened{}", on_hosts(&unsure))
-        } else if unsure.is_empty() {
-            format!("“{title}” has happened only{}", on_hosts(&sure))
-        } else {
-            format!(
-                "“{title}” has happened{}, and may have happened{}",
-                on_hosts(&sure),
-                on_hosts(&unsure)
-            )
-        }
+        let step = self.step(&model.id);
+        let found: Vec<_> = (Extent::ALL.into_iter())
+            .filter_map(|extent| {
+                let hosts = step?.hosts_where(|row| self.extent_on(model, row) == Some(extent));
+                (!hosts.is_empty()).then_some((extent, hosts))
+            })
+            .collect();
+        let parts = found.iter().map(|(extent, hosts)| {
+            let verb = match extent {
+                Extent::Whole if found.len() == 1 => "has happened only",
+                Extent::Whole => "has happened",
+                Extent::Part => "has happened in part",
+                Extent::Unknown => "may have happened",
+            };
+            format!("{verb}{}", on_hosts(hosts))
+        });
+        format!("“{}” {}", model.title, parts.joined(", and "))
     }
 
     /// True if a step has made changes, and Firstlight or a person has taken all of them back.

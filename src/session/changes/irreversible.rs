@@ -3,8 +3,8 @@
 use std::fmt;
 
 use crate::{
-    Happened, RenderContext, State, StepState, UndoStatus, changes::undo::is_added_undo_step,
-    state::StepRow,
+    Extent, Happened, RenderContext, State, StepState, UndoStatus,
+    changes::undo::is_added_undo_step, state::StepRow,
 };
 use runbook::{
     CHANGES_NOTHING,
@@ -24,8 +24,7 @@ pub struct IrreversibleChange {
     pub hosts: Vec<HostName>,
     /// The runbook's reason, or how a person undoes it.
     pub advice: String,
-    /// False if it only may have happened there.
-    pub is_certain: bool,
+    pub extent: Extent,
 }
 
 impl fmt::Display for IrreversibleChange {
@@ -35,7 +34,11 @@ impl fmt::Display for IrreversibleChange {
             "“{}”{}{}: {}",
             self.title,
             on_hosts(&self.hosts),
-            only_if(!self.is_certain, ", if it has happened"),
+            match self.extent {
+                Extent::Whole => "",
+                Extent::Part => ", in part",
+                Extent::Unknown => ", if it has happened",
+            },
             self.advice
         )
     }
@@ -102,13 +105,13 @@ impl State {
         })
     }
 
-    /// One entry for the hosts on which the step has happened, and one for those on which it may have.
+    /// Hosts on which the same extent of the step is known share an entry.
     fn irreversible_changes_of(&self, step: &StepState, model: &Step) -> Vec<IrreversibleChange> {
         let mut changes = Vec::new();
-        for happened in [Happened::Yes, Happened::Maybe] {
+        for extent in Extent::ALL {
             let rows: Vec<&StepRow> = (step.rows.iter())
                 .filter(|row| self.lacks_undo(model, row))
-                .filter(|row| self.happened_on(model, row) == happened)
+                .filter(|row| self.extent_on(model, row) == Some(extent))
                 .filter(|row| !self.is_replaced(model, &row.host))
                 .collect();
             if rows.is_empty() {
@@ -118,7 +121,7 @@ impl State {
                 title: model.title.clone(),
                 hosts: rows.iter().map(|row| row.host.clone()).collect(),
                 advice: self.advice_without_undo(model, &rows),
-                is_certain: happened == Happened::Yes,
+                extent,
             });
         }
         changes

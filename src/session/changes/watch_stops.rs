@@ -65,7 +65,7 @@ impl State {
         stops.map(|stop| IrreversibleChange {
             title: self.step_title(&stop.step).to_owned(),
             hosts: vec![stop.host.clone()],
-            is_certain: true,
+            extent: crate::Extent::Whole,
             advice: if stop.has_worked {
                 format!(
                     "its watch has STOPPED {}, and no undo starts it",

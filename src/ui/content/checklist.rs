@@ -254,10 +254,17 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
     let is_taken_back = |step: &&StepState| {
         (is_aborted(state) || step.id.is_of_team() && !state.is_over()) && state.is_undone(step)
     };
-    // A change without an entry, such as a new file in a renamed directory, goes with the one that is undone.
+    // A change without an entry, such as a new file in a renamed directory, goes with the one that is undone. A stop does
+    // not go with the block that follows it.
     let stays = |step: &&StepState| {
-        !state.is_undone(step) && state.undo.iter().any(|entry| entry.step == step.id)
-            || state.runbook_step(&step.id).is_some_and(Step::is_final)
+        let has_entry = state.undo.iter().any(|entry| entry.step == step.id);
+        let is_lasting = state.runbook_step(&step.id).is_some_and(|model| {
+            model.is_final()
+                || model
+                    .action_kinds()
+                    .any(|kind| kind.stopped_service().is_some())
+        });
+        (has_entry || is_lasting) && !state.is_undone(step)
     };
     if changed.iter().any(is_taken_back) && !changed.iter().any(stays) {
         return StepDisplayStatus::Undone;

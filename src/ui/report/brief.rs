@@ -177,10 +177,9 @@ fn describe_risks(account: &StatusReport) -> String {
         return String::new();
     }
     let mut risks = Vec::from_iter(describe_loss_ahead(account));
-    if let Some(stopped) = &remains.stopped_service {
+    if let Some(stopped) = remains.stopped_in_clause() {
         risks.push(format!(
-            "{}, until this session or a person starts it",
-            stopped.replacen("The", "the", 1)
+            "{stopped}, until this session or a person starts it"
         ));
     }
     let mut changes = remains.counted().filter(|entry| !entry.is_of_team);

@@ -162,7 +162,7 @@ pub fn list(
     let is_restored = all.iter().any(|one| one.subject == Subject::Restored);
     all.extend(leftover_findings::kept(summary, remains, is_restored));
     all.extend(leftover_findings::exceptions(state));
-    all.extend(leftover_findings::way_on(state, summary, remains));
+    all.extend(leftover_findings::way_on(summary, remains));
     all.extend(work(summary, losses));
     all.extend(leftover_findings::in_place(state, summary, remains));
     all.retain(OutcomeFinding::has_text);

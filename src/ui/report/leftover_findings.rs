@@ -8,13 +8,13 @@ use super::{
     leftovers::{ChangeState, Leftovers},
     status::SessionSummary,
 };
-use crate::content::model::{self, DONE};
+use crate::{
+    content::model::{self, DONE},
+    drawing::compose::non_empty,
+};
 use runbook::model::{Danger, HostName};
 use session::{CloseReason, State, StepStatus};
-use text::{
-    compose::{only_if, prefixed},
-    instruction::in_one_line,
-};
+use text::{compose::prefixed, instruction::in_one_line};
 
 /// The brief has it in other words, or has no room for it.
 fn on_last_page(subject: Subject, headline: String) -> OutcomeFinding {
@@ -138,30 +138,17 @@ pub fn exceptions(state: &State) -> Vec<OutcomeFinding> {
 }
 
 /// The next commands if the cluster is not up, and the repairs of excluded hosts.
-pub fn way_on(state: &State, summary: &SessionSummary, remains: &Leftovers) -> Vec<OutcomeFinding> {
+pub fn way_on(summary: &SessionSummary, remains: &Leftovers) -> Vec<OutcomeFinding> {
     let mut all = Vec::new();
-    match &summary.next {
-        Some(next) if summary.end_reason.is_some() => {
+    if let Some(next) = &summary.next {
+        // After a completed session, the first diagnosis is out of date.
+        if summary.end_reason.is_some() {
             all.push(on_last_page(Subject::Found, summary.diagnosis.clone()));
-            let mut advice = task(
-                Subject::Next,
-                format!("{}:\n{}", next.advice, next.commands.join("\n")),
-            );
-            advice.headline += &prefixed("\n", next.place.as_ref());
-            all.push(advice);
         }
-        // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
-        // cluster ends with the wizard.
-        Some(_) => {
-            let opened = &state.session.opened;
-            let doctor = format!(
-                ", then check the cluster:\nfirstlight doctor {}",
-                text::shell::shell_quote(&opened.inventory_name)
-            );
-            let text = format!("fix this{}", only_if(!opened.inventory.practice, doctor));
-            all.push(task(Subject::Next, text));
-        }
-        None => {}
+        let commands = prefixed(":\n", non_empty(&next.commands.join("\n")));
+        let mut advice = task(Subject::Next, next.advice.clone() + &commands);
+        advice.headline += &prefixed("\n", next.place.as_ref());
+        all.push(advice);
     }
     for out in &remains.left_out {
         let repair = |text| finding(Subject::ToRepair, String::new(), text);

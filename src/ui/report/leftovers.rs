@@ -142,6 +142,11 @@ impl Leftovers {
         })
     }
 
+    /// `stopped_service` for the middle of a sentence.
+    pub(super) fn stopped_in_clause(&self) -> Option<String> {
+        Some(self.stopped_service.as_ref()?.replacen("The", "the", 1))
+    }
+
     /// Says in a few words what an unfinished session has left, one part for each kind of thing.
     pub(super) fn in_short(&self, is_over: bool) -> Vec<String> {
         let mut parts = Vec::from_iter(describe_count(self.counted().count()));
@@ -153,7 +158,10 @@ impl Leftovers {
             ));
         }
         if let Some(step) = &self.left_stopped {
-            parts.push(format!("“{}” has STOPPED a service", clean::line(step)));
+            parts.push(clean::line(match self.stopped_in_clause() {
+                Some(stopped) => stopped,
+                None => format!("“{step}” has stopped a service"),
+            }));
         }
         parts
     }

@@ -26,6 +26,9 @@ pub fn recommend(state: &State) -> Recommendation {
     if let Some(named) = named_by_a_step(state) {
         return named;
     }
+    if state.end_reason().is_none() && state.reports_losses() {
+        return after_a_restore(state);
+    }
     let restart = restart_command(state);
     let (advice, commands) =
         match ended_as_recommended(state).filter(|_| state.next_runbook().is_none()) {
@@ -46,6 +49,22 @@ pub fn recommend(state: &State) -> Recommendation {
         advice,
         commands,
         place: has_place.then(|| practice_place(state)),
+    }
+}
+
+/// A completed restore needs no second one. A practice cluster ends with the wizard.
+fn after_a_restore(state: &State) -> Recommendation {
+    let opened = &state.session.opened;
+    let (advice, commands) = if opened.inventory.practice {
+        ("fix this", Vec::new())
+    } else {
+        let doctor = format!("firstlight doctor {}", shell_quote(&opened.inventory_name));
+        ("fix this, then check the cluster", vec![doctor])
+    };
+    Recommendation {
+        advice: advice.to_owned(),
+        commands,
+        place: None,
     }
 }
 

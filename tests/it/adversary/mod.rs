@@ -34,6 +34,7 @@ mod puppet;
 mod resumes;
 mod statements;
 mod stories;
+mod told;
 mod unwatched;
 mod walk;
 mod way_on;

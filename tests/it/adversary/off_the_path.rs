@@ -254,6 +254,6 @@ fn a_step_that_has_begun_ends_the_statement_of_the_one_before() {
             let mut attempts = walk.sim.state.attempts.values();
             attempts.any(|open| open.step.as_str() == "commit" && !open.kind.is_read_only())
         });
-        assert_eq!(done(walk), "“Commit the backup” has begun.");
+        assert_eq!(done(walk), "“Commit the backup” may have happened on s2.");
     });
 }

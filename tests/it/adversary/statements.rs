@@ -102,6 +102,10 @@ fn old_logs(walk: &Simulation, account: &StatusReport, checklist: &str) -> Resul
     let (state, world) = (&walk.sim.state, &walk.sim.world);
     let renaming = state.step_title(&"move-aside".into()).to_owned();
     let is_aborted = matches!(state.end_reason(), Some(EndReason::Abandoned { .. }));
+    ensure(
+        !checklist.contains("Stop the schedulers: undone"),
+        "a stop that only a start can undo",
+    )?;
     // A colleague may have moved or removed a renamed log.
     if !is_aborted || walk.interfered > 0 || walk.operator.has_misreported(&["move-aside"]) {
         return Ok(());

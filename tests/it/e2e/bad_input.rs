@@ -311,7 +311,7 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
     });
     let ran = rig.stop_at_check(resumed, &silence).expect(11);
     // The remaining changes are reported, and a new session is refused by default.
-    let left = "scheduler was STOPPED by \u{201c}Stop every scheduler\u{201d}";
+    let left = "the scheduler stays stopped on s1, s2, s3";
     assert!(ran.err.contains(left), "{}", ran.err);
     assert!(rig.run(&["sessions"]).expect(0).out.contains(left));
     let again = rig.run(&run).expect(4);

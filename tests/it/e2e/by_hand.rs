@@ -106,7 +106,7 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     );
     let report = rig.report();
     assert!(
-        report.contains("practice is UP") && report.contains("not undone on s1, s2, s3"),
+        report.contains("practice was UP") && report.contains("not undone on s1, s2, s3"),
         "{report}"
     );
     assert!(

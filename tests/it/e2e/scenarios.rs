@@ -319,7 +319,7 @@ fn recover_by_lines(rig: &Rig, other: impl Fn(&str) -> Option<&'static str>) -> 
     let (code, said) = crate::driver::plain::answered_seeing(&mut command, other);
     assert_eq!(code, Some(0), "{said}");
     assert!(
-        said.contains("practice is UP") && said.contains("Nothing is left to undo"),
+        said.contains("practice is UP") && said.contains("nothing is left to undo"),
         "{said}"
     );
     assert!(!said.contains('\u{1b}'), "nothing moves a cursor");

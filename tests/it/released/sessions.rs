@@ -167,7 +167,7 @@ fn etcd_is_restored_from_a_local_file_after_the_renaming_was_interrupted() {
 fn assert_aurora_is_restored(release: &str, id: &str, answers: &str, tasks: &str) {
     if let Some(brief) = resume(release, id, answers, &format!("firstlight brief {id}")) {
         assert!(
-            brief.contains("practice is UP") && brief.contains(tasks),
+            brief.contains("practice was UP") && brief.contains(tasks),
             "{brief}"
         );
     }

@@ -9,6 +9,7 @@ mod kept;
 mod later;
 mod left_out;
 mod mended;
+mod no_return;
 mod overrides;
 mod picks;
 mod plans;

@@ -108,7 +108,7 @@ fn a_failed_gate_needs_its_own_phrase_and_is_repeated_until_the_end() {
     assert_eq!(sim.replay().overrides, sim.state.overrides);
     let last = ui::last_page_text(&sim.state, sim.now, 120);
     assert!(
-        last.contains("FAILED   and overridden: the rows are copied"),
+        last.contains("Overridden  FAILED: the rows are copied"),
         "{last}"
     );
     let brief = brief(&sim.state, sim.now, true);

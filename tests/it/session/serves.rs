@@ -208,7 +208,7 @@ fn the_same_problem_on_several_hosts_is_reported_once() {
         &sim.replay(),
     ));
     assert!(
-        text.contains("**west is DOWN.** it is up: NOT on s1, s2, s3; "),
+        text.contains("UTC, west was DOWN.** it is up: NOT on s1, s2, s3; "),
         "{text}"
     );
     assert!(
@@ -290,5 +290,41 @@ fn a_step_is_not_blocked_while_its_first_check_may_still_answer() {
         later.utc_ms += i64::from(ms);
         later.mono_ms += u64::from(ms);
         assert_eq!(display_status(&sim.state, step, later), wanted, "{ms}");
+    }
+}
+
+#[test]
+fn a_resume_repeats_the_last_checks() {
+    let cluster = |up, leads_after| FinalCluster {
+        up,
+        leads_after,
+        looks: 0,
+    };
+    let whole = ended(&["s1", "s2", "s3"], Some(0), false);
+    let opened = Sim::new(RUNBOOK, Mode::Recovery, cluster(&[], None)).state;
+    // Only the event of the end is missing.
+    let cut = whole.events.len() - 1;
+    let mut sim = whole.resumed_after_crash(&opened, cut, cluster(&[], None));
+    sim.settle(5_000);
+    let outcome = ui::report::outcome(&sim.replay());
+    assert!(outcome.starts_with("west is DOWN"), "{outcome}");
+}
+
+#[test]
+fn a_finished_session_is_told_with_its_date() {
+    let sim = ended(&["s1", "s2", "s3"], Some(0), false);
+    let page = ui::last_page_text(&sim.state, sim.now, 120);
+    assert!(page.starts_with("✓ west is UP"), "{page}");
+    let mut later = sim.now;
+    later.utc_ms += 86_400_000;
+    for text in [
+        ui::last_page_text(&sim.state, later, 120),
+        ui::report::brief(&sim.state, sim.now, false),
+    ] {
+        assert!(
+            text.contains("On 2026-03-01 at 04:05:06 UTC, west was UP"),
+            "{text}"
+        );
+        assert!(!text.contains("is UP") && !text.contains("now "), "{text}");
     }
 }

@@ -149,7 +149,7 @@ fn the_last_page_says_where_a_deleted_log_was_saved() {
     let mut wizard = ScriptedWizard::default();
     wizard.size = Some((80, 40));
     let page = wizard.screen(&mut Paused(replayed(&records(&packed))));
-    let saved = page.split_once("Saved from deletion").map(|(_, rest)| rest);
+    let saved = page.split_once("from deletion:").map(|(_, rest)| rest);
     assert!(
         saved.is_some_and(|rest| rest.contains("deleted-")),
         "{page}"

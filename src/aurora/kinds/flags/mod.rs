@@ -393,6 +393,10 @@ impl Spec for Flags {
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
             hides_service: true,
+            original: match self {
+                Self::Restore { keep, .. } => Some(keep),
+                _ => None,
+            },
             ..KindFacts::default()
         }
     }

@@ -1,0 +1,98 @@
+//! What Firstlight says about Aurora's restore after an unknown result, and after an abort.
+
+use super::{
+    log::ModelContent::Damaged,
+    stories::{HEALTHY, answers, story, story_in},
+    walk::Simulation,
+};
+use practice::Scenario;
+use ratatui::crossterm::event::KeyCode;
+use runbook::Mode;
+use session::{Command, Outcome};
+use ui::{ScriptedWizard, report};
+
+/// Loses the commit before it reaches the leader, and answers that it has not happened.
+fn deny_commit(walk: &mut Simulation, text: &str) {
+    walk.reach(text, "commit");
+    let why = "the line broke".to_owned();
+    walk.sim.world.next_outcome = Some(Outcome::InDoubt { why });
+    let doubt = |walk: &Simulation| {
+        let mut attempts = walk.sim.state.attempts.iter();
+        attempts.find_map(|(id, open)| open.doubt.is_some().then_some(*id))
+    };
+    walk.follow_file(text, &|walk| doubt(walk).is_some());
+    let answer = Command::ResolveDoubt {
+        attempt: doubt(walk).unwrap(),
+        happened: false,
+        reason: "the log has no snapshot".to_owned(),
+    };
+    walk.drop_effects();
+    walk.try_command(&answer).unwrap();
+}
+
+#[test]
+fn a_commit_that_a_person_denies_may_have_happened() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        deny_commit(walk, &text);
+        assert!(walk.sim.state.passed_point_of_no_return().is_some());
+        let during = report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(
+            during.contains("You said that it did not happen"),
+            "{during}"
+        );
+        walk.abandon();
+        walk.follow_file(&text, &|walk| walk.sim.state.is_over());
+        let (state, now) = (&walk.sim.state, walk.sim.now);
+        let records = crate::ui::report::records_of(&walk.sim);
+        let page = report::markdown(&report::build_report(&records, state));
+        for said in [
+            during,
+            ui::last_page_text(state, now, 200),
+            report::brief(state, now, false),
+            report::outcome(state),
+            page.split("## Decisions").next().unwrap().to_owned(),
+        ] {
+            assert!(said.contains("may have happened"), "{said}");
+            for claim in ["is committed", "not committed", "estored from", "Restored"] {
+                assert!(!said.contains(claim), "{claim}: {said}");
+            }
+        }
+    });
+}
+
+#[test]
+fn an_abort_before_the_commit_ticks_no_restore() {
+    for step in ["choose-backup", "commit"] {
+        story([Some(Damaged); 3], |walk| {
+            let text = answers(Scenario::CorruptLog);
+            walk.reach(&text, step);
+            walk.abandon();
+            walk.follow_file(&text, &|walk| walk.sim.state.is_over());
+            let mut wizard = ScriptedWizard::default();
+            wizard.size = Some((72, 24));
+            let page = wizard.screen(walk);
+            assert!(page.contains("✓ Clean up"), "{page}");
+            assert!(
+                page.contains(" Restore") && !page.contains("✓ Restore"),
+                "{page}"
+            );
+        });
+    }
+}
+
+#[test]
+fn the_abort_of_a_training_names_the_phrase_of_the_start() {
+    story_in(Mode::Training, HEALTHY, |walk| {
+        walk.reach(&answers(Scenario::Healthy), "replicas-stopped");
+        let mut wizard = ScriptedWizard::default();
+        wizard.size = Some((200, 40));
+        let keys = [KeyCode::Esc, KeyCode::Char('A')];
+        wizard.press(walk, &keys);
+        let page = wizard.screen(walk);
+        assert!(
+            page.contains("starts nothing until you type “start west”"),
+            "{page}"
+        );
+    });
+}
