@@ -436,8 +436,7 @@ async fn run_engine(
         hooks,
     };
     // The wizard would cover the warning. A resumed session must not continue before it is read.
-    let is_wizard =
-        !matches!(frontend, Frontend::Headless { .. }) && !plain::is_enabled() && has_terminal();
+    let is_wizard = is_wizard(&frontend);
     let stops_here = running.warning.is_some() && is_wizard && !confirm_warning().await;
     let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {
@@ -522,6 +521,10 @@ fn exit_of_driver(exit: Exit, last: &SessionSnapshot) -> Exit {
         }
         _ => exit,
     }
+}
+
+fn is_wizard(frontend: &Frontend) -> bool {
+    !matches!(frontend, Frontend::Headless { .. }) && !plain::is_enabled() && has_terminal()
 }
 
 fn read_secrets(frontend: &Frontend, runbook: &Runbook) -> Result<Secrets> {

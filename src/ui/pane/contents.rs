@@ -41,7 +41,7 @@ pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
     };
     match tab {
         Tab::Why if subject.is_result => {
-            summary::write_details(&scene.account(), scene.info.report_path.as_deref(), doc)
+            summary::write_details(&scene.account(), scene.info.report_path.as_deref(), doc);
         }
         Tab::Why => write_why(scene, doc, model),
         Tab::Checks

@@ -163,7 +163,6 @@ fn describe_coming(state: &State, now: Stamp) -> Option<String> {
 
 /// How far the session is, and whether the cluster is up.
 #[derive(Serialize)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct SessionSummary {
     pub over: bool,
     /// When it ended. Notes may be newer.
