@@ -108,7 +108,9 @@ impl State {
                 cause,
             } => {
                 self.begin_recheck();
-                self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
+                let row = self.row_mut(&attempt.step, &attempt.row_host)?;
+                let why_stopped = row.describe_refusal(why);
+                self.stop_row(&attempt, why_stopped, false)?;
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
                 row.was_refused = true;
                 row.stopped_by = unknown_guard.clone().map(UnknownCheck::Guard);

@@ -67,6 +67,15 @@ impl StepRow {
         }
     }
 
+    /// A refused action does nothing, but an earlier one of this step may have.
+    pub(crate) fn describe_refusal(&self, why: &str) -> String {
+        if self.has_acted {
+            format!("the step has begun, and its next action was refused: {why}")
+        } else {
+            format!("refused, nothing was done: {why}")
+        }
+    }
+
     /// Continues after this action.
     pub(crate) fn pass_action(&mut self, action: usize) {
         self.next_action = self.next_action.max(action + 1);

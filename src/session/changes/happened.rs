@@ -104,6 +104,17 @@ impl State {
         }
     }
 
+    /// True if at least a part of a step's change is known to have happened.
+    pub fn has_known_change(&self, step: &StepState) -> bool {
+        self.runbook_step(&step.id).is_some_and(|model| {
+            let mut extents = step
+                .rows
+                .iter()
+                .filter_map(|row| self.extent_on(model, row));
+            extents.any(|extent| extent != Extent::Unknown)
+        })
+    }
+
     /// Says on which hosts an incomplete step has happened, and on which it may have.
     pub fn describe_incomplete(&self, model: &Step) -> String {
         let step = self.step(&model.id);

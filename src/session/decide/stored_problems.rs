@@ -44,7 +44,7 @@ impl StepRow {
     pub(crate) fn guards_rechecked(&mut self, finding: Finding, seen: &str, cause: Option<Cause>) {
         self.stored_problem = match finding {
             Finding::Fails => {
-                let why = format!("refused, nothing was done: {seen}");
+                let why = self.describe_refusal(seen);
                 (self.report, self.stopped_by, self.cause) = (Some(why.clone()), None, cause);
                 self.status = RowStatus::Stopped {
                     why,

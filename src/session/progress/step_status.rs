@@ -33,7 +33,7 @@ pub enum StepDisplayStatus {
     NotNeeded,
     /// The engineer skipped it.
     Skipped,
-    /// Only for an item of the checklist: the session has left it after a part of its work.
+    /// The session has left it after a part of its work.
     Incomplete,
     /// Only for an item of the checklist: its changes were taken back.
     Undone,
@@ -50,7 +50,12 @@ pub fn display_status(state: &State, step: &StepState, now: Stamp) -> StepDispla
             StepDisplayStatus::Failed
         }
         StepStatus::Closed(CloseReason::Done) => StepDisplayStatus::Done,
-        StepStatus::Closed(CloseReason::NotNeeded { .. }) => StepDisplayStatus::NotNeeded,
+        // An abort closes even a step that has begun as not needed.
+        StepStatus::Closed(CloseReason::NotNeeded { .. }) => match state.happened(&step.id) {
+            crate::Happened::No => StepDisplayStatus::NotNeeded,
+            _ if state.has_known_change(step) => StepDisplayStatus::Incomplete,
+            _ => StepDisplayStatus::InDoubt,
+        },
         StepStatus::Closed(CloseReason::Skipped { .. }) => StepDisplayStatus::Skipped,
         StepStatus::Active if !state.is_current(&step.id) => StepDisplayStatus::Blocked,
         StepStatus::Active => active_display_status(state, step, now),

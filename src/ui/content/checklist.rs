@@ -245,6 +245,14 @@ fn is_aborted(state: &State) -> bool {
     matches!(state.end_reason(), Some(EndReason::Abandoned { .. }))
 }
 
+/// True if a step has started services, and the cleanup has stopped them.
+fn was_stopped_again(state: &State, step: &StepState) -> bool {
+    let is_cleanup = |id| (state.phase_and_step(id)).is_some_and(|(phase, _)| phase.always);
+    let changes = state.service_changes.iter();
+    let mut since = changes.skip_while(|change| !(change.is_start && change.step == step.id));
+    !is_cleanup(&step.id) && since.any(|change| !change.is_start && is_cleanup(&change.step))
+}
+
 /// The mark of an item whose steps are all over.
 fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
     let steps = parts.iter().map(|(step, _)| *step);
@@ -252,19 +260,17 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
     let changed: Vec<&StepState> = steps.clone().filter(has_happened).collect();
     // The cleanup of a whole recovery also undoes steps, but those have done their work.
     let is_taken_back = |step: &&StepState| {
-        (is_aborted(state) || step.id.is_of_team() && !state.is_over()) && state.is_undone(step)
+        (is_aborted(state) || step.id.is_of_team() && !state.is_over())
+            && (state.is_undone(step) || was_stopped_again(state, step))
     };
-    // A change without an entry, such as a new file in a renamed directory, goes with the one that is undone. A stop does
-    // not go with the block that follows it.
+    // A change without an entry, such as a new file in a renamed directory, goes with the one that is undone. The stop
+    // that began the outage does not go with the block that follows it.
     let stays = |step: &&StepState| {
         let has_entry = state.undo.iter().any(|entry| entry.step == step.id);
-        let is_lasting = state.runbook_step(&step.id).is_some_and(|model| {
-            model.is_final()
-                || model
-                    .action_kinds()
-                    .any(|kind| kind.stopped_service().is_some())
-        });
-        (has_entry || is_lasting) && !state.is_undone(step)
+        let is_first_stop =
+            (state.service_changes.first()).is_some_and(|first| first.step == step.id);
+        let is_final = state.runbook_step(&step.id).is_some_and(Step::is_final);
+        (has_entry || is_first_stop || is_final) && !state.is_undone(step)
     };
     if changed.iter().any(is_taken_back) && !changed.iter().any(stays) {
         return StepDisplayStatus::Undone;
@@ -280,12 +286,11 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
         _ => is_aborted(state) && step.is_cut_off,
     };
     let left: Vec<&StepState> = steps.clone().filter(is_left).collect();
-    let is_unsure = |step: &&StepState| state.happened(&step.id) == Happened::Maybe;
     if left.is_empty() {
         StepDisplayStatus::Done
     } else if changed.is_empty() {
         StepDisplayStatus::Skipped
-    } else if changed.iter().all(is_unsure) {
+    } else if !changed.iter().any(|step| state.has_known_change(step)) {
         StepDisplayStatus::InDoubt
     } else {
         StepDisplayStatus::Incomplete

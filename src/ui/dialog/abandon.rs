@@ -135,7 +135,7 @@ fn describe_next_steps(state: &State, account: &StatusReport) -> String {
         return "The undo starts the services that this session has stopped.".to_owned();
     }
     match phrase_of_start(state).filter(|_| account.summary.keeps_down()) {
-        Some(phrase) => format!("Firstlight starts nothing until you type “{phrase}”."),
+        Some(phrase) => format!("Firstlight starts nothing unless you type “{phrase}”."),
         None => "Firstlight starts no service without asking.".to_owned(),
     }
 }

@@ -187,7 +187,7 @@ fn of_losses(
     let mut all = vec![
         same(
             Subject::Problem,
-            prefixed("at the abort: ", summary.problem_at_abort.as_ref()),
+            prefixed("before the abort: ", summary.problem_at_abort.as_ref()),
         ),
         same(Subject::Restored, restored),
         same(Subject::Guessed, losses.say_committed(Topic::Guessed)),

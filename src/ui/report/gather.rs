@@ -666,6 +666,11 @@ impl<'a> Gatherer<'a> {
             let (how, why) = match &step.status {
                 StepStatus::Closed(CloseReason::Done) => continue,
                 StepStatus::Closed(CloseReason::Skipped { reason }) => ("skipped", reason.as_str()),
+                StepStatus::Closed(CloseReason::NotNeeded { why })
+                    if self.state.happened(&step.id) != session::Happened::No =>
+                {
+                    ("not finished", why.as_str())
+                }
                 StepStatus::Closed(CloseReason::NotNeeded { why }) => ("not needed", why.as_str()),
                 StepStatus::Locked => ("not reached", ""),
                 StepStatus::Ready | StepStatus::Active => ("not finished", status),

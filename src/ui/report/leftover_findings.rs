@@ -10,11 +10,14 @@ use super::{
 };
 use crate::{
     content::model::{self, DONE},
-    drawing::compose::non_empty,
+    drawing::compose::{non_empty, unique},
 };
 use runbook::model::{Danger, HostName};
-use session::{CloseReason, State, StepStatus};
-use text::{compose::prefixed, instruction::in_one_line};
+use session::{CloseReason, EndReason, State, StepStatus};
+use text::{
+    compose::{JoinExt as _, prefixed},
+    instruction::in_one_line,
+};
 
 /// The brief has it in other words, or has no room for it.
 fn on_last_page(subject: Subject, headline: String) -> OutcomeFinding {
@@ -51,10 +54,22 @@ pub fn before_the_losses(
     };
     let hosts = renamed.clone().map(|entry| &entry.host);
     let hosts: BTreeSet<_> = hosts.filter(|host| is_back(host)).collect();
+    let is_aborted = matches!(summary.end_reason, Some(EndReason::Abandoned { .. }));
     if !hosts.is_empty() {
         let hosts = model::host_list(&Vec::from_iter(hosts));
         let text = format!("the old data is back in its place on {hosts}");
         all.push(same(Subject::Undone, text));
+    } else if is_aborted && summary.held_down.is_empty() {
+        // An undone start block would seem to contradict the one that the cleanup has left.
+        let is_undone = |title: &String| {
+            let mut own = remains.changed.iter().filter(|entry| &entry.step == title);
+            own.all(|entry| entry.state == ChangeState::Undone)
+                && !remains.staying_steps.contains(title)
+        };
+        let titles = remains.changed.iter().map(|entry| &entry.step);
+        let titles = unique(titles.filter(|title| is_undone(title)));
+        let text = titles.map(|title| format!("“{title}”")).joined(", ");
+        all.push(on_last_page(Subject::Undone, text));
     }
     all
 }

@@ -171,7 +171,7 @@ fn practice_place(state: &State) -> String {
     if state.inventory().cluster_var("speed").is_none() {
         return "This practice cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command.".to_owned();
     }
-    "In a practice, type it in another terminal while this cluster is up, or repeat your `firstlight practice` or `drill` command.".to_owned()
+    "In a practice, type it in another terminal while the practice is running, or repeat your `firstlight practice` or `drill` command.".to_owned()
 }
 
 /// True if a step has named commands for a repair by hand. The last command is always one of Firstlight.

@@ -49,6 +49,8 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     {
         let (finding, result) = if matches!(row.status, session::RowStatus::InDoubt { .. }) {
             (Finding::Unknown, "result unknown")
+        } else if row.has_acted {
+            (Finding::Fails, "not completed")
         } else {
             (Finding::Fails, "not done")
         };

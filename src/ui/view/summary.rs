@@ -169,7 +169,8 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport)
         headline.trim_end_matches('.'),
     );
     // Each check would only say that the service is stopped.
-    if checks.availability == Availability::Down && status.remains.left_stopped.is_some() {
+    let is_stopped = status.remains.left_stopped.is_some() || !status.summary.held_down.is_empty();
+    if checks.availability == Availability::Down && is_stopped {
         return;
     }
     // One line is enough if all checks passed.

@@ -460,7 +460,10 @@ fn the_records_of_an_aborted_session_name_the_problem_that_was_open() {
             ui::report::brief(&walk.sim.state, walk.sim.now, true),
             walk.report_text().replace("**", ""),
         ] {
-            assert!(page.contains("at the abort: s2 does not answer"), "{page}");
+            assert!(
+                page.contains("before the abort: s2 does not answer"),
+                "{page}"
+            );
         }
     });
 }

@@ -69,6 +69,14 @@ fn an_abort_before_the_commit_ticks_no_restore() {
             walk.reach(&text, step);
             walk.abandon();
             walk.follow_file(&text, &|walk| walk.sim.state.is_over());
+            let checklist = ui::checklist_text(&walk.sim.state, walk.sim.now);
+            for mark in [
+                "Stop the schedulers: done",
+                "Reinitialize the log: undone",
+                "Elect a leader: undone",
+            ] {
+                assert!(checklist.contains(mark), "{checklist}");
+            }
             let mut wizard = ScriptedWizard::default();
             wizard.size = Some((72, 24));
             let page = wizard.screen(walk);
@@ -91,7 +99,7 @@ fn the_abort_of_a_training_names_the_phrase_of_the_start() {
         wizard.press(walk, &keys);
         let page = wizard.screen(walk);
         assert!(
-            page.contains("starts nothing until you type “start west”"),
+            page.contains("starts nothing unless you type “start west”"),
             "{page}"
         );
     });

@@ -224,6 +224,13 @@ fn happened(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
         claim.is_none() && !is_listed || is_complete(walk, step),
         || format!("{title} has not happened: {claim:?}"),
     )?;
+    let has_begun_on = |host: &&str| walk.sim.world.parts_made(step, host) > 0;
+    for host in step.hosts().iter().copied().filter(has_begun_on) {
+        let denial = format!("{host}: refused, nothing was done");
+        let mut lines = said.lines();
+        let line = lines.find(|line| line.contains(&title) && line.contains(&denial));
+        ensure(line.is_none(), || format!("{title} has begun: {line:?}"))?;
+    }
     let leaves = said.line_with(&[&format!("Leaves{number}")]);
     ensure(
         leaves.is_none() || is_complete(walk, step) && is_everywhere(walk, step),
@@ -393,9 +400,10 @@ fn end_of_abort(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
     }
     let is_there = (walk.included_hosts(step).iter()).any(|host| site.has(step, host));
     if is_there && !is_wanted(walk, step) && !is_left_by_hand(said, step) {
-        ensure(said.closing.contains(&title), || {
-            format!("the last page does not name {title}")
-        })?;
+        let mut named = said.closing.lines().filter(|line| line.contains(&title));
+        let is_named =
+            named.any(|line| !line.starts_with("Undone") && !line.starts_with("Problem"));
+        ensure(is_named, || format!("the last page does not name {title}"))?;
     }
     // A renamed or edited file has its old contents somewhere.
     if step.is_final() && step.undo == Undo::Missing && !is_complete(walk, step) {

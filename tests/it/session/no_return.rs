@@ -67,7 +67,7 @@ fn without_an_undo_key_it_stays_and_earlier_changes_are_undone() {
     let (restored, said) = abort(RUNBOOK, FailsOn("nothing"));
     assert_eq!(restored, ["/sign"]);
     assert!(
-        said.contains("Stays  “Switch the data”: it is a point of no return"),
+        said.contains("Stays   “Switch the data”: it is a point of no return"),
         "{said}"
     );
     let settling = RUNBOOK.replace("# KEYS", "settles: [sign]");
@@ -78,6 +78,8 @@ fn without_an_undo_key_it_stays_and_earlier_changes_are_undone() {
 fn after_a_failure_halfway_the_abort_names_the_old_data() {
     let (restored, said) = abort(RUNBOOK, FailsOn("/data/b"));
     assert_eq!(restored, ["/sign"]);
+    assert!(!said.contains("nothing was done"), "{said}");
+    assert!(said.contains("Undone   “Put up a sign”"), "{said}");
     assert_eq!(
         said.matches("The old data is in /data/.a.before-").count(),
         2,
