@@ -223,6 +223,8 @@ pub struct StepState {
     pub closed_at: Option<Stamp>,
     /// Why it has to run again, if it was already completed.
     pub reopen_reason: Option<String>,
+    /// True if it was completed before it had to run again. A step can also begin again after a refusal.
+    pub was_done: bool,
     /// The last earlier step that ran again after that reason was found.
     pub reopened_before: Option<StepId>,
     /// True once someone has confirmed that Firstlight runs it.
@@ -838,6 +840,7 @@ impl StepState {
             is_unattended: false,
             is_cut_off: false,
             reopen_reason: None,
+            was_done: false,
             reopened_before: None,
             confirmed: false,
             phrase_predates_resume: false,

@@ -72,6 +72,7 @@ impl State {
         for (position, step) in self.steps.iter_mut().enumerate() {
             if position == reopened {
                 let step = Arc::make_mut(step);
+                step.was_done |= step.is_done();
                 step.status = StepStatus::Ready;
                 match hosts {
                     [] => step.rows.clear(),

@@ -163,7 +163,7 @@ impl State {
     }
 
     /// True once the undo of a step has begun on any host.
-    pub(crate) fn has_begun_undo(&self, step: &StepId) -> bool {
+    pub fn has_begun_undo(&self, step: &StepId) -> bool {
         self.undo.iter().any(|entry| {
             entry.step == *step
                 && (entry.undo_started

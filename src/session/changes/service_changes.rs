@@ -228,8 +228,11 @@ impl State {
         let was_running = |stop: &&ServiceChange| {
             let own = self.service_changes.iter().rev();
             let own = own.filter(|change| change.is_same_service(stop));
-            own.take_while(|change| !change.is_start)
-                .any(|change| !change.changed_nothing)
+            // An earlier try whose result was lost may have stopped it.
+            own.take_while(|change| !change.is_start).any(|change| {
+                let row = self.row(&change.step, &change.host);
+                !change.changed_nothing || row.is_some_and(|row| row.has_acted)
+            })
         };
         let service = &stops.clone().rfind(was_running)?.service;
         let hosts = |may_run: bool| {

@@ -43,7 +43,12 @@ impl State {
     /// True if the change of this step stays after an abort. Releases up to 0.8.0 have reversed some such steps; an undo
     /// that one of them has begun goes on.
     pub fn is_final(&self, model: &Step) -> bool {
-        model.is_final() && !self.is_taken_back(&model.id) && !self.has_begun_undo(&model.id)
+        let is_reversed = |entry: &UndoEntry| {
+            entry.step == model.id
+                && !entry.is_partial
+                && (entry.undo_started || matches!(entry.status, UndoStatus::Undone { .. }))
+        };
+        model.is_final() && !self.is_taken_back(&model.id) && !self.undo.iter().any(is_reversed)
     }
 
     /// The step of a change, if that is a point of no return without an undo, and has acted on this host.

@@ -54,10 +54,9 @@ impl State {
     /// A step that has begun may have made the last `leaves` untrue, and so may an undo.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
-        // An outdated step was done before.
-        let reached = self.steps_with_models().filter(|(step, _)| {
-            step.is_done() || step.reopen_reason.is_some() && !step.is_closed()
-        });
+        let reached = self
+            .steps_with_models()
+            .filter(|(step, _)| step.is_done() || step.was_done && !step.is_closed());
         let (last, text) = reached.rev().find_map(|(_, model)| {
             Some((model, context.render_if_known(model.leaves.as_ref())?))
         })?;
@@ -86,7 +85,7 @@ impl State {
     /// True for a step on the cluster that is not completed, but may already have changed something.
     fn is_half_done(&self, step: &StepState) -> bool {
         !step.is_done()
-            && step.reopen_reason.is_none()
+            && !step.was_done
             && !step.id.is_of_team()
             && self.happened(&step.id) != Happened::No
     }

@@ -286,7 +286,12 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
         _ => is_aborted(state) && step.is_cut_off,
     };
     let left: Vec<&StepState> = steps.clone().filter(is_left).collect();
-    if left.is_empty() {
+    let is_partly_undone = |step: &&StepState| {
+        is_aborted(state) && state.has_begun_undo(&step.id) && !state.is_undone(step)
+    };
+    if changed.iter().any(is_partly_undone) {
+        StepDisplayStatus::Incomplete
+    } else if left.is_empty() {
         StepDisplayStatus::Done
     } else if changed.is_empty() {
         StepDisplayStatus::Skipped

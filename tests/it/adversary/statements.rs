@@ -112,7 +112,9 @@ fn old_logs(walk: &Simulation, account: &StatusReport, checklist: &str) -> Resul
     }
     let is_aside = |at: usize| {
         let mut paths = world.machines[at].aside.keys();
+        // The repair of an excluded host keeps its old log aside.
         paths.any(|path| !path.ends_with(".replaced"))
+            && state.exclusion(&HOSTS[at].into()).is_none()
     };
     let is_any_aside = (0..HOSTS.len()).any(is_aside);
     let was_renamed = (account.remains.changed.iter()).any(|entry| entry.step == renaming);
@@ -125,6 +127,7 @@ fn old_logs(walk: &Simulation, account: &StatusReport, checklist: &str) -> Resul
             && !checklist.contains("Reinitialize the log: done\n")
             || !was_renamed
             || is_any_aside
+            || !state.excluded_hosts.is_empty()
             || !state.attempts.is_empty()
             || world.was_committed,
         "logs that are back in their place",

@@ -104,3 +104,18 @@ fn the_abort_of_a_training_names_the_phrase_of_the_start() {
         );
     });
 }
+
+#[test]
+fn a_refused_commit_that_moves_to_another_leader_is_not_called_committed() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        walk.drop_effects();
+        let (step, hosts) = ("commit".into(), Vec::new());
+        let why = "another scheduler leads".to_owned();
+        let reopened = session::Event::StepReopened { step, why, hosts };
+        walk.sim.state.apply(walk.sim.now, &reopened).unwrap();
+        let done = walk.sim.state.describe_progress().unwrap();
+        assert!(done.contains("not committed"), "{done}");
+    });
+}

@@ -366,8 +366,11 @@ fn dialog(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
         || format!("the dialog promises to undo {title}"),
     )?;
     let is_there = (walk.included_hosts(step).iter()).any(|host| walk.sim.world.has(step, host));
+    // The failure of such a step is only a warning, which the last page lists.
+    let is_warned = step.is_best_effort && walk.troubled.contains(&step.number);
     // An abort has to wait for the result of an action.
     if is_there
+        && !is_warned
         && state.attempts.is_empty()
         && !is_wanted(walk, step)
         && !is_left_by_hand(said, step)
