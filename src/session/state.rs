@@ -734,7 +734,11 @@ impl State {
         steps.flat_map(|(step, _, model)| {
             let stopped = step.rows.iter().filter(|row| {
                 let is_idle = row.status.is_stopped() || row.status == RowStatus::Waiting;
-                row.has_acted && is_idle && !self.has_undo(&step.id, &row.host)
+                // A change that was undone may have been made again since.
+                let is_listed = self.undo.iter().any(|entry| {
+                    entry.step == step.id && entry.host == row.host && !entry.status.is_taken_back()
+                });
+                row.has_acted && is_idle && !is_listed
             });
             stopped.map(move |row| (model, row))
         })

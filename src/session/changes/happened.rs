@@ -139,12 +139,6 @@ impl State {
     /// True if a step has made changes, and Firstlight or a person has taken all of them back.
     pub fn is_undone(&self, step: &StepState) -> bool {
         let mut changes = self.undo.iter().filter(|entry| entry.step == step.id);
-        let is_undone = |status: &_| {
-            matches!(
-                status,
-                UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
-            )
-        };
         let is_recorded = |row: &StepRow| {
             self.runbook_step(&step.id).is_some_and(|model| {
                 !self.lacks_undo(model, row)
@@ -152,7 +146,7 @@ impl State {
             })
         };
         changes.clone().next().is_some()
-            && changes.all(|entry| is_undone(&entry.status))
+            && changes.all(|entry| entry.status.is_taken_back())
             && step.rows.iter().all(is_recorded)
     }
 
@@ -164,14 +158,8 @@ impl State {
 
     /// True once the undo of a step has begun on any host.
     pub fn has_begun_undo(&self, step: &StepId) -> bool {
-        self.undo.iter().any(|entry| {
-            entry.step == *step
-                && (entry.undo_started
-                    || matches!(
-                        entry.status,
-                        UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
-                    ))
-        })
+        let mut changes = self.undo.iter().filter(|entry| entry.step == *step);
+        changes.any(|entry| entry.undo_started || entry.status.is_taken_back())
     }
 }
 

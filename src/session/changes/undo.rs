@@ -176,6 +176,11 @@ impl UndoEntry {
 }
 
 impl UndoStatus {
+    /// True if Firstlight has undone it, or a person has taken it off the list.
+    pub(crate) fn is_taken_back(&self) -> bool {
+        matches!(self, Self::Undone { .. } | Self::ByHand { .. })
+    }
+
     /// True if it can still be undone.
     pub fn is_open(&self) -> bool {
         matches!(self, Self::Open | Self::LeftAsFound { .. })

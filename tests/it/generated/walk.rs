@@ -35,7 +35,7 @@ pub struct Walk<'a> {
     pub troubled: BTreeSet<usize>,
     /// True if the service has ended by itself since the last resume. Firstlight may not have looked since.
     pub has_died_unseen: bool,
-    /// True if it has ever ended by itself.
+    /// True if it has ever ended by itself, or a person has stopped it as an undo.
     pub has_died: bool,
     /// The abort's dialog as the person has confirmed it, and the model at that time.
     pub abort: Option<(String, Site)>,
@@ -363,6 +363,7 @@ impl<'a> Walk<'a> {
         }
         if is_truthful {
             self.sim.world.act(host.as_str(), &kind);
+            self.has_died |= kind.stopped_service().is_some();
         } else {
             let step = self.generated(&step);
             self.misreported.extend(step.map(|step| step.number));
