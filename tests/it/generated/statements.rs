@@ -126,6 +126,11 @@ fn service(walk: &Walk, said: &Said) -> Verdict {
                 format!("it is not up: {line}")
             })?;
         }
+        if line.contains("is up, but") {
+            ensure(!is_down || walk.has_died_unseen, || {
+                format!("no part of it is up: {line}")
+            })?;
+        }
         // An action that is under way may have changed it.
         if line.contains("is DOWN") && state.attempts.is_empty() && !is_misreported {
             ensure(is_down, || format!("it is not down: {line}"))?;

@@ -27,6 +27,8 @@ pub struct Walk<'a> {
     rng: Rng,
     /// How many faults and odd commands may still come.
     surprises: usize,
+    /// True if a crash is still to come during or after the last checks. Few surprises are left by then.
+    crashes_late: bool,
     /// The attempts that took effect.
     acted: BTreeSet<AttemptId>,
     /// The steps about which the person has said something false.
@@ -53,6 +55,7 @@ impl<'a> Walk<'a> {
             sim: start.fork(Site::new()),
             opened: &start.state,
             surprises: rng.usize(..7),
+            crashes_late: rng.bool(),
             rng,
             acted: BTreeSet::new(),
             misreported: BTreeSet::new(),
@@ -73,7 +76,10 @@ impl<'a> Walk<'a> {
             if self.sim.state.is_over() {
                 return statements::check_later(self);
             }
-            if self.is_surprised(12) {
+            if self.crashes_late && self.has_reached_last_checks() && self.rng.u8(..3) == 0 {
+                self.crashes_late = false;
+                self.crash();
+            } else if self.is_surprised(12) {
                 self.surprise();
             } else if self.waits() || !self.run_effect() {
                 self.make_progress();
@@ -81,6 +87,12 @@ impl<'a> Walk<'a> {
             self.wrong.take().map_or(Ok(()), Err)?;
         }
         Err(format!("it does not end, at {:?}", self.sim.current()))
+    }
+
+    fn has_reached_last_checks(&self) -> bool {
+        let state = &self.sim.state;
+        let mut steps = state.runbook().steps_with_phases().zip(&state.steps);
+        steps.any(|((phase, _), step)| phase.serves && step.started_at.is_some())
     }
 
     fn is_surprised(&mut self, one_in: u8) -> bool {
@@ -468,7 +480,7 @@ impl<'a> Walk<'a> {
         self.is_driven = false;
         let away = [1_000, 900_000, statements::DAY_MS][self.rng.usize(..3)];
         self.pass_time(away);
-        if self.rng.u8(..3) == 0 {
+        if self.rng.u8(..3) == 0 || self.has_reached_last_checks() && self.rng.bool() {
             self.end_service();
         }
         self.has_died_unseen = false;
