@@ -228,7 +228,7 @@ fn assert_staged_backup_is_committed(release: &str, id: &str, is_silenced: bool)
     let check = format!("firstlight brief {id}; find aurora -name '*.held' -o -name '*.no-start'");
     if let Some(found) = resume_with_team(release, id, "held", is_silenced, &check) {
         assert!(
-            found.contains("practice is UP") && found.contains("3 tasks"),
+            found.contains("practice was UP") && found.contains("3 tasks"),
             "{found}"
         );
         assert!(!found.contains("\naurora/"), "{found}");
