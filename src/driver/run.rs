@@ -436,7 +436,7 @@ async fn run_engine(
         hooks,
     };
     // The wizard would cover the warning. A resumed session must not continue before it is read.
-    let is_wizard = is_wizard(&frontend);
+    let is_wizard = is_wizard(frontend);
     let stops_here = running.warning.is_some() && is_wizard && !confirm_warning().await;
     let is_driver = running.executor.is_some();
     if resumed && is_driver && !stops_here {

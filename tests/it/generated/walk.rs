@@ -20,6 +20,7 @@ use session::{
 const MOVES_MAX: usize = 3_000;
 const WHY: &str = "so it is";
 
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Walk<'a> {
     pub runbook: &'a Generated,
     pub sim: Sim<Site>,
