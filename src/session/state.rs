@@ -214,6 +214,8 @@ pub struct StepState {
     pub status: StepStatus,
     /// The step on each host; empty before the start of the step.
     pub rows: Vec<StepRow>,
+    /// The rows that had changed something when the session went back over this step.
+    pub earlier_rows: Vec<StepRow>,
     /// Ticked checklist items.
     pub ticked: BTreeSet<ItemId>,
     /// When it became the current step.
@@ -837,6 +839,7 @@ impl StepState {
             id,
             status: StepStatus::Locked,
             rows: Vec::new(),
+            earlier_rows: Vec::new(),
             ticked: BTreeSet::new(),
             ready_at: None,
             started_at: None,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::{ApplyError, ApplyResult, lookup::unknown_step};
 use crate::{
     Recheck, Stamp,
+    changes::irreversible::has_row_changed,
     problems::failed_answers::Failure,
     state::{CloseReason, State, StepRow, StepState, StepStatus},
 };
@@ -135,6 +136,7 @@ impl State {
     }
 
     /// Forgets the answers and findings of later steps. They stay in the record, but may not fit the new answers.
+    /// What the steps have changed is not forgotten.
     pub(super) fn went_back(&mut self, id: &StepId) -> ApplyResult {
         let position = self.position(id).ok_or_else(|| unknown_step(id))?;
         self.count_going_back();
@@ -171,13 +173,16 @@ impl State {
         for step in runbook.all_steps().skip(position) {
             self.forget_entered_values(&step.id);
         }
-        for step in self
-            .steps
-            .iter_mut()
-            .skip(position)
-            .filter(|step| !stays(step))
-        {
-            *step = Arc::new(StepState::new(step.id.clone()));
+        let steps = runbook.steps_with_phases().zip(&mut self.steps);
+        for ((phase, model), step) in steps.skip(position).filter(|(_, step)| !stays(step)) {
+            let mut fresh = StepState::new(step.id.clone());
+            // The steps of the cleanup are made to run more than once.
+            if !phase.always {
+                let rows = step.telling_rows();
+                let changed = rows.filter(|row| has_row_changed(model, row));
+                fresh.earlier_rows = changed.cloned().collect();
+            }
+            *step = Arc::new(fresh);
         }
         Ok(())
     }

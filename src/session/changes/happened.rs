@@ -30,6 +30,21 @@ impl Extent {
     pub(super) const ALL: [Self; 3] = [Self::Whole, Self::Part, Self::Unknown];
 }
 
+impl StepState {
+    /// For each host, the row that tells what the step has changed there. After going back, that is the earlier row,
+    /// until the step has acted again.
+    pub(crate) fn telling_rows(&self) -> impl Iterator<Item = &StepRow> + Clone {
+        let earlier = self.earlier_rows.iter().filter(|earlier| {
+            let present = self.row(&earlier.host);
+            !present.is_some_and(|row| row.has_acted)
+        });
+        let replaced = earlier.clone();
+        let present = (self.rows.iter())
+            .filter(move |row| !replaced.clone().any(|earlier| earlier.host == row.host));
+        earlier.chain(present)
+    }
+}
+
 impl State {
     /// A step has happened once it has on all of its included hosts.
     pub fn happened(&self, id: &StepId) -> Happened {
@@ -37,7 +52,8 @@ impl State {
             return Happened::No;
         };
         let of = |row| self.happened_on(model, row);
-        if step.rows.iter().all(|row| of(row) == Happened::No) {
+        let mut rows = step.telling_rows();
+        if rows.clone().all(|row| of(row) == Happened::No) {
             return Happened::No;
         }
         // A host on which there was nothing to change is complete, too.
@@ -45,8 +61,8 @@ impl State {
             Happened::No => has_run_all_changes(model, row),
             other => other == Happened::Yes,
         };
-        let mut included = step.rows.iter().filter(|row| !row.status.is_excluded());
-        let is_anywhere = step.rows.iter().any(|row| of(row) == Happened::Yes);
+        let mut included = rows.clone().filter(|row| !row.status.is_excluded());
+        let is_anywhere = rows.any(|row| of(row) == Happened::Yes);
         if included.all(is_complete) && (is_anywhere || step.is_done()) {
             Happened::Yes
         } else {
@@ -108,8 +124,7 @@ impl State {
     pub fn has_known_change(&self, step: &StepState) -> bool {
         self.runbook_step(&step.id).is_some_and(|model| {
             let mut extents = step
-                .rows
-                .iter()
+                .telling_rows()
                 .filter_map(|row| self.extent_on(model, row));
             extents.any(|extent| extent != Extent::Unknown)
         })
@@ -120,7 +135,9 @@ impl State {
         let step = self.step(&model.id);
         let found: Vec<_> = (Extent::ALL.into_iter())
             .filter_map(|extent| {
-                let hosts = step?.hosts_where(|row| self.extent_on(model, row) == Some(extent));
+                let rows = step?.telling_rows();
+                let rows = rows.filter(|row| self.extent_on(model, row) == Some(extent));
+                let hosts: Vec<_> = rows.map(|row| row.host.clone()).collect();
                 (!hosts.is_empty()).then_some((extent, hosts))
             })
             .collect();
@@ -147,7 +164,7 @@ impl State {
         };
         changes.clone().next().is_some()
             && changes.all(|entry| entry.status.is_taken_back())
-            && step.rows.iter().all(is_recorded)
+            && step.telling_rows().all(is_recorded)
     }
 
     /// True if the undo of this change has failed, or has lost its result, in a step with `best_effort`. That takes it

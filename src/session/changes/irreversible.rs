@@ -109,7 +109,8 @@ impl State {
     fn irreversible_changes_of(&self, step: &StepState, model: &Step) -> Vec<IrreversibleChange> {
         let mut changes = Vec::new();
         for extent in Extent::ALL {
-            let rows: Vec<&StepRow> = (step.rows.iter())
+            let rows: Vec<&StepRow> = step
+                .telling_rows()
                 .filter(|row| self.lacks_undo(model, row))
                 .filter(|row| self.extent_on(model, row) == Some(extent))
                 .filter(|row| !self.is_replaced(model, &row.host))
@@ -211,8 +212,12 @@ impl State {
                 let mut later_changes = self.service_changes.iter().filter(|change| {
                     &change.host == host && self.position(&change.step) > position
                 });
+                // A stop without a clear result is not among the services that are reported as stopped.
+                let is_unclear_stop = kind.stopped_service().is_some()
+                    && !(self.service_changes.iter())
+                        .any(|change| &change.host == host && change.step == model.id);
                 return later_changes.any(|change| change.service == service.as_str())
-                    || self.has_own_cleanup();
+                    || self.has_own_cleanup() && !is_unclear_stop;
             }
             Some(Role::Creates { path, .. }) => Some(path),
             _ => kind.owned_path(),
@@ -248,7 +253,7 @@ impl State {
         self.steps_with_models().any(|(step, model)| {
             is_done_by_person(model)
                 && model.is_for_cluster()
-                && step.rows.iter().any(|row| has_row_changed(model, row))
+                && step.telling_rows().any(|row| has_row_changed(model, row))
         })
     }
 }
@@ -258,6 +263,6 @@ fn is_done_by_person(model: &Step) -> bool {
 }
 
 /// Someone who confirmed a step without actions has done the work, or has started it.
-pub(super) fn has_row_changed(model: &Step, row: &StepRow) -> bool {
+pub(crate) fn has_row_changed(model: &Step, row: &StepRow) -> bool {
     row.has_acted || is_done_by_person(model) && !row.status.is_excluded()
 }

@@ -185,9 +185,12 @@ fn mark_end_of_undo(state: &State, parts: &[Part<'_>], sections: &mut [Section<'
     }
 }
 
-/// An abort closes even a step that has begun as not needed.
+/// An abort closes even a step that has begun as not needed. So can another answer, after going back.
 fn was_needed(step: &StepState) -> bool {
-    !model::is_not_needed(step) || step.rows.iter().any(|row| row.has_acted) || step.confirmed
+    !model::is_not_needed(step)
+        || step.rows.iter().any(|row| row.has_acted)
+        || step.confirmed
+        || !step.earlier_rows.is_empty()
 }
 
 fn item<'a>(

@@ -107,3 +107,31 @@ fn a_written_undo_or_a_later_step_reverses_it_and_no_page_denies_that() {
         }
     }
 }
+
+#[test]
+fn going_back_does_not_forget_the_work_of_a_person() {
+    let runbook = "
+format: 1
+id: cable
+title: Cable
+phases:
+  - title: Change
+    steps:
+      - { id: pull, title: Pull the cable, danger: changes, confirm: key, undo: { none: plug it in again },
+          gates: [files: { exists: { path: /pulled } }] }
+      - { id: last, title: Look, danger: reads, confirm: key }
+";
+    let mut sim = Sim::new(runbook, Mode::Recovery, FailsOn("nothing"));
+    sim.begin();
+    sim.run().unwrap();
+    sim.settle(100);
+    let (step, reason) = ("pull".into(), "the wrong cable".to_owned());
+    sim.send(&Command::GoBack { step, reason }).unwrap();
+    assert_eq!(sim.current().as_deref(), Some("pull"));
+    let dialog = ui::abandon_text(&sim.replay(), 300);
+    assert!(
+        dialog.contains("“Pull the cable”: plug it in again")
+            && !dialog.contains("Nothing was changed"),
+        "{dialog}"
+    );
+}
