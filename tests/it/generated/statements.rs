@@ -288,6 +288,8 @@ fn mark(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
             is_complete(walk, step) && (!is_aborted || is_anywhere(site, step) || is_undoing)
         }
         Some("undone") => !is_left,
+        // The session has gone back over it, so it comes again.
+        Some("later") if walk.has_gone_back => true,
         Some("skipped" | "later" | "not needed") | None => !has_begun,
         Some(_) => true,
     };

@@ -43,6 +43,7 @@ pub struct Walk<'a> {
     /// The abort's dialog as the person has confirmed it, and the model at that time.
     pub abort: Option<(String, Site)>,
     pub is_driven: bool,
+    pub has_gone_back: bool,
     /// The number of events before the last command, as long as none of its effects has started.
     safe_events: Option<usize>,
     wrong: Option<String>,
@@ -65,6 +66,7 @@ impl<'a> Walk<'a> {
             has_died: false,
             abort: None,
             is_driven: true,
+            has_gone_back: false,
             safe_events: None,
             wrong: None,
             trace: Vec::new(),
@@ -377,7 +379,14 @@ impl<'a> Walk<'a> {
         if is_truthful {
             self.sim.world.act(host.as_str(), &kind);
             self.has_died |= kind.stopped_service().is_some();
-        } else {
+        }
+        // The checks of this host are still to come, and will rely on the person's word that the work is done.
+        let row = self.sim.state.step(&step).and_then(|step| step.row(&host));
+        let contradicts_own_word = row.is_some_and(|row| row.status == RowStatus::Waiting)
+            && self
+                .generated(&step)
+                .is_some_and(|step| step.work == Work::ByPerson);
+        if !is_truthful || contradicts_own_word {
             let step = self.generated(&step);
             self.misreported.extend(step.map(|step| step.number));
         }
@@ -410,11 +419,7 @@ impl<'a> Walk<'a> {
                 step: step.id,
                 reason,
             })),
-            13 => {
-                let steps = &self.sim.state.steps;
-                let step = steps[self.rng.usize(..steps.len())].id.clone();
-                self.send(&Command::GoBack { step, reason });
-            }
+            13 => self.go_back(),
             14 if step.rows.iter().any(|row| row.status != RowStatus::Waiting) => {
                 let host = HostName::from(HOSTS[1]);
                 self.send(&Command::ExcludeHost { host, reason });
@@ -424,6 +429,14 @@ impl<'a> Walk<'a> {
                 self.has_died_unseen = true;
             }
         }
+    }
+
+    fn go_back(&mut self) {
+        let steps = &self.sim.state.steps;
+        let step = steps[self.rng.usize(..steps.len())].id.clone();
+        let reason = WHY.to_owned();
+        self.has_gone_back |= self.send_unchecked(&Command::GoBack { step, reason });
+        self.check();
     }
 
     fn end_service(&mut self) {
