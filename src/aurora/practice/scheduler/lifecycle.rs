@@ -23,7 +23,8 @@ use super::{
     flags::CheckedFlags,
     http,
     log_output::{
-        RELEASE, log_early, log_error, log_info, log_raw, log_warn, mesos_error, mesos_info,
+        RELEASE, log_early, log_error, log_info, log_raw, log_warn, mesos_error, mesos_fatal,
+        mesos_info,
     },
     members::Members,
     native_log::{LogError, NativeLog},
@@ -61,9 +62,12 @@ pub fn run(home: &str, args: &[String]) -> Result<i32> {
     let flags = match parse(args) {
         Ok(flags) => flags,
         Err(why) if is_old => {
-            log_raw(&format!(
-                "Exception in thread \"main\" java.lang.IllegalArgumentException: {why}"
-            ));
+            let error = format!("java.lang.IllegalArgumentException: {why}");
+            log_error(
+                "main",
+                "SchedulerMain",
+                &format!("Failed to apply arguments\n{error}"),
+            );
             return Ok(1);
         }
         Err(why) => {
@@ -84,7 +88,24 @@ pub fn run(home: &str, args: &[String]) -> Result<i32> {
 async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) -> Result<i32> {
     let mut term =
         signal(SignalKind::terminate()).context("watching signals in", core.home.dir())?;
-    let ports = open_ports(&core).await?;
+    log_flags(&core);
+    if let Err(why) = prepare_backup_dir(&core) {
+        log_uncaught(&format!(
+            "com.google.inject.ProvisionException: Unable to provision, see the following errors:\n\n\
+             1) Error in custom provider, java.lang.IllegalArgumentException: {why}"
+        ));
+        return Ok(1);
+    }
+    let ports = match open_ports(&core).await {
+        Err(error) if is_port_taken(&error) => {
+            log_uncaught(
+                "java.lang.IllegalStateException: Expected to be healthy after starting.\n\
+                 Caused by: java.net.BindException: Address already in use",
+            );
+            return Ok(1);
+        }
+        opened => opened?,
+    };
     let mut log_server = None;
     let end = tokio::select! {
         Some(end) = ends.recv() => end,
@@ -98,6 +119,12 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
         } => ExitReason::Signal,
         failed = start_and_lead(&core, &mut log_server) => {
             if let Err(error) = failed {
+                if is_port_taken(&error) {
+                    let at = core.own.libprocess_address();
+                    let why = format!("Failed to initialize: Failed to bind on {at}: Address already in use");
+                    mesos_fatal("process.cpp:1124", &why);
+                    return Ok(1);
+                }
                 log_failure(&error);
             }
             ExitReason::Failed
@@ -116,6 +143,29 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
         let _ = time::timeout(LEAVE_TIMEOUT, log.members.leave()).await;
     }
     Ok(0)
+}
+
+fn is_port_taken(error: &PracticeError) -> bool {
+    matches!(error, PracticeError::Io { source, .. } if source.kind() == std::io::ErrorKind::AddrInUse)
+}
+
+fn log_uncaught(exception: &str) {
+    let text = format!("Uncaught exception from Thread[main,5,main]:{exception}");
+    log_error("main", "SchedulerMain", &text);
+}
+
+fn prepare_backup_dir(core: &Core) -> Result<(), String> {
+    let dir = core.flags.text("backup_dir");
+    if !std::path::Path::new(dir).exists() {
+        std::fs::create_dir_all(dir).map_err(|_| format!("Unable to create backup dir {dir}."))?;
+        log_info(
+            "main",
+            "BackupModule",
+            &format!("Created backup dir {dir}."),
+        );
+    }
+    rustix::fs::access(dir, rustix::fs::Access::WRITE_OK)
+        .map_err(|_| format!("Backup dir {dir} is not writable."))
 }
 
 /// Logs a failure.
@@ -162,7 +212,6 @@ fn log_flags(core: &Core) {
 
 /// Opens the HTTP port, for this machine and for others.
 async fn open_ports(core: &Rc<Core>) -> Result<[AbortOnDrop; 2]> {
-    log_flags(core);
     if core.plan.zookeeper().is_some() {
         log_warn(
             "main",
@@ -219,15 +268,6 @@ async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<AbortOnDrop
 /// Runs from the first state to the end of leadership. Returns only after a failure.
 async fn start_and_lead(core: &Rc<Core>, log_server: &mut Option<AbortOnDrop>) -> Result<()> {
     core.set_lifecycle("main", SchedulerLifecycle::PreparingStorage);
-    let backups = PathBuf::from(core.flags.text("backup_dir"));
-    if !backups.exists() {
-        std::fs::create_dir_all(&backups).context("Unable to create backup dir", &backups)?;
-        log_info(
-            "main",
-            "BackupModule",
-            &format!("Created backup dir {}.", backups.display()),
-        );
-    }
     let client = zookeeper::connect(&core.plan).await?;
     let members = match &client {
         Some(client) => {

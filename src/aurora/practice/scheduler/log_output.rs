@@ -32,6 +32,11 @@ pub fn mesos_error(location: &str, text: &str) {
     glog('E', location, text);
 }
 
+pub fn mesos_fatal(location: &str, text: &str) {
+    glog('F', location, text);
+    log_raw("*** Check failure stack trace: ***");
+}
+
 /// Logs a state machine's step.
 pub fn log_state_change(thread: &str, machine: &str, from: &str, to: &str) {
     log_info(

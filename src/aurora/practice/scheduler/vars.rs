@@ -77,6 +77,9 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
     ] {
         vars.set(name, text);
     }
+    if let Ok(port) = std::env::var("LIBPROCESS_PORT") {
+        vars.set("system_env_LIBPROCESS_PORT", port);
+    }
     vars.set("jvm_uptime_secs", core.started.elapsed().as_secs());
     vars.set("jvm_time_ms", now_ms());
     let state = core.state.borrow();
