@@ -298,6 +298,13 @@ defaults:
     committed: { among: schedulers, path_var: log_dir, quorum: "{{ cluster.quorum }}" }
   aurora_login: { url: "{{ host.api_url }}", file: "{{ host.flags_file }}", service: scheduler }
   backups: { dir: "{{ host.backup_dir }}", master: "{{ cluster.master_url }}" }
+  can_start:
+    among: schedulers
+    service: scheduler
+    quorum: "{{ cluster.quorum }}"
+    user: "{{ cluster.scheduler_user }}"
+    version: "{{ cluster.version }}"
+    isolated: "{{ cluster.prepared_master_address }}"
   chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}", frameworks: frameworks }
   config_management: { among: schedulers }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }

@@ -270,7 +270,6 @@ steps:
     - { port: { reachable: {} }, may_fail: true, register: port }
     - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: dirs }
     - { scheduler_dirs: { readable: { listed: early } }, may_fail: true, register: access }
-    - { scheduler_dirs: { usable: {} }, may_fail: true, register: writable }
 
 - id: compare-routes
   title: Compare the routes
@@ -286,6 +285,7 @@ steps:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
       may_fail: true
       register: accepted
+    - { can_start: { only_notes: true }, may_fail: true, register: could_start }
     - restore_routes:
         official: official_steps
         direct: direct_steps
@@ -294,7 +294,7 @@ steps:
         inventory: [running_fits, file_fits]
         shared: [accepted, master_fits, port]
         readable: access
-        writable: writable
+        starts: could_start
         paths: paths
         management: tools
         backups: early

@@ -6,6 +6,24 @@ conditions:
   chose_official_route: { say: you chose a backup and the official route, not: { any: [chose_direct_route, chose_log] } }
 
 steps:
+- id: can-start
+  title: Check that the schedulers can start
+  why: >-
+    Every plan ends with a start. A scheduler ends at once if it does not know a flag, cannot write its directories, or finds
+    one of its ports taken. A running scheduler may have been started before such a fault was made.
+  expect: No fault on any host. If the others are a quorum, you can also continue without a host.
+  by_hand: firstlight doctor {{ cluster.name }}
+  danger: reads
+  holds_until: stop-schedulers
+  warning: "{{ outputs.starts.warning }}"
+  gates:
+    - can_start: {}
+      register: starts
+      say: each scheduler can start
+      needs_repair: host
+      every: 5s
+      within: 30s
+
 - id: way-is-open
   title: Check that the later steps can run
   why: >-
@@ -18,8 +36,6 @@ steps:
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers
   danger: reads
-  warning: "{{ outputs.routes.unwritable }}"
-  reminder: "{{ outputs.routes.unwritable }}"
   gates:
     - possible: { plan: { route: official, survivor: restore } }
       say: each host has what the later steps need

@@ -41,6 +41,7 @@ steps:
     proof:
       - { step: way-is-open, as: Ready for the later steps }
     costs: |-
+      {{ outputs.starts.warning }}
       {{ outputs.unlisted.warning }}
       {{ outputs.routes.wrong_log_file }}
       {{ outputs.plan.also_lost }}

@@ -27,5 +27,5 @@ typed! {
     aurora_kinds => Flags Isolation LogLines Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
         Elections Leadership Quorum LogGroup LogBegin RebuiltLog LogFits OtherRestore InitializeLog Impact Outcome LostTasks Sweep UnknownTasks NewestBackup ReplayedBackup
         RecoveryPlans ChosenPlan NoNewFacts ServingLeader SameState Frameworks UnlistedSchedulers
-        RestoreRoutes WriteRisks BackupLog NewLog LogsUnchanged FirstStart RecoveryMemory SchedulerDirs LogPath;
+        RestoreRoutes WriteRisks BackupLog NewLog LogsUnchanged FirstStart RecoveryMemory SchedulerDirs LogPath CanStart;
 }

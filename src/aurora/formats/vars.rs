@@ -257,6 +257,13 @@ impl Vars {
         self.command_line().map(Flags::parse_line)
     }
 
+    /// Returns a variable of the scheduler's environment.
+    pub fn environment(&self, name: &str) -> Option<String> {
+        let name = format!("system_env_{name}");
+        let text = self.text(&name).map(str::to_owned);
+        text.or_else(|| Some(self.int(&name)?.to_string()))
+    }
+
     /// Returns the version of the build, or else the release in the name of Aurora's jar.
     pub fn release(&self) -> Option<String> {
         let names = ["jvm_prop_java_class_path", "jvm_prop_java.class.path"];

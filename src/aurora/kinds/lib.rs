@@ -1,6 +1,7 @@
 //! Actions and checks for Aurora and Mesos, and their shared code.
 
 mod backup_files;
+mod can_start;
 pub mod client;
 mod cluster_watch;
 pub mod direct;
@@ -19,6 +20,7 @@ pub use backup_files::backups::{
     decode_file, list_paths as backup_paths_in, read_report as backup_report_of, read_with_digest,
     site_release,
 };
+pub use can_start::StartOutputs;
 pub use cluster_watch::ClusterWatch;
 pub use flags::{
     RequestedFlags,
@@ -52,6 +54,7 @@ actions::kinds! {
     "backups" = Backups in backup_files::backups: "Read all backups in a directory.",
     "local_backups" = LocalBackups in backup_files::local_backups: "Read the backups that `--backup` has named.",
     "scheduler_dirs" = SchedulerDirs in schedulers::scheduler_dirs: "Create or check the directories of a scheduler.",
+    "can_start" = CanStart in can_start: "Check that each scheduler can start.",
     "log_path" = LogPath in log::log_path: "Check which directory the scheduler uses for its log.",
     "backup" = Backup in backup_files::backup: "Read one backup file.",
     "replayed_backup" = ReplayedBackup in backup_files::replayed_backup: "Add the later changes of a damaged log to the newest backup.",

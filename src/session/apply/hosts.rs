@@ -23,8 +23,9 @@ impl State {
                 what: "it is left out a second time",
             });
         }
-        let has_stayed =
+        let was_stopped =
             (self.current_step()).is_some_and(|step| self.can_leave_behind(&step.id, host));
+        let has_stayed = was_stopped || self.cannot_start_on(host);
         let on_host = self
             .attempts
             .extract_if(.., |_, attempt| &attempt.host == host);
@@ -48,6 +49,7 @@ impl State {
             at,
             in_doubt,
             has_stayed,
+            was_stopped,
             last_check: None,
             repair_note: None,
         });
@@ -128,7 +130,9 @@ impl State {
         finding: Finding,
         seen: &str,
     ) -> ApplyResult {
-        self.exclusion_mut(host)?.last_check = Some((finding, seen.to_owned()));
+        let excluded = self.exclusion_mut(host)?;
+        excluded.was_stopped |= finding == Finding::Holds;
+        excluded.last_check = Some((finding, seen.to_owned()));
         Ok(())
     }
 

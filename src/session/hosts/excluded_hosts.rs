@@ -19,8 +19,10 @@ pub struct Exclusion {
     pub at: Stamp,
     /// Actions that were started there and may have happened.
     pub in_doubt: Vec<Attempt>,
-    /// True if it still answered, and was excluded because a step had failed there.
+    /// True if it still answered, and was excluded because a step or a check had failed there.
     pub has_stayed: bool,
+    /// True once its service was found stopped.
+    pub was_stopped: bool,
     /// The last finding about its service, since the host answers again.
     pub last_check: Option<(Finding, String)>,
     /// How it was repaired after its return.
@@ -322,6 +324,9 @@ impl State {
             message: match &excluded.last_check {
                 Some((Finding::Holds, _)) if excluded.has_stayed => {
                     format!("excluded: {}", excluded.reason)
+                }
+                Some((_, seen)) if excluded.still_runs() => {
+                    format!("excluded: {}; {seen}", excluded.reason)
                 }
                 Some((Finding::Holds, _)) => format!("excluded: {}; it is back", excluded.reason),
                 Some((Finding::Fails, seen)) => {

@@ -1,7 +1,7 @@
 //! A host that answers, but on which a step fails. The others can go on without it, once its service is proved stopped.
 
 use crate::{
-    CheckPurpose, Effect, Event, Finding, Report, State, StepRow, StepStatus,
+    Cause, CheckPurpose, Effect, Event, Finding, Report, State, StepRow, StepStatus,
     decide::{DecideResult, DecisionDraft},
 };
 use runbook::{
@@ -36,6 +36,15 @@ impl State {
             && !model.best_effort
             && failed.contains(host)
             && failed.len() * 2 < step.rows.len()
+    }
+
+    /// True if a check of the current step has found that the service would not start on this host.
+    pub fn cannot_start_on(&self, host: &HostName) -> bool {
+        let rows = self.current_step().into_iter().flat_map(|step| &step.rows);
+        let gates = rows.flat_map(|row| &row.gates);
+        let mut causes = gates.filter_map(|gate| gate.observation.as_ref()?.cause.as_ref());
+        causes
+            .any(|cause| matches!(cause, Cause::CannotStart { hosts, .. } if hosts.contains(host)))
     }
 
     /// True if the step has failed there, and the last check has found no process of the service.

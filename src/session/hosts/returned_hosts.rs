@@ -33,9 +33,14 @@ impl Exclusion {
         self.repair_note.is_none()
             && match self.last_finding() {
                 Finding::Holds => !self.has_stayed,
-                Finding::Fails => true,
+                Finding::Fails => !self.still_runs(),
                 Finding::Unknown => false,
             }
+    }
+
+    /// True if the host has never left, and its service has run ever since it was excluded.
+    pub fn still_runs(&self) -> bool {
+        self.has_stayed && !self.was_stopped && self.last_finding() == Finding::Fails
     }
 
     /// Says that the host has returned, and what the last check found there. If the runbook has no
@@ -92,8 +97,13 @@ impl State {
         } else {
             "Stop"
         };
+        let runs = if excluded.still_runs() {
+            "is excluded, and its service still runs"
+        } else {
+            "is back: it was excluded, and its service runs again"
+        };
         Some(format!(
-            "{host} is back: it was excluded, and its service runs again ({message}). {abort} it now, and the session continues within \
+            "{host} {runs} ({message}). {abort} it now, and the session continues within \
              half a minute: {stop_command}"
         ))
     }

@@ -8,7 +8,7 @@ use runbook::{
     kind::Role,
     model::{HostName, LOCAL, Step, StepId},
 };
-use text::words::duration;
+use text::{compose::JoinExt as _, words::duration};
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Problem {
@@ -332,6 +332,13 @@ impl State {
         let title = &model.title;
         match kind {
             ProblemKind::SilentHost(host) => format!("{host} does not answer"),
+            ProblemKind::ServiceRuns { host, service }
+                if self
+                    .exclusion(host)
+                    .is_some_and(crate::Exclusion::still_runs) =>
+            {
+                format!("{host} is excluded, and its {service} still runs")
+            }
             ProblemKind::ServiceRuns { host, service } if self.exclusion(host).is_some() => {
                 format!("{host} is back, and has started its {service}")
             }
@@ -453,6 +460,9 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
     Some(match cause? {
         Cause::IgnoresStop => format!("The service{on} ignores its stop command"),
         Cause::MissingPrograms => format!("Programs that later steps need are missing{on}"),
+        Cause::CannotStart { hosts, .. } => {
+            format!("The service cannot start on {}", hosts.iter().joined(", "))
+        }
         Cause::LoginRefused => format!("A login is refused{on}"),
         Cause::DiskFull => format!("A disk is full{on}"),
         Cause::PermissionDenied => format!("Permission is denied{on}"),

@@ -462,6 +462,9 @@ impl State {
             "Continue anyway",
             risk,
         ));
+        let dispensable = cause.into_iter().flat_map(Cause::dispensable_hosts);
+        let mut dispensable = dispensable.filter(|host| self.exclusion(host).is_none());
+        remedies.extend(dispensable.next().map(|host| self.exclude(host)));
         remedies.extend(matches!(cause, Some(Cause::TimeLimit { .. })).then(|| self.exclude(host)));
         remedies.insert(
             if repair == Some(Repair::Inventory) {
@@ -589,6 +592,8 @@ impl State {
             .is_some_and(|step| self.can_leave_behind(&step.id, host))
         {
             format!("keeps it stopped; {left} of {all} are enough")
+        } else if self.cannot_start_on(host) {
+            format!("it has to stay stopped; {left} of {all} are enough")
         } else if let Some(other) = other {
             format!("{other} does not answer either")
         } else if is_unread && self.is_untouched() {

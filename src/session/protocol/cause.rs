@@ -28,6 +28,12 @@ pub enum Cause {
     LaterSteps {
         ways: Vec<WayPast>,
     },
+    /// The service would not start on these hosts.
+    CannotStart {
+        hosts: Vec<HostName>,
+        /// True if the cluster works without them.
+        others_suffice: bool,
+    },
     LoginRefused,
     DiskFull,
     PermissionDenied,
@@ -50,6 +56,17 @@ impl Cause {
             self,
             Self::HostUnreachable { .. } | Self::TimeLimit { .. } | Self::NoResult
         )
+    }
+
+    /// The hosts that the session can do without, as a way past this cause.
+    pub fn dispensable_hosts(&self) -> &[HostName] {
+        match self {
+            Self::CannotStart {
+                hosts,
+                others_suffice: true,
+            } => hosts,
+            _ => &[],
+        }
     }
 
     pub fn silent_host(&self) -> Option<&HostName> {

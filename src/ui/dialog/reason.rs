@@ -163,6 +163,10 @@ impl DialogContent for TypeReason {
                 .is_some_and(|step| state.can_leave_behind(&step.id, host))
         {
             question = "Why? Its service is stopped, and has to stay so. The last page says how to repair the host.";
+        } else if let ReasonFor::ExcludeHost(host) = &self.purpose
+            && state.cannot_start_on(host)
+        {
+            question = "Why? If its service runs, Firstlight asks you to stop it before the first change. The last page says how to repair the host.";
         }
         match &self.purpose {
             ReasonFor::EnterValue(_, value) => {

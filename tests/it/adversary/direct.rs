@@ -115,7 +115,6 @@ pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierO
             official_fails: problem("official_steps"),
             no_login: problem("login"),
             unreadable: problem("access"),
-            unwritable: problem("writable"),
             is_managed: cluster.has_puppet,
             release: Some("0.23.0".to_owned()),
             ..RouteFacts::default()

@@ -101,6 +101,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
             Report::unknown("ZooKeeper does not answer")
         }
         Typed::Frameworks(kind) => super::identity::frameworks(cluster, listing, kind),
+        Typed::CanStart(check) => super::needs::can_start(cluster, check, known),
         Typed::UnlistedSchedulers(_) => super::identity::unlisted(cluster),
         Typed::ConfigManagement(kind) => kind.judge(super::puppet::search(cluster)),
         Typed::Verdict(verdict) => verdict_over(verdict, known),

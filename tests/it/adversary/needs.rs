@@ -3,23 +3,24 @@
 use super::{
     cluster::{Cluster, TASKS, TASKS_IN_BACKUP},
     direct::{LOST, direct},
-    looks::REFUSED_LOGIN,
+    looks::{HOSTS, REFUSED_LOGIN},
     stories::{SURVIVOR, answers, story},
     walk::Simulation,
 };
 use crate::typed::{Typed, typed};
-use aurora_kinds::SchedulerDirs;
+use aurora_kinds::{CanStart, SchedulerDirs};
 use driver::exit::Exit;
 use practice::Scenario;
-use runbook::kind::Kind;
-use session::Report;
+use runbook::{kind::Kind, model::HostName};
+use session::{Cause, EarlierOutputs, RemedyAction, Report};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Lack {
     EditableFlags,
     Login,
     ReadableBackup,
-    WritableBackups,
+    /// The first schedulers cannot start, this many of them.
+    Start(usize),
     /// The master has removed the framework of every backup, and perhaps that of the log.
     AcceptedBackup {
         accepts_log: bool,
@@ -34,7 +35,7 @@ impl Lack {
             Self::EditableFlags => "the flags file is read-only",
             Self::Login => REFUSED_LOGIN,
             Self::ReadableBackup => "aurora cannot read backups",
-            Self::WritableBackups => "aurora cannot write backups",
+            Self::Start(_) => "aurora cannot write backups",
             Self::AcceptedBackup { .. } => "no backup can be restored",
         }
     }
@@ -47,14 +48,31 @@ pub fn check(cluster: &Cluster, kind: &Kind) -> Report {
             let mut actions = later.actions.iter().filter_map(|action| action.kind());
             actions.any(|kind| kind.name() == "flags")
         }
-        (Lack::ReadableBackup, Typed::SchedulerDirs(SchedulerDirs::Readable(_)))
-        | (Lack::WritableBackups, Typed::SchedulerDirs(SchedulerDirs::Usable(_))) => true,
+        (Lack::ReadableBackup, Typed::SchedulerDirs(SchedulerDirs::Readable(_))) => true,
         _ => false,
     });
     match found {
         Some(lack) => Report::fails(lack.finding()),
         None => Report::passes("nothing stands in the way"),
     }
+}
+
+pub fn can_start(cluster: &Cluster, check: &CanStart, known: &EarlierOutputs) -> Report {
+    let Some(lack @ Lack::Start(count)) = cluster.lacks else {
+        return Report::passes("they can start");
+    };
+    let hosts = HOSTS[..count].iter().map(|host| HostName::from(*host));
+    let hosts: Vec<_> = hosts
+        .filter(|host| !known.excluded_hosts.contains_key(host))
+        .collect();
+    if hosts.is_empty() || check.only_notes {
+        return Report::passes("they can start");
+    }
+    let others_suffice = count == 1;
+    Report::fails(lack.finding()).with_cause(Cause::CannotStart {
+        hosts,
+        others_suffice,
+    })
 }
 
 impl Simulation<'_> {
@@ -66,10 +84,7 @@ impl Simulation<'_> {
 
 #[test]
 fn a_recovered_log_and_the_direct_route_end_with_a_to_do() {
-    for lack in OF_THE_OFFICIAL_ROUTE
-        .into_iter()
-        .chain([Lack::WritableBackups])
-    {
+    for lack in OF_THE_OFFICIAL_ROUTE {
         for (logs, text, exit, tasks) in [
             (
                 SURVIVOR,
@@ -112,15 +127,29 @@ fn the_official_route_waits_before_the_stop_and_a_repair_leaves_no_to_do() {
 }
 
 #[test]
-fn the_official_route_needs_no_new_backup() {
-    story(LOST, |walk| {
-        walk.set_lack(Some(Lack::WritableBackups));
-        let closing = walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
-        assert!(
-            closing.contains("cannot write backups") && closing.contains("write a new backup"),
-            "{closing}"
-        );
-    });
+fn no_route_begins_while_a_scheduler_cannot_start_and_only_a_quorum_goes_on_without_it() {
+    for (logs, text, exit) in [
+        (LOST, answers(Scenario::CorruptLog), Exit::Done),
+        (LOST, direct(Scenario::CorruptLog), Exit::Done),
+        (SURVIVOR, answers(Scenario::LostQuorum), Exit::EndedEarly),
+    ] {
+        for count in [1, 2] {
+            story(logs, |walk| {
+                walk.set_lack(Some(Lack::Start(count)));
+                let why = walk.end_with(&text, Exit::Blocked);
+                assert!(why.contains("cannot write backups"), "{why}");
+                assert!(!walk.sim.state.has_changed_anything());
+                let remedies = walk.sim.state.problem(walk.sim.now).unwrap().remedies;
+                let offers =
+                    |action: RemedyAction| remedies.iter().any(|remedy| remedy.action == action);
+                assert_eq!(offers(RemedyAction::Exclude("s1".into())), count == 1);
+                assert!(offers(RemedyAction::Override("local".into(), 0)));
+                walk.set_lack(None);
+                walk.kill_and_resume();
+                walk.end_with(&text, exit);
+            });
+        }
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 pub mod admin;
 pub mod backup_cli;
+mod can_start;
 pub mod client;
 pub mod direct;
 pub mod flags;

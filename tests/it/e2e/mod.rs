@@ -4,6 +4,7 @@
 mod bad_input;
 mod busy;
 mod by_hand;
+mod can_start;
 pub mod cluster_checks;
 pub mod dead_host;
 mod deadlock;

@@ -2,6 +2,7 @@
 //! [`cluster`] add those that no step makes, such as clocks and permissions.
 
 mod blocked_starts;
+mod can_start;
 mod cluster;
 mod frameworks;
 mod login;
@@ -96,6 +97,7 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     let (readiness, live) = cluster::check(doctor, &names, &schedulers, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(crate::doctor::runbook_checks::missing_hosts(doctor).await);
+    rows.extend(can_start::rows(doctor, &of_hosts).await);
     rows.extend(of_hosts);
     login::drop_untested(&mut rows);
     stale_replicas::compare(doctor, &names, &schedulers, &live, &mut rows);

@@ -103,20 +103,10 @@ fn quorum(target: &CheckedHost, vars: &Vars) -> CheckRow {
     }
 }
 
-/// No restore needs this, but the next one would lack a backup.
-async fn writes_backups(target: &CheckedHost) -> Option<CheckRow> {
-    let inventory = target.doctor.inventory();
-    let user = runbook::inventory::scalar_text(&inventory.cluster_var("scheduler_user")?);
-    let check = aurora_kinds::SchedulerDirs::writable(&target.var("backup_dir")?, &user);
-    let row = target.check(CheckKind::Inventory, check.into()).await;
-    Some(row.with_advice("repair this now: the scheduler writes no backups while it leads"))
-}
-
 /// Makes the checks that a restore makes before it stops anything. Returns the failed ones, or one row if all pass.
 pub(super) async fn compare_with_inventory(target: &CheckedHost) -> Vec<CheckRow> {
     let mut rows = runbook_checks::run(target, runbook_checks::before_first_stop(target)).await;
     rows.push(isolated(target).await);
-    rows.extend(writes_backups(target).await);
     rows.retain(|row| row.state != CheckState::Well);
     let plans = crate::doctor::plans::rows(target).await.into_iter();
     let (notes, problems): (Vec<_>, Vec<_>) = plans.partition(|row| row.state == CheckState::Well);

@@ -104,7 +104,7 @@ impl FlagsFileForm {
     }
 
     /// Returns whether the file itself has the command that starts the scheduler.
-    pub(super) const fn has_command(self) -> bool {
+    pub const fn has_command(self) -> bool {
         matches!(self, Self::Unit | Self::Job | Self::Script)
     }
 

@@ -160,6 +160,14 @@ pub enum BadFlag {
     },
 }
 
+impl BadFlag {
+    pub fn name(&self) -> &str {
+        let (Self::UnknownName { name, .. } | Self::Duplicate(name) | Self::Value { name, .. }) =
+            self;
+        name
+    }
+}
+
 /// Checks a flag's value by the rules of this release. `None` is a flag without a value.
 ///
 /// # Errors

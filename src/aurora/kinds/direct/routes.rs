@@ -1,7 +1,7 @@
 //! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
 
 use crate::{
-    log::log_path::LogPathOutputs, outputs::BackupList, plans::listed_backups,
+    StartOutputs, log::log_path::LogPathOutputs, outputs::BackupList, plans::listed_backups,
     schedulers::scheduler_dirs::DirsOutputs, site_release,
 };
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
@@ -17,7 +17,7 @@ fields! {
     /// - `too_large`: the newest backup is too large for the direct route
     /// - `no_login`: why Firstlight cannot make an administrator's calls
     /// - `official_lacks`: every problem that blocks only the official route, in sentences
-    /// - `unwritable`: a scheduler cannot write new backups, in a sentence. That blocks no route
+    /// - `unwritable`: with `writable`, a scheduler cannot write new backups, in a sentence
     /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `no_log_file`: the checks that are left out because a scheduler has no log file
@@ -48,6 +48,8 @@ fields! {
         pub readable: Option<String> = default,
         /// The register of `scheduler_dirs: usable`.
         pub writable: Option<String> = default,
+        /// The register of `can_start`. Its obstacle comes before all others.
+        pub starts: Option<String> = default,
         /// The register of `log_path`. Its hint becomes the output `other_log`.
         pub paths: Option<String> = default,
     }
@@ -126,6 +128,7 @@ impl Spec for RestoreRoutes {
             read_as::<Tolerated>(&self.readable),
             read_as::<Tolerated>(&self.writable),
             read_as::<LogPathOutputs>(&self.paths),
+            read_as::<StartOutputs>(&self.starts),
         ]
         .concat()
     }
@@ -147,14 +150,19 @@ impl Probe for RestoreRoutes {
                 })
             })
             .collect();
+        let starts: StartOutputs = context
+            .optional_result(self.starts.as_ref())
+            .unwrap_or_default();
+        // Such a host has to be repaired or excluded on every route.
+        let is_unready = |host: &HostName| {
+            new_hosts.iter().any(|new| new.host == *host)
+                || (starts.hosts.iter()).any(|start| start.host == *host && start.fault.is_some())
+        };
         let problem = |register: &String, has_result: bool| {
-            let needs_dirs = [&self.official, &self.direct].contains(&register);
+            let is_route = [&self.official, &self.direct].contains(&register);
             let mut problems = context
                 .results::<Tolerated>(register)
-                .filter(|(host, _)| {
-                    !(context.is_excluded(host)
-                        || needs_dirs && new_hosts.iter().any(|new| new.host == **host))
-                })
+                .filter(|(host, _)| !(context.is_excluded(host) || is_route && is_unready(host)))
                 .filter(|(_, found)| found.no_result.is_none() == has_result)
                 .filter_map(|(host, found)| Some((host, found.problem?)));
             let (host, first) = problems.next()?;
@@ -177,7 +185,10 @@ impl Probe for RestoreRoutes {
             unreadable: self.readable.as_ref().and_then(failure),
             unwritable: self.writable.as_ref().and_then(failure),
             inventory_differs: self.inventory.iter().find_map(failure).is_some(),
-            both_fail: self.shared.iter().find_map(failure),
+            both_fail: starts
+                .obstacle
+                .clone()
+                .or_else(|| self.shared.iter().find_map(failure)),
             doubt: self
                 .shared
                 .iter()

@@ -101,7 +101,9 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
             ));
         }
     }
-    let FlagsContent { bytes, attributes } = &current;
+    let FlagsContent {
+        bytes, attributes, ..
+    } = &current;
     if edited.diff.is_empty() {
         context
             .host

@@ -41,6 +41,19 @@ pub(super) async fn flags_of_newest_start(
     })
 }
 
+/// Returns the names of all flags that the release had at its newest start.
+pub(crate) async fn names_of_newest_start(
+    host: &dyn Host,
+    path: &str,
+    timeout: Duration,
+) -> Option<Vec<String>> {
+    let tail = log_source::read_tail(host, path, TAIL_BYTES, timeout)
+        .await
+        .ok()?;
+    let (flags, is_complete) = parse_all(&String::from_utf8_lossy(&tail));
+    is_complete.then(|| flags.into_iter().map(|(name, _)| name).collect())
+}
+
 /// No scheduler starts without a master. If that flag is missing, the start is still being written.
 fn is_half_logged(flags: &[(String, String)]) -> bool {
     !flags.is_empty() && flags.iter().all(|(name, _)| name != super::MASTER_FLAG)
@@ -48,20 +61,31 @@ fn is_half_logged(flags: &[(String, String)]) -> bool {
 
 /// Returns the flags of the newest start, without defaults of `null`.
 fn parse(text: &str) -> Vec<(String, String)> {
+    let (mut flags, _) = parse_all(text);
+    flags.retain(|(_, value)| value != "null");
+    flags
+}
+
+/// Also returns whether the list is complete: the log has its first line, and another line after it.
+fn parse_all(text: &str) -> (Vec<(String, String)>, bool) {
     let clock = LogClock::fixed(0, 0);
-    let mut flags = Vec::new();
+    let (mut flags, mut has_header, mut has_ended) = (Vec::new(), false, false);
     for line in text.lines() {
         let (_, line) = unwrap_line(line, &clock);
         let line = logs::logscan::parse(&line, &clock);
         match FlagLine::read(line.origin, line.message) {
-            Some(FlagLine::Header) => flags.clear(),
-            Some(FlagLine::Flag { name, value }) if value != "null" => {
-                flags.push((name.to_owned(), to_flag_value(value)));
+            Some(FlagLine::Header) => {
+                flags.clear();
+                (has_header, has_ended) = (true, false);
             }
-            _ => {}
+            Some(FlagLine::Flag { name, value }) => {
+                flags.push((name.to_owned(), to_flag_value(value)));
+                has_ended = false;
+            }
+            _ => has_ended = !flags.is_empty(),
         }
     }
-    flags
+    (flags, has_header && has_ended)
 }
 
 /// Converts a logged value to the form of a flag: `(360, mins)` to `360mins`.

@@ -9,8 +9,9 @@
 mod edit;
 pub(crate) mod environment;
 pub(crate) mod handed;
-mod log;
-mod redact;
+pub(crate) mod log;
+pub(crate) mod next_start;
+pub(crate) mod redact;
 pub(crate) mod running;
 mod store;
 pub(crate) mod supervisor;
@@ -158,6 +159,20 @@ impl RequestedFlags<'_> {
 }
 
 impl Flags {
+    /// A check of a file that requires nothing.
+    fn any_in(file: &Text, service: Option<&Text>) -> Self {
+        Self::File {
+            file: file.clone(),
+            has: BTreeMap::new(),
+            where_known: BTreeMap::new(),
+            where_given: BTreeMap::new(),
+            has_not: Vec::new(),
+            version: None,
+            form: None,
+            service: service.cloned(),
+        }
+    }
+
     /// Returns the flags that this action sets or checks.
     pub fn requested(&self) -> RequestedFlags<'_> {
         let where_given = match self {
@@ -424,7 +439,7 @@ fn describe_flags(requested: &RequestedFlags<'_>, without: &str) -> String {
 }
 
 /// The flag that keeps an isolated scheduler away from the real master.
-const MASTER_FLAG: &str = "mesos_master_address";
+pub(crate) const MASTER_FLAG: &str = "mesos_master_address";
 
 impl ActionImpl for Flags {
     fn early_check(&self) -> Option<EarlyCheck> {
@@ -492,16 +507,7 @@ pub(super) async fn flags_in_file(
     file: &Text,
     service: Option<&Text>,
 ) -> Result<Given, String> {
-    let flags = Flags::File {
-        file: file.clone(),
-        has: BTreeMap::new(),
-        where_known: BTreeMap::new(),
-        where_given: BTreeMap::new(),
-        has_not: Vec::new(),
-        version: None,
-        form: None,
-        service: service.cloned(),
-    };
+    let flags = Flags::any_in(file, service);
     let store = FlagsStore::new(context, &flags)?;
     let content = store.read().await?;
     let content = content.ok_or_else(|| format!("{file} does not exist"))?;

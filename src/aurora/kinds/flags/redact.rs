@@ -25,6 +25,11 @@ pub(super) fn redact_credentials(line: &str) -> String {
     redact_digest(&without_user(line))
 }
 
+/// Returns `-name=value` without secrets.
+pub(crate) fn masked_flag(flag: &str) -> String {
+    text::mask::secret_values(&redact_credentials(flag))
+}
+
 /// Returns the value of a flag without secrets.
 pub(super) fn masked_value(flag: &str, value: &str) -> String {
     if flag == SECRET_FLAG {

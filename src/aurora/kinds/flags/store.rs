@@ -66,6 +66,8 @@ enum FlagsBackend {
 pub(super) struct FlagsContent {
     pub bytes: Vec<u8>,
     pub attributes: Attributes,
+    /// `None` if a command has printed it.
+    pub modified_ms: Option<i64>,
 }
 
 impl<'a> FlagsStore<'a> {
@@ -152,6 +154,7 @@ impl<'a> FlagsStore<'a> {
                 let attributes = with_mode(above.attributes, SAVED_COPY_MODE);
                 Ok(Some(FlagsContent {
                     bytes: ran.stdout,
+                    modified_ms: None,
                     attributes,
                 }))
             }
@@ -203,14 +206,7 @@ impl<'a> FlagsStore<'a> {
         let file = script
             .iter()
             .fold(file, |file, script| script.with_same_shell(file));
-        let service = match self.managed {
-            Some(managed) => Some(ServiceOnHost {
-                manager: managed.manager,
-                unit: self.context.render(&managed.unit)?,
-                program: self.context.render_all(&managed.program)?,
-            }),
-            None => None,
-        };
+        let service = self.service_on_host()?;
         let evaluation = FlagsEvaluation {
             host: &*self.context.host,
             cache: &self.context.env.caches.of(),
@@ -238,6 +234,25 @@ impl<'a> FlagsStore<'a> {
             flags = flags.with_script_flags(by_script);
         }
         Ok(flags)
+    }
+
+    pub fn service_on_host(&self) -> Result<Option<ServiceOnHost>, String> {
+        let Some(managed) = self.managed else {
+            return Ok(None);
+        };
+        Ok(Some(ServiceOnHost {
+            manager: managed.manager,
+            unit: self.context.render(&managed.unit)?,
+            program: self.context.render_all(&managed.program)?,
+        }))
+    }
+
+    /// True if an evaluation of this text has reached the scheduler's command: in the file, or in its start script.
+    pub fn follows_command(&self, bytes: &[u8]) -> bool {
+        matches!(self.script.get(), Some(Some(_)))
+            || self
+                .parse(bytes)
+                .is_ok_and(|file| file.form().has_command())
     }
 
     /// Returns the script that reads the file: the host's own, or else the one of the packages.
@@ -445,6 +460,7 @@ async fn read_files<const N: usize>(
     Ok(files.map(|file| {
         file.map(|file| FlagsContent {
             bytes: file.bytes,
+            modified_ms: Some(file.stat.modified_ms),
             attributes: file.stat.attributes,
         })
     }))

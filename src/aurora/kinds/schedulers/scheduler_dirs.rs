@@ -60,7 +60,7 @@ impl KindField for Dirs {
     }
 }
 
-const SCRIPT: &str = include_str!("scheduler_dirs.sh");
+pub(crate) const SCRIPT: &str = include_str!("scheduler_dirs.sh");
 /// The script's exit code if it cannot become the user.
 const UNTESTED: i32 = 3;
 
@@ -103,19 +103,6 @@ impl SchedulerDirs {
     /// Returns the warning of `look` about the log file.
     pub fn wrong_log_file(report: &Report) -> Option<String> {
         DirsOutputs::read(&report.outputs).wrong_log_file
-    }
-
-    /// The check that a user can write backups into a directory.
-    pub fn writable(backups: &str, user: &str) -> Self {
-        Self::Usable(Dirs {
-            log: Text::default(),
-            backups: backups.into(),
-            user: user.into(),
-            log_file: None,
-            service: None,
-            listed: None,
-            chosen: None,
-        })
     }
 
     fn dirs(&self) -> &Dirs {

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# MODE USER LOG_DIR BACKUP_DIR [BACKUP...]: prints the paths that are missing, were created, or cannot be used.
+# MODE USER LOG_DIR BACKUP_DIR [FILE...]: prints the paths that are missing, were created, or cannot be used.
 mode=$1 user=$2 log=$3 backups=$4
 shift 4
 cd / || exit 1
@@ -46,6 +46,25 @@ look)
     fi
     ;;
 create) create "$log" && create "$backups" ;;
+start)
+    # A recovery creates the directories that are missing.
+    [ -e "$log" ] || log=
+    [ -e "$backups" ] || backups=
+    # shellcheck disable=SC2016 # The user's shell expands them.
+    as_user sh -c '
+        log=$1 backups=$2
+        shift 2
+        for dir in "$log" "$backups"; do
+            if [ -n "$dir" ] && [ ! -w "$dir/." ]; then printf "directory %s\n" "$dir"; fi
+        done
+        for file; do [ -r "$file" ] || printf "file %s\n" "$file"; done
+        [ -n "$log" ] && [ -w "$log/." ] || exit 0
+        for file in "$log"/*; do
+            if [ "$file" = "$log/LOCK" ]; then right=-w; else right=-r; fi
+            if [ -f "$file" ] && ! test "$right" "$file"; then printf "log %s\n" "$file" && break; fi
+        done
+        exit 0' sh "$log" "$backups" "$@"
+    ;;
 usable | readable)
     as_user true || exit 3
     if [ "$mode" = usable ]; then right=-w; else right=-x; fi

@@ -1,0 +1,260 @@
+//! The two ports of a scheduler: for HTTP, and for its replica of the log.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+use super::{Findings, Scheduler};
+use crate::flags::next_start::NextStart;
+use actions::{
+    kinds::{process::find_processes, service::signs::is_descendant},
+    prelude::*,
+    program::sh,
+};
+use aurora::vars::SchedulerLifecycle;
+use hosts::{DiscardOutput, ProcessInfo, ProgramEnd, Run};
+
+const SCRIPT: &str = include_str!("ports.sh");
+const REPLICA_PORT: &str = "LIBPROCESS_PORT";
+const LISTENERS_MAX: usize = 20;
+
+/// A port that the next start opens.
+struct Needed {
+    /// The flag or the variable that sets it.
+    setting: &'static str,
+    port: u16,
+    /// `None` for all addresses.
+    address: Option<IpAddr>,
+    /// False if the port may be that inside a container.
+    is_on_host: bool,
+}
+
+#[derive(Debug, PartialEq)]
+struct Listener {
+    port: u16,
+    address: IpAddr,
+    /// `None` if this login cannot see the process.
+    pid: Option<i32>,
+}
+
+pub(super) async fn check(
+    scheduler: &Scheduler<'_>,
+    next: Option<&NextStart>,
+    findings: &mut Findings,
+) {
+    let needed = unproven_ports(scheduler, next).await;
+    if needed.is_empty() {
+        return;
+    }
+    let Some(listeners) = listeners(scheduler, &needed).await else {
+        findings.untested.push("ports");
+        return;
+    };
+    for port in &needed {
+        let Some(listener) = listeners
+            .iter()
+            .find(|listener| port.conflicts_with(listener))
+        else {
+            continue;
+        };
+        let subject = format!("its port {} ({})", port.port, port.setting);
+        match foreign_owner(scheduler, listener).await {
+            Owner::Scheduler => {}
+            Owner::Other(program) if port.is_on_host => findings.faults.push(format!(
+                "{program} has {subject}. Stop that program, or change the port"
+            )),
+            Owner::Other(program) => findings
+                .warnings
+                .push(format!("{program} has {subject} on the host")),
+            Owner::Unknown => findings.warnings.push(format!(
+                "{subject} is in use, and it is unknown by which program"
+            )),
+        }
+    }
+}
+
+/// Leaves out the ports that the running scheduler has opened. They are free once it stops.
+async fn unproven_ports(scheduler: &Scheduler<'_>, next: Option<&NextStart>) -> Vec<Needed> {
+    let Some(next) = next else {
+        return Vec::new();
+    };
+    let vars = scheduler.vars.as_ref();
+    let mut needed = Vec::new();
+    let running = vars.and_then(aurora::vars::Vars::flags).unwrap_or_default();
+    if let Some(port) = next.flags.get("http_port")
+        && running.get("http_port") != Some(port)
+    {
+        let at = scheduler.var("http_at").unwrap_or_default();
+        let is_on_host = at.rsplit(':').next() == Some(port);
+        needed.extend(Needed::new(
+            "-http_port",
+            port,
+            next.flags.get("ip"),
+            is_on_host,
+        ));
+    }
+    let has_replica = vars.is_some_and(|vars| {
+        vars.lifecycle()
+            .is_ok_and(|state| state == SchedulerLifecycle::StoragePrepared || state.is_leading())
+    });
+    let opened = vars
+        .filter(|_| has_replica)
+        .and_then(|vars| vars.environment(REPLICA_PORT));
+    let port = match next.variable_in_file(REPLICA_PORT) {
+        None if opened.is_none() => {
+            next.variable_of_service(scheduler.context, REPLICA_PORT)
+                .await
+        }
+        in_file => in_file,
+    };
+    if let Some(port) = port.filter(|port| Some(port) != opened.as_ref()) {
+        let address = next.variable_in_file("LIBPROCESS_IP");
+        needed.extend(Needed::new(REPLICA_PORT, &port, address.as_deref(), true));
+    }
+    needed
+}
+
+impl Needed {
+    /// Port 0 stands for any free port.
+    fn new(
+        setting: &'static str,
+        port: &str,
+        address: Option<&str>,
+        is_on_host: bool,
+    ) -> Option<Self> {
+        Some(Self {
+            setting,
+            port: port.parse().ok().filter(|port| *port != 0)?,
+            address: address.and_then(|address| address.parse().ok()),
+            is_on_host,
+        })
+    }
+
+    fn conflicts_with(&self, listener: &Listener) -> bool {
+        let overlaps = |own: IpAddr| {
+            own.is_unspecified() || listener.address.is_unspecified() || own == listener.address
+        };
+        self.port == listener.port && self.address.is_none_or(overlaps)
+    }
+}
+
+async fn listeners(scheduler: &Scheduler<'_>, needed: &[Needed]) -> Option<Vec<Listener>> {
+    let pids = scheduler
+        .processes
+        .as_ref()?
+        .iter()
+        .map(|process| process.pid);
+    let mut argv = sh(SCRIPT, &["sh", &pids.joined(" ")]);
+    argv.extend(needed.iter().map(|needed| format!("{:04X}", needed.port)));
+    let run = Run::new(argv, scheduler.context.time_left());
+    let ran = scheduler.context.exec(&run, &DiscardOutput).await.ok()?;
+    if ran.end != ProgramEnd::Exited(0) {
+        return None;
+    }
+    let lines = clean::lines(&ran.stdout, LISTENERS_MAX);
+    lines.iter().map(|line| Listener::parse(line)).collect()
+}
+
+impl Listener {
+    /// The kernel prints an address in words of four bytes, each with its lowest byte first.
+    fn parse(line: &str) -> Option<Self> {
+        let mut words = line.split_whitespace();
+        let port = u16::from_str_radix(words.next()?, 16).ok()?;
+        let hex = words.next()?;
+        let number = u128::from_str_radix(hex, 16).ok()?;
+        let mut bytes = number.to_be_bytes();
+        bytes.chunks_mut(4).for_each(<[u8]>::reverse);
+        let address = match bytes {
+            [.., a, b, c, d] if hex.len() == 8 => IpAddr::from(Ipv4Addr::new(a, b, c, d)),
+            _ => Ipv6Addr::from(bytes).to_canonical(),
+        };
+        let pid = words.next().and_then(|pid| pid.parse().ok());
+        Some(Self { port, address, pid })
+    }
+}
+
+enum Owner {
+    Scheduler,
+    /// The name of its program, with the process id.
+    Other(String),
+    Unknown,
+}
+
+async fn foreign_owner(scheduler: &Scheduler<'_>, listener: &Listener) -> Owner {
+    let context = scheduler.context;
+    // Its service manager may have started the scheduler again in the meantime.
+    let (own, all) = tokio::join!(
+        find_processes(context, context.host_name, &scheduler.check.service),
+        context.host.processes()
+    );
+    let (Ok(own), Ok(all)) = (own, all) else {
+        return Owner::Unknown;
+    };
+    let Some(pid) = listener.pid else {
+        return if scheduler.vars.is_some() {
+            Owner::Scheduler
+        } else {
+            Owner::Unknown
+        };
+    };
+    let is_own = |process: &ProcessInfo| {
+        // With a wrong `pid_file` in the inventory, only its log shows that it is the scheduler.
+        let log = scheduler
+            .var("log_dir")
+            .map(|path| format!("-native_log_file_path={path}"));
+        own.alive
+            .iter()
+            .any(|own| is_descendant(&all, pid, own.pid))
+            || log.is_ok_and(|flag| process.args.contains(&flag))
+    };
+    match all
+        .iter()
+        .find(|process| process.pid == pid && !process.is_zombie)
+    {
+        Some(process) if is_own(process) => Owner::Scheduler,
+        // Its arguments may have secrets.
+        Some(process) => {
+            let program = process
+                .args
+                .first()
+                .and_then(|path| path.split(' ').next()?.rsplit('/').next());
+            Owner::Other(format!(
+                "{} (process {pid})",
+                clean::line(program.unwrap_or("a program"))
+            ))
+        }
+        None => Owner::Unknown,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_listener_on_an_overlapping_address_takes_the_port() {
+        let needed = |address| Needed::new("", "8083", address, true).unwrap();
+        for (line, address, conflicts) in [
+            ("1F93 0B00007F 12", Some("127.0.0.11"), true),
+            ("1F93 0C00007F 12", Some("127.0.0.11"), false),
+            ("1F93 0C00007F", None, true),
+            ("1F93 00000000 12", Some("10.0.0.1"), true),
+            (
+                "1F93 00000000000000000000000000000000 12",
+                Some("10.0.0.1"),
+                true,
+            ),
+            (
+                "1F93 0000000000000000FFFF00000100000A 12",
+                Some("10.0.0.1"),
+                true,
+            ),
+            ("1F94 00000000 12", None, false),
+        ] {
+            let listener = Listener::parse(line).unwrap();
+            assert_eq!(
+                needed(address).conflicts_with(&listener),
+                conflicts,
+                "{line}"
+            );
+        }
+    }
+}
