@@ -1,56 +1,76 @@
-# One mistake in each row. tests/it/e2e/wrong_sites.rs explains the keys.
+# One mistake or oddity in each row. tests/it/e2e/wrong_sites.rs explains the keys.
+# `codes` has the exit codes of `doctor` and of the dry run.
 
 # Aurora's variables
-- { on: aurora, set: { quorum: 2 }, ends: before-the-stop, says: quorum }
-- { on: aurora, set: { zookeeper: "127.0.0.1:9" }, ends: before-the-stop, says: "127.0.0.1:9" }
-- { on: aurora, set: { serverset_path: OLDs }, ends: before-the-stop, says: correct serverset_path }
-- { on: aurora, set: { log_group_path: OLDs }, ends: before-the-stop, says: correct log_group_path }
-- { on: aurora, set: { master_url: "http://127.0.0.1:9" }, ends: before-the-stop, says: "127.0.0.1:9" }
-- { on: aurora, set: { mesos_master_address: "127.0.0.1:9" }, ends: before-the-stop, says: "127.0.0.1:9" }
-- { on: aurora, set: { prepared_master_address: "zk://localhost:1111" }, ends: before-the-stop, says: prepared_master_address }
-- { on: aurora, set: { scheduler_user: daemon }, ends: before-the-stop, says: not to daemon }
-- { on: aurora, set: { version: 0.18.1 }, ends: before-the-stop, says: correct version }
-- { on: aurora, set: { http_at: "127.0.0.11:9" }, ends: before-the-stop, says: correct http_at }
-- { on: aurora, set: { api_url: OLDs }, ends: before-the-stop, says: correct api_url }
-- { on: aurora, set: { flags_file: OLDs }, ends: before-the-stop, says: aurora-schedulers does not exist }
-- { on: aurora, set: { log_dir: OLDs }, ends: before-the-stop, says: dbs }
-- { on: aurora, set: { backup_dir: OLDs }, ends: before-the-stop, says: backupss }
-- { on: aurora, set: { mesos_log: OLDs }, ends: before-the-stop, says: mesos-logs }
-- { on: aurora, set: { log_file: OLDs }, ends: completes, says: scheduler.logs }
-- { on: aurora, set: { outside_at: "127.0.0.11:9" }, ends: completes, says: is UP }
+- { on: aurora, set: { quorum: 2 }, ends: before-the-stop, codes: [22, 22], says: (correct quorum), fails: quorum }
+- { on: aurora, set: { zookeeper: "127.0.0.1:9" }, ends: before-the-stop, codes: [16, 16], says: "127.0.0.1:9" }
+- { on: aurora, set: { serverset_path: OLDs }, ends: before-the-stop, codes: [22, 22], says: correct serverset_path }
+- { on: aurora, set: { log_group_path: OLDs }, ends: before-the-stop, codes: [22, 22], says: correct log_group_path }
+- { on: aurora, set: { master_url: "http://127.0.0.1:9" }, ends: before-the-stop, codes: [22, 4], says: "127.0.0.1:9" }
+- { on: aurora, set: { mesos_master_address: "127.0.0.1:9" }, ends: before-the-stop, codes: [22, 22], says: "127.0.0.1:9" }
+- { on: aurora, set: { prepared_master_address: "zk://localhost:1111" }, ends: before-the-stop, codes: [22, 3], says: has no path after the host }
+- { on: aurora, set: { scheduler_user: daemon }, ends: before-the-stop, codes: [22, 22], says: not to daemon, fails: log_dir }
+- { on: aurora, set: { version: 0.18.1 }, ends: before-the-stop, codes: [22, 22], says: correct version, fails: version }
+- { on: aurora, set: { http_at: "127.0.0.11:9" }, ends: before-the-stop, codes: [22, 22], says: correct http_at }
+- { on: aurora, set: { api_url: OLDs }, ends: before-the-stop, codes: [22, 22], says: correct api_url }
+- { on: aurora, set: { flags_file: OLDs }, ends: before-the-stop, codes: [16, 22], says: aurora-schedulers does not exist }
+- { on: aurora, set: { log_dir: OLDs }, ends: before-the-stop, codes: [22, 22], says: scheduler/dbs, fails: log_dir }
+- { on: aurora, set: { backup_dir: OLDs }, ends: before-the-stop, codes: [22, 22], says: backupss }
+- { on: aurora, set: { mesos_log: OLDs }, ends: before-the-stop, codes: [22, 22], says: mesos-logs }
+- { on: aurora, set: { log_file: OLDs }, ends: completes, codes: [22, 0], says: scheduler.logs }
+- { on: aurora, set: { outside_at: "127.0.0.11:9" }, ends: completes, codes: [0, 0], says: "127.0.0.11:9 refuses" }
 
 # Aurora's programs, permissions and files
-- { on: aurora, set: { /services/scheduler/start: [/no/such] }, ends: before-the-stop, says: /no/such }
-- { on: aurora, set: { /services/scheduler/pid_file: OLDs }, ends: before-the-stop, says: does not match what runs there }
-- { on: stopped-aurora, set: { /services/scheduler/release: [/no/such] }, ends: before-the-stop, says: there is no program /no/such }
-- { on: stopped-aurora, set: { /firewall/status: [/no/such] }, ends: before-the-stop, says: /no/such }
-- { on: stopped-aurora, damage: [chmod -x s1/usr/bin/mesos-log, chmod +x s1/usr/bin/mesos-log], ends: before-the-stop, says: there is no program }
+- { on: aurora, set: { /services/scheduler/start: [/no/such] }, ends: before-the-stop, codes: [22, 22], says: /no/such }
+- { on: aurora, set: { /services/scheduler/pid_file: OLDs }, ends: before-the-stop, codes: [22, 22], says: does not match what runs there }
+- { on: stopped-aurora, set: { /services/scheduler/release: [/no/such] }, ends: before-the-stop, codes: [22, 22], says: there is no program /no/such }
+- { on: stopped-aurora, set: { /firewall/status: [/no/such] }, ends: before-the-stop, codes: [22, 22], says: /no/such }
+- { on: stopped-aurora, damage: [chmod -x s1/usr/bin/mesos-log, chmod +x s1/usr/bin/mesos-log], ends: before-the-stop, codes: [22, 22], says: there is no program }
 - on: stopped-aurora
   damage: [mkdir away && mv s1/var/lib/aurora/scheduler/backups/* away, mv away/* s1/var/lib/aurora/scheduler/backups]
   ends: before-the-stop
+  codes: [22, 4]
   says: no usable entry
   doctor: there is none
 - on: stopped-aurora
   set: { mesos_master_address: "127.0.0.1:9" }
   damage: ["sed -i.old 's/^MESOS_MASTER=.*/MESOS_MASTER=127.0.0.1:9/' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
   ends: before-the-stop
+  codes: [22, 22]
   says: nothing answers at 127.0.0.1:9
+# A mount point with room for the log, but not for a second one
+- on: aurora
+  mount: >-
+    db=s1/var/lib/aurora/scheduler/db && mkdir -p small && mount -t tmpfs -o size=1m none small && cp -a $db/. small &&
+    head -c 600000 /dev/zero >small/LOG.old && mount --bind small $db
+  ends: before-the-stop
+  codes: [22, 22]
+  says: are free for the new data
+  fails: room
 
 # A stopped scheduler contradicts less.
-- { on: stopped-aurora, set: { version: 0.18.1 }, ends: completes, says: is UP }
-- { on: stopped-aurora, set: { http_at: "127.0.0.11:9" }, ends: later, says: correct http_at }
-- { on: stopped-aurora, set: { /services/scheduler/pid_file: OLDs }, ends: later, says: aurora-scheduler.pids does not exist }
+- { on: stopped-aurora, set: { version: 0.18.1 }, ends: completes, codes: [22, 0], says: version is 0.18.1 }
+- { on: stopped-aurora, set: { http_at: "127.0.0.11:9" }, ends: later, codes: [22, 0], says: correct http_at }
+- { on: stopped-aurora, set: { /services/scheduler/pid_file: OLDs }, ends: later, codes: [22, 0], says: aurora-scheduler.pids does not exist }
+
+# Unusual, but right
+- on: aurora
+  mount: mount --bind s1/var/lib/aurora/scheduler/db s1/var/lib/aurora/scheduler/db
+  ends: completes
+  codes: [0, 0]
+  says: because it is a mount point
+- { on: aurora, set: { log_dir: OLD/, backup_dir: OLD/ }, ends: completes, codes: [0, 0], says: scheduler/db/ }
 
 # etcd's variables and programs
-- { on: etcd, set: { member: xOLD }, ends: before-the-stop, says: the inventory says xm2 }
-- { on: etcd, set: { client: "http://127.0.0.1:9" }, ends: before-the-stop, says: correct client }
-- { on: etcd, set: { data_dir: OLDs }, ends: before-the-stop, says: data_dir }
-- { on: etcd, set: { wal_dir: /no/such }, ends: before-the-stop, says: wal_dir }
-- { on: etcd, set: { ca_file: /no/such }, ends: before-the-stop, says: /no/such }
-- { on: etcd, set: { cert_file: /no/such }, ends: before-the-stop, says: /no/such }
-- { on: etcd, set: { key_file: /no/such }, ends: before-the-stop, says: /no/such }
-- { on: etcd, set: { /services/etcd/stop: [/no/such] }, ends: before-the-stop, says: there is no program /no/such }
-- { on: etcd, set: { snapshots: OLDs }, ends: completes, says: is UP }
-- { on: etcd-with-lost-member, set: { settings_file: OLDs }, ends: before-the-stop, says: settings_file }
-- { on: etcd-with-lost-member, set: { /services/etcd/start: [/no/such] }, ends: before-the-stop, says: there is no program /no/such }
-- { on: etcd-with-lost-member, set: { client: "http://127.0.0.1:9" }, ends: later, says: check `client` }
+- { on: etcd, set: { member: xOLD }, ends: before-the-stop, codes: [22, 22], says: the inventory says xm2 }
+- { on: etcd, set: { client: "http://127.0.0.1:9" }, ends: before-the-stop, codes: [22, 22], says: correct client }
+- { on: etcd, set: { data_dir: OLDs }, ends: before-the-stop, codes: [22, 22], says: m2/datas }
+- { on: etcd, set: { wal_dir: /no/such }, ends: before-the-stop, codes: [22, 22], says: remove `wal_dir }
+- { on: etcd, set: { ca_file: /no/such }, ends: before-the-stop, codes: [22, 16], says: /no/such }
+- { on: etcd, set: { cert_file: /no/such }, ends: before-the-stop, codes: [22, 16], says: /no/such }
+- { on: etcd, set: { key_file: /no/such }, ends: before-the-stop, codes: [22, 16], says: /no/such }
+- { on: etcd, set: { /services/etcd/stop: [/no/such] }, ends: before-the-stop, codes: [22, 22], says: there is no program /no/such }
+- { on: etcd, set: { snapshots: OLDs }, ends: completes, codes: [22, 0], says: snapshotss does not exist, doctor: snapshotss }
+- { on: etcd-with-lost-member, set: { settings_file: OLDs }, ends: before-the-stop, codes: [22, 22], says: settingss does not exist }
+- { on: etcd-with-lost-member, set: { /services/etcd/start: [/no/such] }, ends: before-the-stop, codes: [22, 22], says: there is no program /no/such }
+- { on: etcd-with-lost-member, set: { client: "http://127.0.0.1:9" }, ends: later, codes: [22, 0], says: check `client` }

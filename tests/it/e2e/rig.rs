@@ -338,12 +338,17 @@ impl Rig {
 
     /// Starts the program.
     pub fn start(&self, args: &[&str]) -> Running {
+        self.start_with(Command::new(crate::binary()), args)
+    }
+
+    /// Starts a command that runs the program.
+    pub fn start_with(&self, mut command: Command, args: &[&str]) -> Running {
         let n = fastrand::u64(..);
         let (out, err) = (
             self.path(&format!("{n:016x}.out")),
             self.path(&format!("{n:016x}.err")),
         );
-        let child = Command::new(crate::binary())
+        let child = command
             .args(args)
             .env("XDG_STATE_HOME", &self.state)
             .env("XDG_CONFIG_HOME", self.path("config"))

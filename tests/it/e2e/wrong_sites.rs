@@ -1,4 +1,5 @@
 //! The promise that a plan which is called ready runs to its end, on the sites of `tests/data/wrong-sites.yaml`.
+//! `FIRSTLIGHT_SITES=log_dir,mount` runs only the rows that contain one of these texts.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -9,12 +10,12 @@ use serde_json::Value;
 
 use super::{
     cluster_checks::leader,
-    rig::{Ran, Rig},
+    rig::{RECOVERY_TIMEOUT, Ran, Rig},
 };
 use practice::{ControlVerb, PracticeService, Scenario};
 use testing::needs;
 
-#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Cluster {
     Aurora,
@@ -36,16 +37,40 @@ enum Ending {
 #[serde(deny_unknown_fields)]
 struct Row {
     on: Cluster,
-    /// New values of the inventory: variables, or paths from its top.
-    #[serde(default)]
-    set: BTreeMap<String, Value>,
-    /// A command that damages the cluster's directory, and one that repairs it.
-    #[serde(default)]
-    damage: (String, String),
+    #[serde(flatten)]
+    change: Change,
     ends: Ending,
+    /// The exit codes of `doctor` and of the dry run.
+    codes: (i32, i32),
+    /// A text that a sound site does not print. All three commands print it for a refused site, the run for one that
+    /// fails later, and the run or the dry run for one that completes.
     says: String,
-    /// The words of `doctor`, if they are others.
+    /// The words of `doctor`, if they are others, or if the site is not refused.
     doctor: Option<String>,
+    /// The id of a row of `doctor` that fails.
+    fails: Option<String>,
+}
+
+/// How a site differs from a sound one. Commands and paths begin in the cluster's directory.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Change {
+    /// New values of the inventory: variables, or paths from its top.
+    set: BTreeMap<String, Value>,
+    /// A directory whose files are open from before the damage until the repair.
+    open: Option<String>,
+    /// A command that damages the cluster, and one that repairs it.
+    damage: (String, String),
+    /// A command that mounts something. Only Firstlight sees that, and not the cluster.
+    mount: Option<String>,
+}
+
+/// What the three commands did on a site.
+struct Results {
+    doctor: Ran,
+    dry: Ran,
+    real: Ran,
+    has_stopped: bool,
 }
 
 struct Site {
@@ -130,14 +155,14 @@ impl Site {
     }
 
     /// A variable is set for the cluster if that has it, and else for s1 or m2. `OLD` stands for the right value.
-    fn wrong_inventory(&self, row: &Row) -> String {
+    fn wrong_inventory(&self, change: &Change) -> String {
         let mut inventory = self.inventory.clone();
         let host = if self.is_etcd {
             "/groups/members/hosts/1/vars"
         } else {
             "/groups/schedulers/hosts/0/vars"
         };
-        for (name, value) in &row.set {
+        for (name, value) in &change.set {
             let (parent, key) = match name.rsplit_once('/') {
                 Some(path) => path,
                 None if inventory["cluster"]["vars"].get(name).is_some() => {
@@ -164,9 +189,28 @@ impl Site {
         })
     }
 
-    /// Returns how Firstlight's behaviour differs from the row.
-    fn faults(&mut self, row: &Row) -> Vec<String> {
-        self.answers["wait"] = match row.ends {
+    fn run(&self, change: &Change, args: &[&str]) -> Ran {
+        let Some(mount) = &change.mount else {
+            return self.rig.run(args);
+        };
+        let script = format!(r#"{mount} && exec "$@""#);
+        let mut command = Command::new("unshare");
+        command
+            .args(["--mount", "sh", "-c", &script, "sh", crate::binary()])
+            .current_dir(self.dir());
+        self.rig.start_with(command, args).wait(RECOVERY_TIMEOUT)
+    }
+
+    fn open_files(&self, dir: &str) -> Vec<fs::File> {
+        let files = fs::read_dir(format!("{}/{dir}", self.dir())).unwrap();
+        files
+            .map(|file| fs::File::open(file.unwrap().path()).unwrap())
+            .collect()
+    }
+
+    /// Changes the site, runs `doctor`, the dry run and the run, and repairs the site.
+    fn results(&mut self, change: &Change, ends: Ending) -> Results {
+        self.answers["wait"] = match ends {
             Ending::BeforeTheStop => "1s",
             Ending::Later => "40s",
             Ending::Completes => "3min",
@@ -176,7 +220,7 @@ impl Site {
             "answers.yaml",
             &serde_yaml::to_string(&self.answers).unwrap(),
         );
-        let inventory = self.wrong_inventory(row);
+        let inventory = self.wrong_inventory(change);
         let runbook = self.answers["runbook"].as_str().unwrap();
         let run = [
             "run",
@@ -186,11 +230,12 @@ impl Site {
             "--answers",
             &answers,
         ];
-        self.shell(&row.damage.0);
-        let doctor = self.rig.run(&["doctor", &inventory, "--json"]);
-        let dry = self.rig.run(&[&run[..], &["--dry-run"]].concat());
-        let real = self.rig.run(&run);
-        self.shell(&row.damage.1);
+        let _open = change.open.as_ref().map(|dir| self.open_files(dir));
+        self.shell(&change.damage.0);
+        let doctor = self.run(change, &["doctor", &inventory, "--json"]);
+        let dry = self.run(change, &[&run[..], &["--dry-run"]].concat());
+        let real = self.run(change, &run);
+        self.shell(&change.damage.1);
         // An unfinished session would keep its lock, which `doctor` reports.
         let has_stopped = self.has_stopped();
         if !has_stopped && let Some(session) = self.rig.sessions().pop() {
@@ -205,54 +250,120 @@ impl Site {
                 "the site was wrong",
             ]);
         }
-        let says = |ran: &Ran, words: &str| ran.out.contains(words) || ran.err.contains(words);
-        let (passes, is_refused) = (
-            |ran: &Ran| ran.code == Some(0),
-            row.ends == Ending::BeforeTheStop,
-        );
-        let expectations = [
-            ("the stop", &real, has_stopped != is_refused),
-            (
-                "the run's exit code",
-                &real,
-                passes(&real) == (row.ends == Ending::Completes),
-            ),
-            ("the run's words", &real, says(&real, &row.says)),
-            ("the dry run's exit code", &dry, passes(&dry) != is_refused),
-            (
-                "the dry run's words",
-                &dry,
-                !is_refused || says(&dry, &row.says),
-            ),
-            (
-                "doctor's words",
-                &doctor,
-                !is_refused || says(&doctor, row.doctor.as_ref().unwrap_or(&row.says)),
-            ),
-        ];
-        let unmet = expectations.into_iter().filter(|(.., is_met)| !is_met);
-        unmet
-            .map(|(what, ran, _)| {
-                format!("=== {:?} {}: {what}: {}", row.set, row.damage.0, ran.tail())
-            })
-            .collect()
+
+        Results {
+            doctor,
+            dry,
+            real,
+            has_stopped,
+        }
     }
 }
 
+fn says(ran: &Ran, words: &str) -> bool {
+    ran.out.contains(words) || ran.err.contains(words)
+}
+
+fn has_failed_row(doctor: &Ran, id: &str) -> bool {
+    let found: Value = serde_json::from_str(&doctor.out).unwrap_or_default();
+    let mut rows = found["rows"].as_array().into_iter().flatten();
+    rows.any(|row| row["check"] == id && row["state"] == "not_well")
+}
+
+impl Row {
+    /// Returns how Firstlight's behaviour differs from the row.
+    fn faults(&self, results: &Results) -> Vec<String> {
+        let Results {
+            doctor, dry, real, ..
+        } = results;
+        let is_refused = self.ends == Ending::BeforeTheStop;
+        let completes = self.ends == Ending::Completes;
+        let mut faults = Vec::new();
+        let mut expect = |what: &str, ran: &Ran, is_met: bool| {
+            if !is_met {
+                let (on, change) = (self.on, &self.change);
+                faults.push(format!("=== {on:?} {change:?}: {what}: {}", ran.tail()));
+            }
+        };
+        expect("the stop", real, results.has_stopped != is_refused);
+        expect("the run's code", real, (real.code == Some(0)) == completes);
+        expect("doctor's code", doctor, doctor.code == Some(self.codes.0));
+        expect("the dry run's code", dry, dry.code == Some(self.codes.1));
+        let is_said = says(real, &self.says) || completes && says(dry, &self.says);
+        expect("the run's words", real, is_said);
+        if is_refused {
+            expect("the dry run's words", dry, says(dry, &self.says));
+        }
+        if is_refused || self.doctor.is_some() {
+            let words = self.doctor.as_ref().unwrap_or(&self.says);
+            expect("doctor's words", doctor, says(doctor, words));
+        }
+        if let Some(id) = &self.fails {
+            expect("doctor's row", doctor, has_failed_row(doctor, id));
+        }
+        faults
+    }
+}
+
+/// Returns the rows of a cluster, without those that are not asked for or cannot run here.
+fn rows_of(cluster: Cluster) -> Vec<Row> {
+    let wanted = std::env::var("FIRSTLIGHT_SITES").unwrap_or_default();
+    let all: Vec<Value> = read_yaml(&in_project("tests/data/wrong-sites.yaml"));
+    all.into_iter()
+        .filter(|row| wanted.split(',').any(|text| row.to_string().contains(text)))
+        .map(|row| serde_json::from_value::<Row>(row).unwrap())
+        .filter(|row| row.on == cluster && (row.change.mount.is_none() || needs::mounts()))
+        .collect()
+}
+
 fn check(clusters: &[Cluster], is_wanted: fn(Ending) -> bool) {
-    let rows: Vec<Row> = read_yaml(&in_project("tests/data/wrong-sites.yaml"));
     let mut faults = Vec::new();
     for cluster in clusters {
         let mut shared = None;
-        for row in rows
-            .iter()
-            .filter(|row| row.on == *cluster && is_wanted(row.ends))
-        {
-            faults.extend(shared.get_or_insert_with(|| Site::up(*cluster)).faults(row));
+        for row in rows_of(*cluster).iter().filter(|row| is_wanted(row.ends)) {
+            let site = shared.get_or_insert_with(|| Site::up(*cluster));
+            faults.extend(row.faults(&site.results(&row.change, row.ends)));
             shared.take_if(|site| site.has_stopped());
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+/// Recovers the unchanged site. `doctor` ends with `code`, and no command prints a text of the table.
+fn check_sound(cluster: Cluster, code: i32) {
+    let rows = rows_of(cluster);
+    if rows.is_empty() {
+        return;
+    }
+    let mut site = Site::up(cluster);
+    let sound = site.results(&Change::default(), Ending::Completes);
+    let all = [
+        sound.doctor.expect(code),
+        sound.dry.expect(0),
+        sound.real.expect(0),
+    ];
+    let printed: Vec<&String> = rows
+        .iter()
+        .flat_map(|row| row.doctor.iter().chain([&row.says]))
+        .filter(|words| all.iter().any(|ran| says(ran, words)))
+        .collect();
+    assert!(printed.is_empty(), "{cluster:?} prints {printed:?}");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_sound_aurora_site_prints_no_text_of_the_table() {
+    check_sound(Cluster::Aurora, 0);
+    check_sound(Cluster::StoppedAurora, 22);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_sound_etcd_site_prints_no_text_of_the_table() {
+    if needs::programs(&["etcd", "etcdctl"]) {
+        check_sound(Cluster::Etcd, 0);
+        check_sound(Cluster::EtcdWithLostMember, 22);
+    }
 }
 
 #[test]
@@ -271,8 +382,14 @@ fn a_wrong_aurora_site_with_stopped_schedulers_is_refused_too() {
 
 #[test]
 #[ignore = "long"]
-fn any_other_wrong_aurora_site_is_recovered_or_gets_its_cause() {
-    check(&[Cluster::Aurora, Cluster::StoppedAurora], |ends| {
+fn an_unusual_aurora_site_is_recovered() {
+    check(&[Cluster::Aurora], |ends| ends != Ending::BeforeTheStop);
+}
+
+#[test]
+#[ignore = "long"]
+fn any_other_stopped_aurora_site_is_recovered_or_gets_its_cause() {
+    check(&[Cluster::StoppedAurora], |ends| {
         ends != Ending::BeforeTheStop
     });
 }
