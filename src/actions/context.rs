@@ -433,7 +433,12 @@ impl ActionError {
     /// Converts the error to a prediction, if it occurs while predicting.
     pub fn into_prediction(self) -> ActionPrediction {
         let possible = match &self {
-            Self::Caused(error, _) => return error.clone().into_prediction(),
+            Self::Caused(error, cause) => {
+                return ActionPrediction {
+                    cause: Some(cause.clone()),
+                    ..error.clone().into_prediction()
+                };
+            }
             Self::Refused(_) | Self::Failed(_) => Finding::Fails,
             _ => Finding::Unknown,
         };

@@ -308,6 +308,9 @@ pub async fn predict_within(
     };
     context.earlier_actions = Some(&before);
     let mut prediction = predict_until_deadline(&context, kind).await;
+    if prediction.possible != Finding::Holds && prediction.cause.is_none() {
+        prediction.cause = crate::causes::from_system_message(&prediction.summary);
+    }
     prediction.summary = env.secrets.redact(&prediction.summary);
     env.secrets.redact_lines(&mut prediction.details);
     prediction

@@ -1,6 +1,6 @@
 //! The preview of an action, and the forecast of all actions.
 
-use crate::{Finding, SessionLifecycle, State};
+use crate::{Cause, Finding, SessionLifecycle, State};
 use runbook::model::{Danger, Step};
 
 /// The prediction of all later actions before the first change. It only warns.
@@ -48,6 +48,8 @@ pub struct ActionPrediction {
     pub details: Vec<String>,
     /// Whether the action is possible now.
     pub possible: Finding,
+    /// Why it is not possible, if code can act on that.
+    pub cause: Option<Cause>,
 }
 
 impl ActionPrediction {
@@ -57,6 +59,7 @@ impl ActionPrediction {
             summary: summary.into(),
             details: Vec::new(),
             possible,
+            cause: None,
         }
     }
 

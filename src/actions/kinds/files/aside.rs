@@ -547,11 +547,11 @@ pub async fn predict_move_aside(context: &Context<'_>, path: &str, to: &str) -> 
         }
     }
     let parent = if is_emptied { path } else { parent_dir(path) };
-    needs::require(
-        context,
-        &[Need::Write(parent), Need::Chown(stat.attributes.uid)],
-    )
-    .await?;
+    let rights = [Need::Write(parent), Need::Chown(stat.attributes.uid)];
+    let missing = needs::find_missing(context, &rights).await?;
+    if !missing.is_empty() {
+        return Err(ActionError::Failed(missing.join("; ")).with_cause(Cause::PermissionDenied));
+    }
     if stat.kind == PathKind::Directory {
         let free = context
             .host
@@ -560,9 +560,10 @@ pub async fn predict_move_aside(context: &Context<'_>, path: &str, to: &str) -> 
             .map_err(nothing_changed)?;
         let size = total_file_size(&entries);
         if free < size {
-            return failed(format!(
+            let why = format!(
                 "{path} has {size} bytes, which are kept, and only {free} are free for the new data: free some space"
-            ));
+            );
+            return Err(ActionError::Failed(why).with_cause(Cause::DiskFull));
         }
     }
     let summary = if is_emptied {
