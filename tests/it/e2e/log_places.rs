@@ -78,7 +78,14 @@ fn a_deleted_log_adds_its_changes_unless_the_answers_name_a_plan() {
         let before = outputs(&rig, "plans");
         assert_eq!(before["best"], "backup");
         assert!(before["warning"].to_string().contains("Deleted log files"));
-        assert_eq!(outputs(&rig, "replayed")["best"], best);
+        let after = outputs(&rig, "replayed");
+        let awaits = |plans: &serde_json::Value| {
+            plans["first"]["costs"]
+                .to_string()
+                .contains("read after the stop")
+        };
+        assert!(awaits(&before) && !awaits(&after), "{before} {after}");
+        assert_eq!(after["best"], best);
         assert!(rig.report().contains("Saved from deletion"));
     }
 }

@@ -26,25 +26,42 @@ fn places<'a>(context: &Context<'a>, replicas: &str) -> Vec<(Context<'a>, String
         .collect()
 }
 
-/// Says before the stop that the plans do not have these files yet, or that the stop destroys some.
-pub(super) async fn warning(context: &Context<'_>, replicas: &str) -> Option<String> {
+/// The deleted files that are still open before the stop.
+#[derive(Default)]
+pub(super) struct OpenFiles {
+    /// True if some can be saved. The plans do not have them yet.
+    pub can_be_saved: bool,
+    /// Says so, or that the stop destroys some.
+    pub warning: Option<String>,
+}
+
+pub(super) async fn open_files(context: &Context<'_>, replicas: &str) -> OpenFiles {
     let places = places(context, replicas);
     let found = join_all(places.iter().map(|(there, path)| held_files(there, path))).await;
-    let mut hosts = Vec::new();
+    let (mut hosts, mut warning) = (Vec::new(), None);
     for ((there, _), held) in places.iter().zip(found) {
         // `save_deleted` itself fails if it cannot list them.
         let Ok(held) = held else { continue };
         let host = there.host_name;
         if let Some(why) = held.warning {
-            return Some(format!(
+            warning.get_or_insert(format!(
                 "The stop DESTROYS a part of the log on {host}: {why}. Copy them from /proc/PID/map_files first."
             ));
         }
-        hosts.extend((held.readable > 0).then_some(host));
+        if held.readable > 0 {
+            hosts.push(host);
+        }
     }
-    (!hosts.is_empty()).then(|| {
-        format!("Deleted log files are still open on {}. Firstlight saves them at the stop, and compares the plans again.", hosts.iter().joined(", "))
-    })
+    if !hosts.is_empty() {
+        warning.get_or_insert(format!(
+            "Deleted log files are still open on {}: stop no scheduler yourself. Firstlight saves them at the stop, and compares the plans again.",
+            hosts.iter().joined(", ")
+        ));
+    }
+    OpenFiles {
+        can_be_saved: !hosts.is_empty(),
+        warning,
+    }
 }
 
 /// Takes a host's saved copy instead of its log, if the copy has more. Both together would vote twice. Returns a line for

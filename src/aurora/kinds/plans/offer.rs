@@ -68,6 +68,8 @@ pub struct Offer {
     pub lacks: Option<String>,
     /// True if no log shows what has changed since its state.
     pub is_uncompared: bool,
+    /// True if its costs do not count deleted files of the log, which are read after the stop.
+    pub awaits_files: bool,
     /// The jobs whose updates go on.
     pub updates: Vec<String>,
     /// Why it may kill more tasks than were counted.
@@ -227,6 +229,10 @@ impl Offer {
             Way::Moment => "takes the cluster back to before that change, and loses all later ones",
         };
         let tasks = match (self.all_kills(), self.restarts) {
+            _ if self.may_lose_less() => {
+                "Its costs do not count the deleted files, which are read after the stop."
+                    .to_owned()
+            }
             (None, _) => "It is unknown how many tasks are killed.".to_owned(),
             (Some(0), _) => "No task is killed.".to_owned(),
             (Some(_), None) => String::new(),
@@ -310,10 +316,18 @@ impl Offer {
             return "the master refuses it".to_owned();
         }
         format!(
-            "kills {}{}",
+            "kills {}{}{}",
             self.kills.total_with(self.kills_later),
-            phrase("; ", self.other_costs(), "")
+            phrase("; ", self.other_costs(), ""),
+            text_if(
+                self.may_lose_less(),
+                "; this does not count the deleted log files, which are read after the stop"
+            )
         )
+    }
+
+    fn may_lose_less(&self) -> bool {
+        self.awaits_files && !self.loses_nothing()
     }
 
     fn other_costs(&self) -> Vec<String> {
@@ -351,6 +365,9 @@ impl Offer {
         if !self.adopts.is_empty() {
             let jobs = count(self.adopts.len() as u64, "job");
             also.insert(0, format!("guesses the configuration of {jobs}"));
+        }
+        if self.may_lose_less() {
+            also.insert(0, "deleted files not counted yet".to_owned());
         }
         Some(PlanRow {
             backup,
@@ -467,6 +484,19 @@ mod tests {
         );
         offer.way = Way::Backup;
         assert!(offer.costs().ends_with("after 1970-01-01 00:00:00 UTC"));
+    }
+
+    #[test]
+    fn a_plan_says_that_its_costs_lack_the_deleted_files() {
+        let mut offer = Offer {
+            kills: KillCount::Exact(5),
+            awaits_files: true,
+            ..Offer::default()
+        };
+        let texts = |offer: &Offer| [offer.costs(), offer.does(), offer.row().unwrap().also];
+        assert!(texts(&offer).iter().all(|text| text.contains("deleted")));
+        offer.kills = KillCount::Exact(0);
+        assert!(!texts(&offer).iter().any(|text| text.contains("deleted")));
     }
 
     #[test]

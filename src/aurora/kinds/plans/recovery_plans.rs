@@ -137,6 +137,8 @@ struct Built {
     /// Why there is no replay.
     obstacle: Option<Obstacle>,
     warnings: Vec<String>,
+    /// True if deleted files of the log will be read after the stop.
+    awaits_files: bool,
 }
 
 impl Built {
@@ -180,9 +182,9 @@ impl Probe for RecoveryPlans {
             ..Built::default()
         };
         if self.deleted && self.chosen.is_none() {
-            built
-                .warnings
-                .extend(deleted_logs::warning(context, &self.replicas).await);
+            let open = deleted_logs::open_files(context, &self.replicas).await;
+            built.warnings.extend(open.warning);
+            built.awaits_files = open.can_be_saved;
         }
         if let Some(base) = best_of(&self.bases(context, chosen.as_ref()), &sources.live) {
             built
@@ -494,6 +496,9 @@ impl RecoveryPlans {
             .into_iter()
             .chain(self.costs(built).map(|costs| costs.offer.clone()))
             .collect();
+        for offer in &mut comparison.offers {
+            offer.awaits_files = built.awaits_files;
+        }
         let (has_changes, now_ms) = (
             comparison.offer(Way::Replay).is_some(),
             jiff::Timestamp::now().as_millisecond(),
