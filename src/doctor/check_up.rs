@@ -96,7 +96,7 @@ impl CheckKind {
             state,
             seen: message,
             mend: None,
-            advises_start: false,
+            reason: None,
             is_explained: false,
         }
     }
@@ -152,6 +152,21 @@ impl CheckKind {
     }
 }
 
+/// Why a row does not pass, where code decides on that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RowReason {
+    /// The advice is to start or restart the host's service. The judgement of all hosts can withdraw it.
+    NeedsStart,
+    /// The host's data has to be renamed, so that it is copied from the others.
+    StaleData,
+    /// The host's data needs no repair: it is being copied from the others.
+    CopiesData,
+    /// A later step of a recovery would be refused.
+    PlanRefused,
+    /// No leader serves the clients.
+    NotServing,
+}
+
 /// One check.
 #[derive(Clone, Serialize, JsonSchema)]
 #[schemars(rename = "Row")]
@@ -167,20 +182,26 @@ pub struct CheckRow {
     /// How to fix it; none if there is nothing to fix.
     pub mend: Option<String>,
     #[serde(skip)]
-    pub advises_start: bool,
+    pub reason: Option<RowReason>,
     /// True if a row about a session explains it. The text then only names it.
     #[serde(skip)]
     pub is_explained: bool,
 }
 
 impl CheckRow {
-    /// The judgement of all hosts can withdraw such an advice.
+    /// Adds why it does not pass, unless the check is good.
+    #[must_use]
+    pub fn with_reason(mut self, reason: RowReason) -> Self {
+        if self.state != CheckState::Well {
+            self.reason = Some(reason);
+        }
+        self
+    }
+
+    /// Adds an advice that starts or restarts the host's service.
     #[must_use]
     pub fn with_advice_to_start(self, advice: impl Into<String>) -> Self {
-        Self {
-            advises_start: true,
-            ..self.with_advice(advice.into())
-        }
+        self.with_advice(advice).with_reason(RowReason::NeedsStart)
     }
 
     /// Adds how to fix it, unless the check is good.
@@ -351,15 +372,7 @@ mod tests {
 
     #[test]
     fn worst_row_counts_and_no_rows_are_unknown() {
-        let row = |state| CheckRow {
-            check: CheckKind::Reach,
-            host: None,
-            state,
-            seen: String::new(),
-            mend: None,
-            advises_start: false,
-            is_explained: false,
-        };
+        let row = |state| CheckKind::Reach.row(state, String::new());
         for (states, expected) in [
             (vec![], CheckState::Unknown),
             (vec![CheckState::Well, CheckState::Well], CheckState::Well),

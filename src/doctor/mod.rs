@@ -16,7 +16,7 @@ pub mod text;
 use std::{path::Path, sync::Arc, time::Duration};
 
 use crate::system::System;
-use actions::{Environment, Secrets, check};
+use actions::{Environment, Secrets, check, predict_within};
 use check_up::{CheckState, CheckUp};
 use driver::{
     connect,
@@ -30,7 +30,7 @@ use runbook::{
     kind::Kind,
     model::{HostName, LOCAL, Runbook},
 };
-use session::{AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Report};
+use session::{ActionPrediction, AttemptId, CheckPurpose, CheckRequest, EarlierOutputs, Report};
 
 pub use host::CheckedHost;
 pub use metrics::metrics_file;
@@ -88,6 +88,12 @@ impl Doctor {
             timeout_ms: within.as_millis() as u64,
         };
         check(&self.env, &request).await
+    }
+
+    /// Predicts one action, as a dry run does.
+    pub async fn predict(&self, host: &HostName, kind: &Kind) -> ActionPrediction {
+        let earlier = EarlierOutputs::new();
+        predict_within(&self.env, host, kind, &earlier, &[], CHECK_TIMEOUT).await
     }
 
     /// Runs one check on this machine.

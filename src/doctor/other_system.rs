@@ -145,7 +145,7 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
         .flat_map(|group| runbook_checks::first_and_last(target, runbooks, group))
         .collect();
     rows.extend(runbook_checks::run(target, checks).await);
-    rows.extend(super::plans::rows(target).await);
+    rows.extend(super::plans::rows(target, &super::plans::of_host(target)).await);
     for system in crate::system::all() {
         if let Some(check) = system.side_check(target.doctor.inventory()) {
             let row = target.check(CheckKind::Ready, check).await;

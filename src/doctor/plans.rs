@@ -1,20 +1,18 @@
 //! Asks whether the plans of the shipped runbooks can run on a host, as a session does before its first change.
 
-use futures_util::future::join_all;
-
 use super::{
     CheckedHost,
-    check_up::{CheckKind, CheckRow, CheckState},
+    check_up::{CheckKind, CheckRow, CheckState, RowReason},
 };
 use runbook::{
     Mode,
     inventory::{Inventory, check_needs},
-    kind::Possible,
+    kind::{LaterCheck, Possible},
     model::{Runbook, Target},
 };
 use session::{RenderContext, SessionStart, State};
 
-pub const ADVICE: &str = "repair this, or correct the inventory; no restore starts before";
+const ADVICE: &str = "repair this, or correct the inventory; no restore starts before";
 
 /// Returns a session that has not begun, for each runbook that can use the inventory.
 pub fn unbegun_sessions(runbooks: &[Runbook], inventory: &Inventory) -> Vec<State> {
@@ -39,10 +37,12 @@ pub fn unbegun_sessions(runbooks: &[Runbook], inventory: &Inventory) -> Vec<Stat
     sessions.collect()
 }
 
-/// Returns a row for each runbook with a plan that cannot run. It is only a note if another plan can.
-pub async fn rows(target: &CheckedHost) -> Vec<CheckRow> {
-    let mut rows = Vec::new();
-    for state in &target.doctor.unbegun {
+/// The plans of one runbook on a host, each with its later steps.
+pub struct Plans(pub Vec<Possible>);
+
+/// Returns the plans of each runbook that can use the inventory.
+pub fn of_host(target: &CheckedHost) -> Vec<Plans> {
+    let of_runbook = |state: &State| {
         let context = RenderContext::new(state, &target.name);
         let plans = (state.runbook().all_steps())
             .filter(|step| matches!(step.on, Target::Group(_)))
@@ -52,11 +52,52 @@ pub async fn rows(target: &CheckedHost) -> Vec<CheckRow> {
                     .get()
                     .is_some_and(|check: &Possible| check.plan.is_some())
             })
-            .filter_map(|gate| context.render_kind(&gate.kind).ok());
-        let found = join_all(plans.map(|plan| target.check(CheckKind::Inventory, plan))).await;
+            .filter_map(|gate| context.render_kind(&gate.kind).ok()?.get().cloned());
+        Plans(plans.collect())
+    };
+    target.doctor.unbegun.iter().map(of_runbook).collect()
+}
+
+/// Returns a row for each runbook with a plan that cannot run. It is only a note if another plan can.
+pub async fn rows(target: &CheckedHost, runbooks: &[Plans]) -> Vec<CheckRow> {
+    let mut rows = Vec::new();
+    for Plans(plans) in runbooks {
+        let (mut found, mut passed) = (Vec::new(), Vec::new());
+        for plan in plans {
+            let mut rest = plan.clone();
+            for other in passed.iter().copied() {
+                skip_shared(&mut rest, other);
+            }
+            let row = target.check(CheckKind::Inventory, rest.into()).await;
+            if row.state == CheckState::Well {
+                passed.push(plan);
+            }
+            found.push(row);
+        }
         rows.extend(judge(found));
     }
     rows
+}
+
+/// Plans share most of their steps, and each prediction starts programs on the host. This leaves out what has passed
+/// in another plan. A mistake here could only lose a note, because one plan that passes is enough.
+fn skip_shared(plan: &mut Possible, passed: &Possible) {
+    for action in &mut plan.actions {
+        action.unasked |= passed
+            .actions
+            .iter()
+            .any(|other| other.known == action.known);
+    }
+    plan.programs.retain(|needed| {
+        let mut others = passed.programs.iter();
+        !others.any(|other| other.host == needed.host && other.program == needed.program)
+    });
+    // The checks of a step are compared with each other, so they stay together.
+    let is_new = |check: &&LaterCheck| !passed.checks.contains(check);
+    let new_steps: Vec<String> = (plan.checks.iter().filter(is_new))
+        .map(|check| check.step.clone())
+        .collect();
+    plan.checks.retain(|check| new_steps.contains(&check.step));
 }
 
 /// The best plan decides.
@@ -72,12 +113,52 @@ fn judge(plans: Vec<CheckRow>) -> Option<CheckRow> {
         )));
     }
     let row = plans.into_iter().find(|plan| plan.state == best)?;
-    Some(row.with_advice(ADVICE))
+    Some(row.with_advice(ADVICE).with_reason(RowReason::PlanRefused))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use actions::kinds::Files;
+    use runbook::{
+        kind::{Kind, LaterAction, PlannedAction},
+        text::Text,
+    };
+
+    #[test]
+    fn a_plan_skips_only_what_another_has_passed() {
+        let plan = |steps: &[(&str, &str)]| {
+            let mut plan = Possible::default();
+            for (step, path) in steps {
+                let kind: Kind = Files::Exists {
+                    path: Text((*path).to_owned()),
+                }
+                .into();
+                plan.actions.push(LaterAction {
+                    step: (*step).to_owned(),
+                    perhaps: false,
+                    unasked: false,
+                    known: PlannedAction::Whole(Box::new(kind.clone())),
+                    way_past: None,
+                });
+                plan.checks.push(LaterCheck {
+                    step: (*step).to_owned(),
+                    kind,
+                    is_local: false,
+                    way_past: None,
+                });
+            }
+            plan
+        };
+        let mut rest = plan(&[("stop", "/a"), ("start", "/b"), ("start", "/c")]);
+        skip_shared(&mut rest, &plan(&[("stop", "/a"), ("start", "/b")]));
+        let skipped: Vec<bool> = rest.actions.iter().map(|action| action.unasked).collect();
+        assert_eq!(skipped, [true, true, false]);
+        assert_eq!(
+            rest.checks,
+            plan(&[("start", "/b"), ("start", "/c")]).checks
+        );
+    }
 
     #[test]
     fn only_a_problem_of_every_plan_fails() {

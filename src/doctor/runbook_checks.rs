@@ -38,12 +38,22 @@ pub async fn run(target: &CheckedHost, checks: Vec<RunbookCheck>) -> Vec<CheckRo
 /// Returns the last gate of this type in a step of a shipped runbook, with its texts rendered for a host.
 /// Fails if the inventory lacks one of its values.
 pub fn gate<S: Spec + Clone>(doctor: &Doctor, host: &HostName, step_id: &str) -> Result<S, String> {
-    let mut kind = (doctor.shipped.iter().flat_map(Runbook::steps_with_phases))
+    part_of_gate(doctor, host, step_id, |gate: &S| Some(gate.clone()))
+}
+
+/// As [`gate`], for the last gate of which `pick` returns a part. It needs only the values of that part.
+pub fn part_of_gate<S: Spec + Clone>(
+    doctor: &Doctor,
+    host: &HostName,
+    step_id: &str,
+    pick: impl Fn(&S) -> Option<S>,
+) -> Result<S, String> {
+    let mut kind: Option<Kind> = (doctor.shipped.iter().flat_map(Runbook::steps_with_phases))
         .filter(|(_, step)| step.id.as_str() == step_id)
         .flat_map(|(_, step)| &step.gates)
-        .filter(|gate| gate.kind.get::<S>().is_some())
+        .filter_map(|gate| pick(gate.kind.get()?))
         .last()
-        .map(|gate| gate.kind.clone());
+        .map(Into::into);
     if let Some(kind) = &mut kind {
         let (inventory, host) = (doctor.inventory(), Some(host));
         template::render_kind(kind, &HostLookup { inventory, host })

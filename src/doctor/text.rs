@@ -169,7 +169,7 @@ mod tests {
             state,
             seen: summary.to_owned(),
             mend: advice.map(str::to_owned),
-            advises_start: false,
+            reason: None,
             is_explained: false,
         };
         let check_up = CheckUp::new(

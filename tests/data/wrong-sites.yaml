@@ -55,6 +55,11 @@
 
 # Unusual, but right
 - on: aurora
+  damage: ["mkdir disk && mv s1/var/lib/aurora/scheduler/db disk && ln -s $PWD/disk/db s1/var/lib/aurora/scheduler", test -L s1/var/lib/aurora/scheduler/db]
+  ends: completes
+  codes: [0, 0]
+  says: disk/db
+- on: aurora
   mount: mount --bind s1/var/lib/aurora/scheduler/db s1/var/lib/aurora/scheduler/db
   ends: completes
   codes: [0, 0]

@@ -122,6 +122,17 @@ async fn a_healthy_cluster_of_each_release_has_nothing_to_report() {
 }
 
 #[tokio::test]
+async fn doctor_finds_another_jar_and_a_missing_quorum_flag() {
+    let site = Site::of("0.8.0");
+    let vars = String::from_utf8(file("0.8.0", "vars.txt")).unwrap();
+    site.served.lock().unwrap().vars = vars.replace("-native_log_quorum_size=2 ", "");
+    let rows = site.doctor("0.22.0");
+    let failed = rows.iter().filter(|row| row["state"] == "not_well");
+    let failed: Vec<&Value> = failed.map(|row| &row["check"]).collect();
+    assert_eq!(failed, ["version", "quorum"], "{rows:?}");
+}
+
+#[tokio::test]
 async fn a_run_of_the_gc_executor_is_no_task() {
     let restore = Site::of("gc-run").predict_restore("gc-run").await;
     assert_eq!(

@@ -1,10 +1,10 @@
 //! Explains schedulers whose start is blocked by a session. Do not repair them by hand, because the session
 //! restores them.
 
-use super::{LEADERLESS, NOT_ADVERTISED, START, Schedulers};
+use super::{START, Schedulers};
 use crate::doctor::{
     CheckedHost,
-    check_up::{CheckKind, CheckRow, CheckState},
+    check_up::{CheckKind, CheckRow, CheckState, RowReason},
 };
 use actions::{StartBlock, read_start_block};
 use driver::locate;
@@ -28,8 +28,10 @@ pub(super) fn may_be_changed_by_session(row: &CheckRow) -> bool {
     ];
     its_own.contains(&row.check)
         || row.host.is_some() && of_scheduler.contains(&row.check)
-        || row.mend.as_deref() == Some(crate::doctor::plans::ADVICE)
-        || matches!(row.mend.as_deref(), Some(LEADERLESS | NOT_ADVERTISED))
+        || matches!(
+            row.reason,
+            Some(RowReason::PlanRefused | RowReason::NotServing)
+        )
 }
 
 /// Reads the file that blocks the start of a host's scheduler.

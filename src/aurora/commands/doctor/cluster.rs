@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::{LEADERLESS, NOT_ADVERTISED, Schedulers, readiness, tasks};
+use super::{Schedulers, readiness, tasks};
 use crate::doctor::{
     CHECK_TIMEOUT, Doctor,
-    check_up::{CheckKind, CheckRow, CheckState, Readiness, UsableBackup},
+    check_up::{CheckKind, CheckRow, CheckState, Readiness, RowReason, UsableBackup},
 };
 use actions::{
     ensemble::{EnsembleError, read_serverset},
@@ -36,6 +36,14 @@ const BACKUP_INTERVAL: Duration = Duration::from_hours(1);
 /// Backups that are read on each host, newest first, until one is safe.
 const BACKUPS_READ_MAX: usize = 3;
 const BACKUP_ADVICE: &str = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
+
+/// The advice for a cluster without a leader, unless a session is at work on it.
+const LEADERLESS: &str = "without a leader nothing is scheduled: `firstlight log scan` shows why leaders end, and \
+                          `firstlight start --cluster NAME` recovers a lost replicated log";
+
+/// The advice if ZooKeeper does not name the leader. A leader announces itself after it has registered with Mesos.
+const NOT_ADVERTISED: &str = "clients find the leader through ZooKeeper. Check again in a minute; if nothing has changed, \
+                              see why with `firstlight log scan`";
 
 /// Adds the rows, and returns the cost of restoring the newest backup that is safe, and the master's answer.
 pub(super) async fn check(
@@ -233,10 +241,12 @@ async fn leader(
             .with_advice("fix ZooKeeper first: schedulers elect their leader there"),
         ([], _) => CheckKind::Leader
             .bad("there is no leader")
-            .with_advice(LEADERLESS),
+            .with_advice(LEADERLESS)
+            .with_reason(RowReason::NotServing),
         _ => CheckKind::Leader
             .bad(format!("several schedulers lead: {}", leaders.join(", ")))
-            .with_advice(LEADERLESS),
+            .with_advice(LEADERLESS)
+            .with_reason(RowReason::NotServing),
     }
 }
 
@@ -262,6 +272,7 @@ async fn check_advertised(
     CheckKind::Leader
         .row(report.finding.into(), summary)
         .with_advice(NOT_ADVERTISED)
+        .with_reason(RowReason::NotServing)
 }
 
 /// Finds the backup that a session would recommend without a log. Each scheduler has only the backups that it wrote.

@@ -1,10 +1,11 @@
 //! `doctor` for Aurora. Every check that a restore makes comes from its runbook. [`scheduler_host`], [`scheduler`] and
-//! [`cluster`] add those that no step makes, such as clocks and permissions.
+//! [`cluster`] add those that no step makes, such as clocks.
 
 mod blocked_starts;
 mod can_start;
 mod cluster;
 mod frameworks;
+mod log_place;
 mod login;
 pub mod readiness;
 mod scheduler;
@@ -17,9 +18,10 @@ use std::{collections::BTreeMap, sync::Arc};
 use super::survey::GROUP;
 use crate::doctor::{
     CHECK_TIMEOUT, Doctor, ReturnedHostProblems, active_session,
-    check_up::{CheckKind, CheckRow, CheckState, CheckUp},
+    check_up::{CheckKind, CheckRow, CheckState, CheckUp, RowReason},
     excluded_hosts,
     host::{self, CheckedHost},
+    plans,
 };
 use actions::StartBlock;
 use aurora::vars::Vars;
@@ -31,25 +33,17 @@ use runbook::{inventory::HelperSource, model::HostName};
 /// The command for a restore. In advice, `NAME` is replaced with the cluster.
 const START: &str = "firstlight start --cluster NAME";
 
-/// The advice for a cluster without a leader, unless a session is at work on it.
-const LEADERLESS: &str = "without a leader nothing is scheduled: `firstlight log scan` shows why leaders end, and \
-                          `firstlight start --cluster NAME` recovers a lost replicated log";
-
-/// The advice if ZooKeeper does not name the leader. A leader announces itself after it has registered with Mesos.
-const NOT_ADVERTISED: &str = "clients find the leader through ZooKeeper. Check again in a minute; if nothing has changed, \
-                              see why with `firstlight log scan`";
-
 pub fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> ReturnedHostProblems {
     let mut problems = ReturnedHostProblems::default();
     for row in check_up.rows.iter().filter(|row| row.is_on_host(&host.0)) {
         let words = format!("{}: {}", row.check.label(), row.seen);
         match row.check {
-            CheckKind::Log if row.mend.as_deref() == Some(STALE_ADVICE) => {
+            CheckKind::Log if row.reason == Some(RowReason::StaleData) => {
                 problems.leftovers.push(format!("{words}. {STALE_ADVICE}"));
             }
             CheckKind::Log
                 if row.state == CheckState::Unknown
-                    || row.mend.as_deref() == Some(stale_replicas::COPIES_ADVICE) =>
+                    || row.reason == Some(RowReason::CopiesData) =>
             {
                 problems.log.push(words);
             }
@@ -115,7 +109,7 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     for row in &mut rows {
         let awaits_repair =
             row.host.is_some() && to_repair.iter().any(|repair| repair.host == row.host);
-        // `settle` reads the advice about its log.
+        // The advice about its log is a part of that repair.
         if awaits_repair
             && row.state != CheckState::Well
             && row.check != CheckKind::Log
@@ -137,8 +131,9 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
 }
 
 async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts) {
+    let plans = plans::of_host(&target);
     let ((mut rows, replica), (of_scheduler, vars), block) = tokio::join!(
-        scheduler_host::rows(&target),
+        scheduler_host::rows(&target, &plans),
         scheduler::rows(&target),
         blocked_starts::read(&target)
     );
@@ -151,7 +146,7 @@ async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts)
             rows.extend(scheduler_log::start_error(&target).await);
         }
         let (of_inventory, login) = tokio::join!(
-            scheduler::compare_with_inventory(&target),
+            scheduler::compare_with_inventory(&target, &plans),
             login::row(&target)
         );
         rows.extend(of_inventory);
@@ -187,5 +182,22 @@ fn options_of(doctor: &Doctor) -> ClientOptions {
         read_timeout: CHECK_TIMEOUT / 4,
         total_timeout: CHECK_TIMEOUT / 2,
         ..options.unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_returned_log_is_judged_by_its_reason_and_not_by_its_advice() {
+        let problems = |state, reason| {
+            let row = CheckKind::Log.row(state, String::new()).on_host("s1");
+            let rows = vec![row.with_advice("other words").with_reason(reason)];
+            let found = scheduler_problems(&CheckUp::new("west", rows), &"s1".into());
+            (found.leftovers.len(), found.log.len())
+        };
+        assert_eq!(problems(CheckState::Unknown, RowReason::StaleData), (1, 0));
+        assert_eq!(problems(CheckState::NotWell, RowReason::CopiesData), (0, 1));
     }
 }

@@ -1,10 +1,11 @@
 //! Checks a running scheduler, and compares it with the inventory.
 
 use crate::{
-    aurora_commands::survey::{SERVICE, normalize_release},
+    aurora_commands::survey::SERVICE,
     doctor::{
         CheckedHost,
         check_up::{CheckKind, CheckRow, CheckState},
+        plans::{self, Plans},
         runbook_checks,
     },
 };
@@ -31,8 +32,8 @@ pub(super) async fn rows(target: &CheckedHost) -> (Vec<CheckRow>, Option<Vars>) 
         Ok(vars) => {
             let rows = vec![
                 lifecycle(&vars),
-                version(target, &vars),
-                quorum(target, &vars),
+                release_row(target, &vars).await,
+                quorum_row(target).await,
             ];
             (rows, Some(vars))
         }
@@ -56,59 +57,83 @@ fn lifecycle(vars: &Vars) -> CheckRow {
     row.with_advice("find the reason in its log with `firstlight log scan`")
 }
 
-fn version(target: &CheckedHost, vars: &Vars) -> CheckRow {
-    let running = vars.release().as_deref().and_then(normalize_release);
-    let guessed = AuroraVersion::from_vars(vars);
-    match (running, target.var("version")) {
-        (running, None) => CheckKind::Version
-            .unknown(format!(
-                "it is {}, and the inventory has no version",
-                running.unwrap_or(guessed.to_string())
-            ))
-            .with_advice("write `version` into the inventory: flags and calls depend on it"),
-        (None, Some(expected)) if guessed.fits(&expected) => CheckKind::Version.good(format!(
-            "not reported; the inventory's {expected} fits {guessed}"
-        )),
-        (None, _) => CheckKind::Version.unknown(format!("not reported; probably {guessed}")),
-        (Some(running), Some(expected))
-            if normalize_release(&expected).as_ref() == Some(&running) =>
-        {
-            CheckKind::Version.good(running)
-        }
-        (Some(running), Some(expected)) => {
-            let advice = "correct `version` in the inventory. If the hosts have different versions, finish the upgrade first";
-            CheckKind::Version
-                .bad(format!("it is {running}, the inventory has {expected}"))
-                .with_advice(advice)
-        }
-    }
+/// Runs the gate that compares the inventory with the running scheduler, after `narrow` has left one value in it.
+async fn running_gate(
+    target: &CheckedHost,
+    check: CheckKind,
+    narrow: impl Fn(&mut Flags),
+) -> CheckRow {
+    let pick = |gate: &Flags| {
+        let mut gate = gate.clone();
+        narrow(&mut gate);
+        matches!(gate, Flags::Running { .. }).then_some(gate)
+    };
+    let row = match runbook_checks::part_of_gate(&target.doctor, &target.name, "way-is-open", pick)
+    {
+        Ok(gate) => target.check(check, gate.into()).await,
+        Err(why) => check.unknown(why),
+    };
+    row.with_advice("correct the inventory, or else the scheduler's installation")
 }
 
-fn quorum(target: &CheckedHost, vars: &Vars) -> CheckRow {
-    let Some(flags) = vars.flags() else {
-        return CheckKind::Quorum.unknown("it does not show its command line");
+async fn release_row(target: &CheckedHost, vars: &Vars) -> CheckRow {
+    let mut row = running_gate(target, CheckKind::Version, |gate| {
+        if let Flags::Running { where_given, .. } = gate {
+            where_given.clear();
+        }
+    })
+    .await;
+    let Some(expected) = target
+        .var("version")
+        .filter(|_| row.state == CheckState::Well)
+    else {
+        return row;
     };
-    let quorum = flags.get("native_log_quorum_size").unwrap_or("1");
-    let summary = format!("it runs with a quorum of {quorum}");
-    match target.var("quorum") {
-        Some(expected) if quorum == expected => CheckKind::Quorum.good(summary),
-        Some(expected) => CheckKind::Quorum
-            .bad(format!("{summary}, the inventory has {expected}"))
-            .with_advice(
-                "set -native_log_quorum_size on every scheduler to the majority of all schedulers",
-            ),
-        None => CheckKind::Quorum
-            .unknown(format!("{summary}, the inventory has none"))
-            .with_advice("write `quorum` into the inventory: the majority of all schedulers"),
+    // The gate compares only a build's version. Old releases have none, but their jar or their flags give a hint.
+    let hint = AuroraVersion::from_vars(vars);
+    if vars.build_version().is_some() || hint.fits(&expected) {
+        row.seen = format!("it fits the inventory's {expected}");
+        return row;
     }
+    let row = match vars.release() {
+        Some(jar) => CheckKind::Version.bad(format!("it is {jar}, the inventory has {expected}")),
+        None => CheckKind::Version.unknown(format!("not reported; probably {hint}")),
+    };
+    row.with_advice("check `version` in the inventory: flags and calls depend on it")
+}
+
+async fn quorum_row(target: &CheckedHost) -> CheckRow {
+    let quorum = target.var("quorum").unwrap_or_default();
+    let mut row = running_gate(target, CheckKind::Quorum, |gate| {
+        if let Flags::Running {
+            has,
+            where_given,
+            version,
+            ..
+        } = gate
+        {
+            *version = None;
+            where_given.retain(|flag, _| flag == "native_log_quorum_size");
+            // Without this flag, a scheduler uses a quorum of 1.
+            if quorum != "1" {
+                has.clone_from(where_given);
+            }
+        }
+    })
+    .await;
+    if row.state == CheckState::Well {
+        // Without the process, hosts with this result share a row.
+        row.seen = format!("it fits the inventory's {quorum}");
+    }
+    row
 }
 
 /// Makes the checks that a restore makes before it stops anything. Returns the failed ones, or one row if all pass.
-pub(super) async fn compare_with_inventory(target: &CheckedHost) -> Vec<CheckRow> {
+pub(super) async fn compare_with_inventory(target: &CheckedHost, plans: &[Plans]) -> Vec<CheckRow> {
     let mut rows = runbook_checks::run(target, runbook_checks::before_first_stop(target)).await;
     rows.push(isolated(target).await);
     rows.retain(|row| row.state != CheckState::Well);
-    let plans = crate::doctor::plans::rows(target).await.into_iter();
+    let plans = plans::rows(target, plans).await.into_iter();
     let (notes, problems): (Vec<_>, Vec<_>) = plans.partition(|row| row.state == CheckState::Well);
     rows.extend(problems);
     if rows.is_empty() {

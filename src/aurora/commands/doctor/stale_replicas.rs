@@ -4,7 +4,7 @@
 use super::{START, Schedulers};
 use crate::doctor::{
     Doctor,
-    check_up::{CheckKind, CheckRow, CheckState},
+    check_up::{CheckKind, CheckRow, CheckState, RowReason},
 };
 use aurora::{impact::LiveSide, mesos::state::MesosFramework};
 use logs::replog::verdict::{
@@ -14,7 +14,7 @@ use logs::replog::verdict::{
 use runbook::model::HostName;
 
 /// The advice for a replica that needs no repair, although it cannot vote yet.
-pub(super) const COPIES_ADVICE: &str =
+const COPIES_ADVICE: &str =
     "do not initialize it: while its scheduler runs, it copies the log from the others";
 
 /// Adds to the rows which logs are older than the others or differ from them, and whether a lost log can be recovered.
@@ -80,7 +80,8 @@ pub(super) fn compare(
             *row = CheckKind::Log
                 .bad(&old.description)
                 .on_host(&old.host)
-                .with_advice(old.advice);
+                .with_advice(old.advice)
+                .with_reason(RowReason::StaleData);
         }
         explain_difference(row, &verdict);
     }
@@ -97,7 +98,7 @@ pub(super) fn compare(
 fn withdraw_starts(rows: &mut [CheckRow], why_not: impl Fn(&str) -> Option<String>) {
     for row in rows
         .iter_mut()
-        .filter(|row| row.advises_start && row.mend.is_some())
+        .filter(|row| row.reason == Some(RowReason::NeedsStart))
     {
         if let Some(why) = row.host.as_deref().and_then(&why_not) {
             row.mend = Some(format!(
@@ -118,15 +119,18 @@ fn apply_verdict(row: &mut CheckRow, replica: &ReplicaVerdict, has_good_quorum: 
         row.state = state;
         row.seen = format!("{} (diagnosis: {})", row.seen, replica.log);
     }
-    let advice = match (has_good_quorum, replica.copies_from_others()) {
-        (true, true) => COPIES_ADVICE.to_owned(),
-        (true, false) => STALE_ADVICE.to_owned(),
-        (false, _) => row
-            .mend
-            .take()
-            .unwrap_or_else(|| format!("judge all replicas with `{START}`")),
+    if !has_good_quorum {
+        row.mend
+            .get_or_insert_with(|| format!("judge all replicas with `{START}`"));
+        return;
+    }
+    let (reason, advice) = if replica.copies_from_others() {
+        (RowReason::CopiesData, COPIES_ADVICE)
+    } else {
+        (RowReason::StaleData, STALE_ADVICE)
     };
-    row.mend = Some(advice);
+    row.reason = Some(reason);
+    row.mend = Some(advice.to_owned());
 }
 
 /// Tells in the row of a log that the replicas have different values at the same positions.
@@ -141,7 +145,8 @@ fn explain_difference(row: &mut CheckRow, verdict: &LogVerdict) {
         *row = CheckKind::Log
             .bad(summary)
             .on_host(host)
-            .with_advice(STALE_ADVICE);
+            .with_advice(STALE_ADVICE)
+            .with_reason(RowReason::StaleData);
     } else if !verdict.allows_start() {
         row.state = CheckState::NotWell;
         row.seen = format!("the replicas have different logs: {why}");
