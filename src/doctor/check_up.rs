@@ -161,6 +161,8 @@ pub enum RowReason {
     StaleData,
     /// The host's data needs no repair: it is being copied from the others.
     CopiesData,
+    /// The host's data is deleted, and exists only as long as a process has it open.
+    DataOnlyOpen,
     /// A later step of a recovery would be refused.
     PlanRefused,
     /// No leader serves the clients.

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 
 use super::{
     NOT_CHECKED,
-    check_up::{CheckKind, CheckRow, CheckState, CheckUp, Readiness},
+    check_up::{CheckKind, CheckRow, CheckState, CheckUp, Readiness, RowReason},
 };
 use driver::page::TextPage;
 use text::words;
@@ -25,9 +25,16 @@ pub fn text(check_up: &CheckUp) -> String {
         }
     };
     page.hanging("", &headline);
-    let comes_first =
+    let is_urgent = |row: &CheckRow| row.reason == Some(RowReason::DataOnlyOpen);
+    let urgent: Vec<&CheckRow> = check_up.rows.iter().filter(|row| is_urgent(row)).collect();
+    for (row, hosts) in merged(&urgent) {
+        page.blank();
+        write_row('✗', row, &hosts, &mut page);
+    }
+    let is_session =
         |row: &CheckRow| row.check == CheckKind::Session && row.state != CheckState::Well;
-    write_sessions(check_up, comes_first, &mut page);
+    write_sessions(check_up, is_session, &mut page);
+    let comes_first = |row: &CheckRow| is_urgent(row) || is_session(row);
     for (state, mark) in [
         (CheckState::NotWell, '✗'),
         (CheckState::Unknown, '?'),
@@ -61,6 +68,9 @@ pub fn text(check_up: &CheckUp) -> String {
     if let Some(readiness) = &check_up.readiness {
         page.blank();
         page.hanging("", &cost(readiness));
+        if !urgent.is_empty() {
+            page.hanging("", "This does not count the deleted files. A recovery reads them after the stop, and may then lose less.");
+        }
         page.hanging("", &readiness.restores.describe());
     }
     page.text().to_owned()

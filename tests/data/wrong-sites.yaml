@@ -66,6 +66,15 @@
   says: because it is a mount point
 - { on: aurora, set: { log_dir: OLD/, backup_dir: OLD/ }, ends: completes, codes: [0, 0], says: scheduler/db/ }
 
+# The log is deleted, but still open.
+- on: aurora
+  open: s1/var/lib/aurora/scheduler/db
+  damage: [rm -r s1/var/lib/aurora/scheduler/db, ""]
+  ends: completes
+  codes: [22, 0]
+  says: which are read after the stop
+  doctor: DO NOT STOP OR RESTART
+
 # etcd's variables and programs
 - { on: etcd, set: { member: xOLD }, ends: before-the-stop, codes: [22, 22], says: the inventory says xm2 }
 - { on: etcd, set: { client: "http://127.0.0.1:9" }, ends: before-the-stop, codes: [22, 22], says: correct client }

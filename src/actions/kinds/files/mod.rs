@@ -6,7 +6,7 @@ mod copy;
 mod copy_dir;
 mod save_deleted;
 
-pub use save_deleted::held_files;
+pub use save_deleted::{HeldFiles, held_files};
 
 use self::{copy::Transfer, copy_dir::DirectoryCopy};
 use crate::prelude::*;

@@ -98,6 +98,8 @@ async fn is_root(context: &Context<'_>) -> bool {
 /// The deleted files of a directory that processes still have.
 pub struct HeldFiles {
     pub readable: usize,
+    /// The names of all of them, readable or not.
+    pub names: BTreeSet<String>,
     /// Says how many others cannot be saved.
     pub warning: Option<String>,
 }
@@ -114,16 +116,24 @@ pub async fn held_files(context: &Context<'_>, path: &str) -> Result<HeldFiles, 
         ));
     }
     let files = files_in(&ran.stdout).map(|(file, _)| file);
-    let (mut denied, readable): (BTreeSet<_>, _) = files.partition(|file| file.id == DENIED);
+    let (mut denied, readable): (BTreeSet<_>, BTreeSet<_>) =
+        files.partition(|file| file.id == DENIED);
     denied.retain(|file| readable.iter().all(|other| other.name != file.name));
     Ok(HeldFiles {
         readable: readable.len(),
+        names: readable
+            .iter()
+            .chain(&denied)
+            .map(|file| file.name.clone())
+            .collect(),
         warning: (!denied.is_empty()).then(|| describe_denied(denied.len())),
     })
 }
 
 pub async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
-    let HeldFiles { readable, warning } = held_files(context, path).await?;
+    let HeldFiles {
+        readable, warning, ..
+    } = held_files(context, path).await?;
     if readable == 0 && warning.is_none() {
         return Ok(feasible(nothing_to_save(path)));
     }

@@ -4,6 +4,7 @@
 mod blocked_starts;
 mod can_start;
 mod cluster;
+mod deleted_log;
 mod frameworks;
 mod log_place;
 mod login;
@@ -92,6 +93,10 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(crate::doctor::runbook_checks::missing_hosts(doctor).await);
     rows.extend(can_start::rows(doctor, &of_hosts).await);
+    // No other finding may reword these warnings.
+    let (deleted, of_hosts): (Vec<_>, Vec<_>) = of_hosts
+        .into_iter()
+        .partition(|row| row.reason == Some(RowReason::DataOnlyOpen));
     rows.extend(of_hosts);
     login::drop_untested(&mut rows);
     stale_replicas::compare(doctor, &names, &schedulers, &live, &mut rows);
@@ -120,6 +125,8 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
         }
     }
     rows.extend(to_repair);
+    rows.extend(deleted);
+    deleted_log::put_first(&mut rows);
     let start = format!("firstlight start --cluster {}", doctor.cluster_arg);
     for advice in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
         *advice = advice.replace(START, &start);

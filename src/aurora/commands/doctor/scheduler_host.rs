@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::task::JoinSet;
 
-use super::{START, log_place, scheduler_log};
+use super::{START, deleted_log, log_place, scheduler_log};
 use crate::{
     aurora_commands::survey::SERVICE,
     discover::connect::command_stdout,
@@ -72,7 +72,10 @@ pub(super) async fn rows(
     let (log, replica) = replica(target).await.unzip();
     let replica = replica.flatten();
     rows.extend(log_place::rows(target, plans, replica.as_ref()).await);
-    rows.extend(log);
+    if let Some(log) = log {
+        rows.extend(deleted_log::row(target, &log).await);
+        rows.push(log);
+    }
     rows.push(target.tools(host).await);
     rows.push(prepared_master(target).await);
     (rows, replica)
