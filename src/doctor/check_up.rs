@@ -165,6 +165,10 @@ pub enum RowReason {
     DataOnlyOpen,
     /// A later step of a recovery would be refused.
     PlanRefused,
+    /// A recovery can run, but not by every route.
+    RouteClosed,
+    /// The check passes, but somebody should look at what it has found.
+    Warning,
     /// No leader serves the clients.
     NotServing,
 }

@@ -107,10 +107,14 @@ fn judge(plans: Vec<CheckRow>) -> Option<CheckRow> {
         let closed = plans
             .into_iter()
             .find(|plan| plan.state != CheckState::Well)?;
-        return Some(CheckKind::Ready.good(format!(
-            "note: a restore can run, but not by every route; {}",
-            closed.seen
-        )));
+        return Some(
+            CheckKind::Ready
+                .good(format!(
+                    "note: a restore can run, but not by every route; {}",
+                    closed.seen
+                ))
+                .with_reason(RowReason::RouteClosed),
+        );
     }
     let row = plans.into_iter().find(|plan| plan.state == best)?;
     Some(row.with_advice(ADVICE).with_reason(RowReason::PlanRefused))

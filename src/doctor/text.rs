@@ -11,13 +11,18 @@ use text::words;
 
 /// Columns of a check's name.
 const NAME_WIDTH: usize = 14;
+const WARNING_MARK: char = '!';
 
 pub fn text(check_up: &CheckUp) -> String {
     let mut page = TextPage::default();
     let (cluster, all) = (&check_up.cluster, check_up.rows.len());
     let [bad, unknown, good] = [CheckState::NotWell, CheckState::Unknown, CheckState::Well]
         .map(|state| check_up.count(state));
+    let is_warning = |row: &CheckRow| row.reason == Some(RowReason::Warning);
     let headline = match check_up.state {
+        CheckState::Well if check_up.rows.iter().any(is_warning) => {
+            format!("{cluster}: healthy, all {all} checks pass; read the warnings")
+        }
         CheckState::Well => format!("{cluster}: healthy, all {all} checks pass"),
         CheckState::Unknown => format!("{cluster}: {unknown} of {all} checks are unknown"),
         CheckState::NotWell => {
@@ -38,12 +43,14 @@ pub fn text(check_up: &CheckUp) -> String {
     for (state, mark) in [
         (CheckState::NotWell, '✗'),
         (CheckState::Unknown, '?'),
+        (CheckState::Well, WARNING_MARK),
         (CheckState::Well, '✓'),
     ] {
         let (missed, rows): (Vec<&CheckRow>, Vec<&CheckRow>) = check_up
             .rows
             .iter()
             .filter(|row| row.state == state && !row.is_explained && !comes_first(row))
+            .filter(|row| is_warning(row) == (mark == WARNING_MARK))
             .partition(|row| row.seen == NOT_CHECKED);
         let rows = merged(&rows);
         if !rows.is_empty() || !missed.is_empty() {

@@ -48,6 +48,29 @@
   says: are free for the new data
   fails: room
 
+# The scheduler cannot start.
+- on: aurora
+  damage: ["sed -i.old 's/^EXTRA_SCHEDULER_ARGS=./&-zk_use_curator=true /' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: has no flag -zk_use_curator
+  fails: ready
+- on: stopped-aurora
+  mount: mount --bind -o ro s1/var/lib/aurora/scheduler/backups s1/var/lib/aurora/scheduler/backups
+  ends: before-the-stop
+  codes: [22, 22]
+  says: Unless its file system is read-only
+  fails: ready
+- on: stopped-aurora
+  damage:
+    # The Mesos master has this port.
+    - cd s1/etc/default && . ./aurora-scheduler && sed -i.old "/^LIBPROCESS_IP/d; s/^LIBPROCESS_PORT=.*/LIBPROCESS_PORT=${MESOS_MASTER##*:}/" aurora-scheduler
+    - cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler
+  ends: before-the-stop
+  codes: [22, 22]
+  says: (LIBPROCESS_PORT). Stop that program
+  fails: ready
+
 # A stopped scheduler contradicts less.
 - { on: stopped-aurora, set: { version: 0.18.1 }, ends: completes, codes: [22, 0], says: version is 0.18.1 }
 - { on: stopped-aurora, set: { http_at: "127.0.0.11:9" }, ends: later, codes: [22, 0], says: correct http_at }
@@ -65,6 +88,12 @@
   codes: [0, 0]
   says: because it is a mount point
 - { on: aurora, set: { log_dir: OLD/, backup_dir: OLD/ }, ends: completes, codes: [0, 0], says: scheduler/db/ }
+- on: aurora
+  damage: ["sed -i 's/^EXTRA_SCHEDULER_ARGS=./&-max_saved_backups=24 /' s1/etc/default/aurora-scheduler", ""]
+  ends: completes
+  codes: [0, 0]
+  says: -max_saved_backups=24 is new
+  doctor: -max_saved_backups=24 is new
 
 # The log is deleted, but still open.
 - on: aurora

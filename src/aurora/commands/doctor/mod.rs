@@ -86,13 +86,13 @@ type Schedulers = BTreeMap<HostName, SchedulerFacts>;
 pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp {
     let inventory = doctor.inventory();
     let names = inventory.hosts_of(&GROUP.into());
-    let (of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
+    let (mut of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
     let (of_sessions, has_begun) = active_session::rows(doctor).await;
     rows.extend(of_sessions);
     let (readiness, live) = cluster::check(doctor, &names, &schedulers, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(crate::doctor::runbook_checks::missing_hosts(doctor).await);
-    rows.extend(can_start::rows(doctor, &of_hosts).await);
+    can_start::add_rows(doctor, &mut of_hosts).await;
     // No other finding may reword these warnings.
     let (deleted, of_hosts): (Vec<_>, Vec<_>) = of_hosts
         .into_iter()
