@@ -1,6 +1,7 @@
 //! Follows the lines in their order: who led and why it ended, whether the process runs, and the replica's status.
 
 use super::{
+    error_report::ErrorReport,
     java_date::SNAPSHOT_APPLIED,
     lifecycle::LifecycleTracker,
     open_errors::is_open_error,
@@ -12,8 +13,6 @@ use super::{
 
 /// The largest number of elections. Older ones are deleted and counted.
 const ELECTIONS_MAX: usize = 2000;
-
-const ERROR_COLUMNS: usize = 300;
 
 /// The thread that ends a scheduler after a signal.
 const SHUTDOWN_HOOK: &str = "[ShutdownHook";
@@ -85,9 +84,36 @@ pub(super) struct LeadershipTracker {
     /// The process has logged its end.
     has_logged_end: bool,
     lifecycle: LifecycleTracker,
+    /// The error with which a process has just ended, until the next line with a level.
+    start_error: Option<ErrorReport>,
 }
 
 impl LeadershipTracker {
+    /// Looks for the reason of a start's error in any line after it. Returns true if the line belongs to that error.
+    pub fn read_after_error(
+        &mut self,
+        scan: &mut LogScan,
+        has_level: bool,
+        message: &[u8],
+    ) -> bool {
+        if has_level {
+            self.start_error = None;
+        }
+        let Some(error) = &mut self.start_error else {
+            return false;
+        };
+        let belongs = error.read(&String::from_utf8_lossy(message));
+        if belongs {
+            scan.start_error = Some(error.reason());
+        }
+        belongs
+    }
+
+    /// True from a start's error until the next line with a level.
+    pub fn is_after_error(&self) -> bool {
+        self.start_error.is_some()
+    }
+
     /// Reads a line. `fatal` means that its program ends with it.
     pub fn read(
         &mut self,
@@ -114,11 +140,9 @@ impl LeadershipTracker {
             START_FAILED => {
                 self.end_leadership(scan, LeaderEnd::Died, sample);
                 self.has_logged_end = true;
-                scan.start_error = Some(text::truncate(
-                    &text::clean::line(message),
-                    ERROR_COLUMNS,
-                    '…',
-                ));
+                let error = ErrorReport::new(message);
+                scan.start_error = Some(error.reason());
+                self.start_error = Some(error);
             }
             "process-start" => {
                 self.end_leadership(scan, LeaderEnd::Died, sample);

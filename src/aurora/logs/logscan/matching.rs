@@ -12,12 +12,13 @@ use memchr::{
 };
 
 use super::{
+    error_report::{FLAGS_REFUSED, is_flag_error},
     line::{LinePrefix, LogLine, classify_prefix, line_starts, parse, with_outer_time},
     log_store::{StoreEntry, entries_in_line},
-    patterns::{EmbeddedMessage, LinePattern, PatternTable},
+    patterns::{CRASHED, EmbeddedMessage, LinePattern, PatternTable},
     rotation::rotation_base,
     scanner::{MatchedLine, Scanner},
-    summary::SampleLine,
+    summary::{START_FAILED, SampleLine},
     tally::{RawSample, lossy_text},
     time::{HOUR_MS, LogClock},
     timestamp::{AmbiguousZoneRef, ZonedTime},
@@ -51,6 +52,7 @@ struct ParsedLine<'a> {
     message: &'a [u8],
     /// The host in a prefix.
     host: Option<&'a str>,
+    level: Option<char>,
     /// True if the program ends with this line. Its level in glog is F.
     is_fatal: bool,
     /// True if patterns that match anywhere are tried.
@@ -64,6 +66,7 @@ impl<'a> ParsedLine<'a> {
             line,
             message,
             host: None,
+            level: None,
             is_fatal: false,
             try_floating: floating,
         }
@@ -122,6 +125,7 @@ impl Scanner {
                     let message = line.get(at..).unwrap_or_default().trim_ascii_end();
                     self.read_time(line);
                     let mut parsed_line = ParsedLine::new(line, message, floating);
+                    parsed_line.level = line.first().copied().map(char::from);
                     parsed_line.is_fatal = line.starts_with(b"F");
                     let is_known = self.match_patterns(&table, &parsed_line, on_match);
                     if !is_known && line.len() > JOINED_LINE_BYTES {
@@ -386,6 +390,7 @@ impl Scanner {
                 line,
                 message,
                 host,
+                level: parsed.level,
                 is_fatal: fatal,
                 try_floating: floating,
             },
@@ -425,6 +430,7 @@ impl Scanner {
             line,
             message,
             host,
+            level,
             is_fatal: fatal,
             try_floating: floating,
         } = *parsed_line;
@@ -435,9 +441,14 @@ impl Scanner {
             return true;
         }
         let note = self.match_notes(table, line, message);
-        let matched = table
-            .find(message, floating)
-            .or_else(|| table.crash_match().filter(|_| fatal));
+        let is_in_error =
+            self.leadership
+                .read_after_error(&mut self.scan, level.is_some(), message);
+        let matched = match table.find(message, floating) {
+            None if is_flag_error(level, line) => table.find(FLAGS_REFUSED.as_bytes(), false),
+            None if fatal => table.crash_match(),
+            found => found,
+        };
         let Some((status, pattern, role)) = matched.and_then(|(index, status)| {
             Some((
                 status,
@@ -448,6 +459,12 @@ impl Scanner {
             self.report_match(note, line, on_match);
             return false;
         };
+        // An error that ends a start counts once, and its stack dump is no further crash.
+        if self.leadership.is_after_error()
+            && (pattern.kind == CRASHED || is_in_error && pattern.kind == START_FAILED)
+        {
+            return true;
+        }
         let place = self.current_line();
         self.scan.matched += 1;
         if let Some(tally) = self.tallies.get_mut(role.tally) {

@@ -9,6 +9,7 @@ mod clock_differences;
 mod cluster;
 mod csv_table;
 mod dated_directories;
+mod error_report;
 mod evidence;
 mod file_format;
 mod java_date;
@@ -25,6 +26,7 @@ mod reformatted;
 mod rotation;
 mod rules;
 mod scanner;
+mod start_output;
 mod summary;
 mod tally;
 mod thread_pools;
@@ -49,6 +51,7 @@ pub use rotation::{
     strip_compression_suffix,
 };
 pub use scanner::{MatchedLine, Scanner};
+pub use start_output::{StartOutput, StartStage};
 pub use summary::{
     Diagnosis, KnownVoters, LeaderEnd, LeaderTerm, LogScan, START_FAILED, SampleLine,
 };

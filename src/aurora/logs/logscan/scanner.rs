@@ -14,7 +14,7 @@ use super::{
     loopback::has_addresses,
     matching::{OnMatch, WrappedLine},
     patterns::{LinePattern, PatternTable},
-    summary::{LogScan, ZeroRange},
+    summary::{LogScan, START_FAILED, ZeroRange},
     tally::KindTally,
     thread_pools::ThreadPools,
     time::{LogClock, MinuteCache},
@@ -342,7 +342,11 @@ impl Scanner {
             bytes: longest.bytes,
         });
         self.scan.ignore_other_program();
-        if self.warning_lines >= WARNING_LINES_MIN && self.info_lines == 0 {
+        // A scheduler that refuses its flags writes no ordinary line.
+        let other_warnings = self
+            .warning_lines
+            .saturating_sub(self.scan.count(START_FAILED));
+        if other_warnings >= WARNING_LINES_MIN && self.info_lines == 0 {
             self.scan.mark_warnings_only();
         }
         self.scan.ordinary_only =
