@@ -40,10 +40,13 @@ pub struct ProblemPage {
 
 impl ProblemPage {
     fn new(problem: Problem) -> Self {
+        let mut remedies = problem.remedies.iter();
         Self {
             has_selection: problem.advice.is_none(),
+            selected: remedies
+                .position(|remedy| remedy.is_recommended)
+                .unwrap_or(0),
             problem,
-            selected: 0,
         }
     }
 
