@@ -17,6 +17,7 @@ pub mod ensemble;
 pub mod environment;
 pub mod evidence;
 pub mod executor;
+mod explain;
 pub mod foreign_data;
 pub mod http_client;
 pub mod inventory_values;

@@ -10,7 +10,7 @@ use super::{
     predicted_host::EarlierActions, slow_host::slow_start_warning,
 };
 use crate::{
-    causes,
+    causes, explain,
     kinds::{action_of, check_once},
     prelude::*,
 };
@@ -204,9 +204,8 @@ async fn run_action(
             })
             .or_else(|| causes::from_system_message(&String::from(error.clone())))
     });
-    result
-        .map_or_else(Outcome::from, Outcome::Done)
-        .with_cause(cause)
+    let outcome = result.map_or_else(Outcome::from, Outcome::Done);
+    explain::outcome(&context, outcome.with_cause(cause)).await
 }
 
 /// Runs a check as an action. Its result is never unknown, because it changes nothing.
@@ -238,8 +237,9 @@ pub async fn check(env: &Environment, request: &CheckRequest) -> Report {
     {
         context.evidence_tag = Some(EvidenceTag::Check(format!("{step}-{host}-g{gate}")));
     }
+    let report = check_until_deadline(&context, &request.kind).await;
     env.secrets
-        .redact_report(check_until_deadline(&context, &request.kind).await)
+        .redact_report(explain::report(&context, report).await)
 }
 
 async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {

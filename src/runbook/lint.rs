@@ -111,7 +111,8 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
             .watch
             .iter()
             .map(|watch| (path.key("watch"), &watch.kind));
-        for (path, kind) in kinds.iter().cloned().chain(watch) {
+        let explain = step.explain.iter().map(|kind| (path.key("explain"), kind));
+        for (path, kind) in kinds.iter().cloned().chain(watch).chain(explain) {
             lint_registers(&mut checker, runbook, step, kind, &path.key(kind.name()));
         }
         for (path, kind) in kinds {

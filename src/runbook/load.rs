@@ -551,6 +551,9 @@ impl Checker<'_> {
         if let Some(decision) = &step.decision {
             self.require_non_empty(&decision.headline.0, &path.key("decision").key("headline"));
         }
+        if let Some(kind) = &step.explain {
+            self.require_read_only(kind, &path.key("explain"), "`explain`");
+        }
         if let Some(watch) = &step.watch {
             self.require_read_only(&watch.kind, &path.key("watch"), "a watch");
             if watch.stops.is_some() && watch.then.is_some() {

@@ -304,6 +304,8 @@ pub struct Step {
     pub offer: Option<OfferedAction>,
     /// A check that goes on after this step. If it fails, a service is stopped, or the session goes back.
     pub watch: Option<Watch>,
+    /// A check that says why a gate does not pass, or why a start has failed. It blocks nothing.
+    pub explain: Option<Kind>,
     /// How the cluster is after an abort, once this step is done or has changed something. It replaces the text of the
     /// runbook, and those of earlier steps.
     pub abandon: Option<Text>,

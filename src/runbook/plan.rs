@@ -384,6 +384,10 @@ impl<'a> Planner<'a> {
                 .map(|gate| row.describe_gate(gate))
                 .collect()
         });
+        self.push_for_each_row("if not", &rows, Block::List, &|row| {
+            let kinds = step.explain.iter();
+            kinds.map(|kind| row.describe_kind(kind)).collect()
+        });
         self.push_for_each_row("then watches", &rows, Block::List, &|row| {
             let watches = step.watch.iter().map(|watch| {
                 let (end, then) = (watch.describe_end(), watch.describe_reaction());

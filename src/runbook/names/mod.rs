@@ -406,6 +406,9 @@ impl<'a> NameChecker<'a, '_> {
     }
 
     fn check_watch(&mut self, position: usize, step: &'a Step, path: &DocPath, scope: &Scope<'a>) {
+        if let Some(kind) = &step.explain {
+            self.check_kind(kind, &path.key("explain"), scope);
+        }
         if let Some(watch) = &step.watch {
             let path = path.key("watch");
             self.check_kind(&watch.kind, &path, scope);

@@ -237,6 +237,7 @@ fn undo_step(id: &str) -> Step {
         meanwhile: None,
         offer: None,
         watch: None,
+        explain: None,
         abandon: None,
         on: Target::Local,
         order: RowOrder::Parallel,

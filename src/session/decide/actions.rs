@@ -205,6 +205,9 @@ impl DecisionDraft<'_> {
         for guard in &request.guards {
             request.earlier_outputs.merge(self.earlier_outputs(guard));
         }
+        if request.kind.starts_service() {
+            self.add_explain(step, host, &mut request.earlier_outputs);
+        }
         Ok(request)
     }
 

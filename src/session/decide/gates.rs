@@ -11,6 +11,8 @@ use runbook::model::{Gate, HostName, Step, StepId};
 
 /// The longest description of a check without a text in the runbook.
 const DESCRIPTION_CHARS_MAX: usize = 120;
+/// Most gates pass within this time, in milliseconds, and need no explanation.
+const EXPLAIN_AFTER_MS: u64 = 1_000;
 
 impl DecisionDraft<'_> {
     pub(super) fn begin_gates(
@@ -103,6 +105,11 @@ impl DecisionDraft<'_> {
         if let Some(gate) = self.state.runbook_gate(id, gate) {
             check.timeout_ms = check.timeout_ms.max(gate.within_ms);
         }
+        if let RowStatus::Verifying { since } = row.status
+            && self.now.since(since) >= EXPLAIN_AFTER_MS
+        {
+            self.add_explain(id, host, &mut check.earlier_outputs);
+        }
         self.push_effect(Effect::Check(check));
     }
 
@@ -139,7 +146,7 @@ impl DecisionDraft<'_> {
                 .is_some_and(|seen| seen.finding != Finding::Holds);
             let is_final_result = phase.serves
                 && gate_state.observation.is_some()
-                && (view.overdue || is_waiting_useless && fails)
+                && (view.overdue && !view.may_pass_soon || is_waiting_useless && fails)
                 && was_rechecked;
             if !view.has_passed && !is_final_result {
                 return Ok(());

@@ -78,7 +78,9 @@ impl DecisionDraft<'_> {
             return Ok(());
         };
         let views = row_gates(self.runbook_step(id)?, row, self.now);
-        let is_due = views.get(gate).is_some_and(|view| view.overdue)
+        let is_due = views
+            .get(gate)
+            .is_some_and(|view| view.overdue && !view.may_pass_soon)
             && row
                 .rechecked_at
                 .is_none_or(|at| self.now.since(at) > recheck_interval_ms(at.since(since)))
@@ -170,12 +172,10 @@ impl DecisionDraft<'_> {
                 host: host.clone(),
                 gate,
             };
-            self.push_effect(Effect::Check(self.check_request(
-                purpose,
-                host,
-                gate_state.rendered.kind.clone(),
-                after_ms,
-            )));
+            let mut check =
+                self.check_request(purpose, host, gate_state.rendered.kind.clone(), after_ms);
+            self.add_explain(step, host, &mut check.earlier_outputs);
+            self.push_effect(Effect::Check(check));
         }
     }
 }

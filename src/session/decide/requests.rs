@@ -36,6 +36,18 @@ impl DecisionDraft<'_> {
         }
     }
 
+    /// Adds the step's `explain` to a request. Without a value that it needs, nothing is explained.
+    pub(super) fn add_explain(&self, id: &StepId, host: &HostName, outputs: &mut EarlierOutputs) {
+        let written = self
+            .state
+            .runbook_step(id)
+            .and_then(|model| model.explain.as_ref());
+        if let Some(Ok(kind)) = written.map(|kind| self.render_kind(id, host, kind)) {
+            outputs.merge(self.earlier_outputs(&kind));
+            outputs.explain = Some(kind);
+        }
+    }
+
     /// The complete outputs of earlier steps that an action or a check needs.
     pub(super) fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
         let mut outputs = self.state.hosts_meant_by(kind);

@@ -143,7 +143,12 @@ impl State {
         let of_row = |host| step.row(host).and_then(Failure::of_row);
         // The first reopening, and the first check of a doubt, are counted although they answer nothing.
         let (failure, not_answers, question) = match kind {
-            ProblemKind::SilentHost(_) | ProblemKind::MissingValue(_) => return None,
+            ProblemKind::SilentHost(_)
+            | ProblemKind::MissingValue(_)
+            | ProblemKind::Gate {
+                cause: Some(Cause::StillStarting),
+                ..
+            } => return None,
             ProblemKind::Stopped(host, _) | ProblemKind::UnknownCheck(host) => (
                 of_row(host)?,
                 0,

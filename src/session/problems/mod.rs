@@ -6,4 +6,5 @@ pub mod force_stop;
 pub mod overrides;
 pub mod problem;
 pub mod remedies;
+pub mod starts;
 pub mod waiver;

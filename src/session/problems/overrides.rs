@@ -1,7 +1,7 @@
 //! Gates that a person overrides. A gate that fails has its own phrase, and later destructive steps repeat it.
 
 use crate::{
-    Event, Finding, GateOverride, GateState, State,
+    Cause, Event, Finding, GateOverride, GateState, State,
     changes::irreversible::on_hosts,
     decide::{DecideResult, DecisionDraft, Refusal, no_such_row, not_yet, require_reason},
     problems::problem::on,
@@ -13,6 +13,11 @@ impl GateState {
     /// The result of its newest check.
     pub fn finding(&self) -> Option<Finding> {
         self.observation.as_ref().map(|seen| seen.finding)
+    }
+
+    /// Why its newest check has not passed, if that is known.
+    pub fn cause(&self) -> Option<&Cause> {
+        self.observation.as_ref()?.cause.as_ref()
     }
 }
 

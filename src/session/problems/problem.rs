@@ -14,7 +14,7 @@ use text::{compose::JoinExt as _, words::duration};
 pub struct Problem {
     pub step: StepId,
     pub kind: ProblemKind,
-    /// True if it only follows from what the engineer has asked for. It is then no bad news.
+    /// True if it only follows from what the engineer has asked for, or needs more time. It is then no bad news.
     pub is_expected: bool,
     /// The cause, in one sentence.
     pub headline: String,
@@ -50,6 +50,15 @@ pub enum ProblemKind {
         finding: Finding,
         cause: Option<Cause>,
     },
+}
+
+impl ProblemKind {
+    pub(crate) fn cause(&self) -> Option<&Cause> {
+        match self {
+            Self::Stopped(_, cause) | Self::Gate { cause, .. } => cause.as_ref(),
+            _ => None,
+        }
+    }
 }
 
 impl State {
@@ -142,7 +151,7 @@ impl State {
         }
         Problem {
             step: step.id.clone(),
-            is_expected: false,
+            is_expected: kind.cause() == Some(&Cause::StillStarting),
             headline: self.headline(model, &kind),
             kind,
             detail,
@@ -313,11 +322,35 @@ impl State {
             .or(service_runs)
             .or_else(|| stopped.clone().next().and_then(|_| missing_value()))
             .or_else(|| stopped.next())
-            .or_else(|| {
-                step.rows
-                    .iter()
-                    .find_map(|row| gate_problem(model, row, now))
-            })
+            .or_else(|| self.gate_problem(step, model, now))
+    }
+
+    /// A start that has failed comes first, because it explains the other gates. A slow one comes last.
+    fn gate_problem(
+        &self,
+        step: &StepState,
+        model: &Step,
+        now: Stamp,
+    ) -> Option<(ProblemKind, String)> {
+        let only_reports = self
+            .phase_and_step(&step.id)
+            .is_some_and(|(phase, _)| phase.serves);
+        let problems = step
+            .rows
+            .iter()
+            .flat_map(|row| gate_problems(model, row, now));
+        let ranked = problems.filter_map(|problem| {
+            let rank = match problem.0.cause() {
+                // The last page reports it.
+                Some(Cause::StartFailed { .. }) if only_reports => return None,
+                Some(Cause::StartFailed { .. }) => 0,
+                Some(Cause::StillStarting) => 2,
+                _ => 1,
+            };
+            Some((rank, problem))
+        });
+        let first = ranked.min_by_key(|(rank, _)| *rank);
+        first.map(|(_, problem)| problem)
     }
 
     fn silent_host_problem(&self, step: &StepState) -> Option<(ProblemKind, String)> {
@@ -330,7 +363,19 @@ impl State {
 
     fn headline(&self, model: &Step, kind: &ProblemKind) -> String {
         let title = &model.title;
+        let service = self.main_service().unwrap_or("service");
         match kind {
+            ProblemKind::Stopped(host, Some(Cause::StartFailed { .. }))
+            | ProblemKind::Gate {
+                host,
+                cause: Some(Cause::StartFailed { .. }),
+                ..
+            } => format!("The {service}{} does not start", on(host)),
+            ProblemKind::Gate {
+                host,
+                cause: Some(Cause::StillStarting),
+                ..
+            } => format!("The {service}{} is still starting", on(host)),
             ProblemKind::SilentHost(host) => format!("{host} does not answer"),
             ProblemKind::ServiceRuns { host, service }
                 if self
@@ -474,6 +519,8 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
         | Cause::NoResult
         | Cause::LaterSteps { .. }
         | Cause::ChangedSinceGuard
+        | Cause::StartFailed { .. }
+        | Cause::StillStarting
         | Cause::Interrupted => return None,
     })
 }
@@ -509,12 +556,16 @@ fn stopped_problem(row: &StepRow) -> Option<(ProblemKind, String)> {
     ))
 }
 
-fn gate_problem(model: &Step, row: &StepRow, now: Stamp) -> Option<(ProblemKind, String)> {
+fn gate_problems(
+    model: &Step,
+    row: &StepRow,
+    now: Stamp,
+) -> impl Iterator<Item = (ProblemKind, String)> {
     let views = row_gates(model, row, now);
     let gates = views.into_iter().zip(&row.gates).enumerate();
-    let mut overdue = gates.filter(|(_, (view, _))| view.overdue && row.status.is_verifying());
+    let overdue = gates.filter(|(_, (view, _))| view.overdue && row.status.is_verifying());
     // A check that has not run yet, or is passing, needs no decision.
-    overdue.find_map(|(gate, (_, state))| {
+    overdue.filter_map(|(gate, (_, state))| {
         let seen = state
             .observation
             .as_ref()

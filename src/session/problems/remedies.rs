@@ -163,8 +163,21 @@ fn stop_service(host: &HostName, service: &str) -> Remedy {
     )
 }
 
+fn run_again(host: &HostName, cause: Option<&Cause>) -> Remedy {
+    let cost = match cause {
+        Some(Cause::StartFailed { .. }) => "after you have repaired the cause",
+        Some(Cause::StillStarting) => "stops it, so that its start begins again",
+        _ => "the runbook allows that",
+    };
+    remedy(
+        RemedyAction::Retry(vec![host.clone()]),
+        "Run the step again",
+        cost,
+    )
+}
+
 impl State {
-    /// The first answer is recommended, if it may be.
+    /// The first answer is recommended, if it may be, unless the state of a start calls for another one.
     pub(crate) fn remedies(
         &self,
         step: &StepState,
@@ -207,9 +220,25 @@ impl State {
         {
             remedies.push(self.exclude(host));
         }
+        if let ProblemKind::Gate {
+            host,
+            finding: Finding::Unknown,
+            cause: Some(Cause::StartFailed { .. }),
+            ..
+        } = kind
+            && model.idempotent
+            && model.has_changes()
+        {
+            remedies.push(run_again(host, kind.cause()));
+        }
         remedies.retain(|remedy| self.accepts(step, model, &remedy.action, now));
-        if let Some(first) = remedies.first_mut() {
-            first.is_recommended = first.action.may_be_recommended();
+        let called_for = remedies.iter().position(|remedy| match kind.cause() {
+            Some(Cause::StillStarting) => remedy.action == RemedyAction::Wait,
+            Some(Cause::StartFailed { .. }) => matches!(remedy.action, RemedyAction::Retry(_)),
+            _ => false,
+        });
+        if let Some(best) = remedies.get_mut(called_for.unwrap_or(0)) {
+            best.is_recommended = best.action.may_be_recommended();
         }
         remedies
     }
@@ -364,6 +393,7 @@ impl State {
                 let retry = retry(match cause {
                     Some(Cause::DiskFull) => "after you have freed some space",
                     Some(Cause::PermissionDenied) => "after you have corrected the permissions",
+                    Some(Cause::StartFailed { .. }) => "after you have repaired the cause",
                     Some(Cause::LoginRefused) => "reads the password again",
                     _ if self.used_secrets(model).next().is_some() => {
                         "lets you correct a mistyped secret"
@@ -411,11 +441,6 @@ impl State {
     ) -> Vec<Remedy> {
         use RemedyAction as Do;
         let may_rerun = model.idempotent && model.has_changes() && finding == Finding::Fails;
-        let again = remedy(
-            Do::Retry(vec![host.clone()]),
-            "Run the step again",
-            "the runbook allows that",
-        );
         let unknown = finding == Finding::Unknown;
         let risk = if unknown {
             "check it yourself; needs a reason and a phrase"
@@ -440,7 +465,9 @@ impl State {
                 &input.title,
             )
         }));
-        remedies.extend(may_rerun.then_some(again));
+        if may_rerun {
+            remedies.push(run_again(host, cause));
+        }
         let repair = model.gates.get(gate).and_then(|gate| gate.needs_repair);
         let wait = remedy(Do::Wait, "Wait longer", "continues when the check passes");
         remedies.push(match cause {
@@ -449,7 +476,12 @@ impl State {
                 "Correct the login",
                 self.inventory().api.how_to_correct_login(),
             ),
-            Some(Cause::TimeLimit { .. }) => wait,
+            Some(Cause::TimeLimit { .. } | Cause::StillStarting) => wait,
+            Some(Cause::StartFailed { .. }) => remedy(
+                Do::Wait,
+                "Repair the host",
+                "in another terminal; continues once it runs",
+            ),
             _ if repair.is_some() => remedy(
                 Do::Wait,
                 "Repair the host",

@@ -1,6 +1,6 @@
 //! Decides whether a check has passed, and says why not.
 
-use crate::{Finding, GateState, Stamp};
+use crate::{Cause, Finding, GateState, Stamp};
 use runbook::model::Gate;
 use text::words::duration;
 
@@ -12,8 +12,10 @@ pub(crate) const CHECK_TIMEOUT_MS: u64 = 15_000;
 pub struct GateView {
     /// True if it has passed, or counts as passed.
     pub has_passed: bool,
-    /// True if it has not passed within the time that the runbook allows.
+    /// True if it has not passed within the time that the runbook allows, or waits for a start that has failed.
     pub overdue: bool,
+    /// True while it waits for a start that makes progress, or that a supervisor may still repeat in time.
+    pub may_pass_soon: bool,
     /// Why it has passed or not.
     pub reason: String,
 }
@@ -34,9 +36,16 @@ pub fn gate_view(gate: &Gate, gate_state: &GateState, since: Stamp, now: Stamp) 
         Some(_) => gate.within_ms,
         None => gate.within_ms.max(CHECK_TIMEOUT_MS),
     };
+    let is_late = now.since(since) > limit_ms;
+    let (has_failed, may_pass_soon) = match gate_state.cause() {
+        Some(Cause::StartFailed { is_final }) => (true, !is_final && !is_late),
+        Some(Cause::StillStarting) => (false, true),
+        _ => (false, false),
+    };
     GateView {
         has_passed,
-        overdue: !has_passed && now.since(since) > limit_ms,
+        overdue: !has_passed && (is_late || has_failed),
+        may_pass_soon: !has_passed && may_pass_soon,
         reason,
     }
 }

@@ -45,6 +45,13 @@ pub enum Cause {
     TimeLimit {
         ms: u64,
     },
+    /// A service has ended at its start. The message has its own error.
+    StartFailed {
+        /// False while its supervisor may still bring it up.
+        is_final: bool,
+    },
+    /// A service is not up yet, but its start makes progress.
+    StillStarting,
     /// A check had no result, for another reason.
     NoResult,
 }

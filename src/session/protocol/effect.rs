@@ -29,6 +29,8 @@ pub struct EarlierOutputs {
     pub is_of_other_release: bool,
     /// For an undo: the action that made the files in its way, so that it can recognize and replace them.
     pub path_creator: Option<Kind>,
+    /// The step's `explain`. It runs if the request does not succeed.
+    pub explain: Option<Kind>,
     /// The hosts on which the runbook has this action, with their group. Empty unless a host is in several groups.
     pub peers: BTreeMap<HostName, GroupName>,
     /// The hosts of the groups that write each register. Empty unless a host is in several groups.

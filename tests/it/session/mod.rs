@@ -18,6 +18,7 @@ mod repairs;
 mod resume;
 mod serves;
 pub mod sim;
+mod starts;
 mod unknown;
 mod walk;
 mod watches;

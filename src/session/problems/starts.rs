@@ -1,0 +1,28 @@
+//! Whether it is worth waiting for the gates after a start.
+
+use crate::{Cause, State, StepRow};
+use runbook::model::StepId;
+
+impl StepRow {
+    /// True while a gate waits for a start that makes progress.
+    pub fn is_still_starting(&self) -> bool {
+        self.has_gate_with(&Cause::StillStarting)
+    }
+
+    fn has_gate_with(&self, cause: &Cause) -> bool {
+        let mut gates = self.gates.iter();
+        gates.any(|gate| gate.is_required() && gate.cause() == Some(cause))
+    }
+}
+
+impl State {
+    /// True if a gate waits for a start that has failed for good. The last checks only report that, and a check of earlier
+    /// steps may still lead to another start.
+    pub fn waits_in_vain(&self, step: &StepId, row: &StepRow) -> bool {
+        row.has_gate_with(&Cause::StartFailed { is_final: true })
+            && !self.is_rechecking()
+            && self
+                .phase_and_step(step)
+                .is_some_and(|(phase, _)| !phase.serves)
+    }
+}

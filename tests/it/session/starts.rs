@@ -1,0 +1,94 @@
+//! A start that has failed needs an answer at once, and a slow one needs none but to wait.
+
+use super::sim::{Sim, World};
+use runbook::Mode;
+use session::{ActionRequest, Cause, CheckRequest, Outcome, Problem, RemedyAction, Report};
+
+const RUNBOOK: &str = r"
+format: 1
+id: small
+title: Start
+phases:
+  - title: One
+    steps:
+      - id: start
+        title: Start
+        danger: changes
+        confirm: key
+        idempotent: true
+        undo: { unneeded: it should run }
+        do:
+          - command: { argv: [start] }
+        gates:
+          - command: { argv: [is-up], reads: true }
+            within: 30s
+        explain: { command: { argv: [why], reads: true } }
+";
+
+/// The gate never passes. It gets the cause if the request has the step's `explain`.
+struct Down(Report, Cause);
+
+impl World for Down {
+    fn attempt(&mut self, _: &ActionRequest) -> Outcome {
+        Outcome::Done(Report::passes("done"))
+    }
+
+    fn check(&mut self, request: &CheckRequest) -> Report {
+        match request.earlier_outputs.explain {
+            Some(_) => self.0.clone().with_cause(self.1.clone()),
+            None => self.0.clone(),
+        }
+    }
+}
+
+fn problem_after(seconds: u64, world: Down) -> Option<Problem> {
+    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, world);
+    sim.begin();
+    sim.run().unwrap();
+    let end = sim.now.mono_ms + seconds * 1_000;
+    for _ in 0..seconds {
+        if sim.now.mono_ms < end {
+            sim.settle(1);
+        }
+    }
+    sim.state.problem(sim.now)
+}
+
+/// The number of the recommended answer, and what it does.
+fn recommended(problem: &Problem) -> (usize, &RemedyAction) {
+    let mut answers = (1..).zip(&problem.remedies);
+    let (number, remedy) = answers.find(|(_, one)| one.is_recommended).unwrap();
+    (number, &remedy.action)
+}
+
+#[test]
+fn a_failed_start_does_not_wait_for_the_time_limit() {
+    for (report, number) in [
+        (Report::fails("bad flag"), 1),
+        (Report::unknown("bad flag"), 5),
+    ] {
+        let cause = Cause::StartFailed { is_final: false };
+        let problem = problem_after(6, Down(report, cause)).unwrap();
+        assert_eq!(problem.headline, "The service does not start");
+        assert_eq!(problem.detail, "bad flag");
+        let again = RemedyAction::Retry(vec!["local".into()]);
+        assert_eq!(recommended(&problem), (number, &again));
+        assert!(
+            problem
+                .remedies
+                .iter()
+                .all(|one| one.label != "Wait longer")
+        );
+    }
+}
+
+#[test]
+fn waiting_for_a_slow_start_stays_recommended_and_keeps_its_number() {
+    let slow = |report| Down(report, Cause::StillStarting);
+    assert_eq!(problem_after(6, slow(Report::fails("closed"))), None);
+    for (report, number) in [(Report::fails("closed"), 2), (Report::unknown("closed"), 1)] {
+        let problem = problem_after(300, slow(report)).unwrap();
+        assert_eq!(problem.headline, "The service is still starting");
+        assert_eq!(recommended(&problem), (number, &RemedyAction::Wait));
+    }
+}
