@@ -624,6 +624,14 @@ impl CurrentStep<'_> {
         if !self.has_waited_enough(row, from) {
             return None;
         }
+        // Another run would only begin a slow start again, so this start gets the time of the other runs.
+        let waited = Duration::from_millis(self.now.since(from));
+        let runs = answers.retries.saturating_add(1);
+        if row.is_still_starting()
+            && (answers.wait).is_none_or(|wait| waited <= wait.saturating_mul(runs))
+        {
+            return None;
+        }
         // The result of the action may be gone, such as a service that has crashed, so the action can run again.
         let can_rerun = model.idempotent
             && model
@@ -721,15 +729,16 @@ impl CurrentStep<'_> {
         let wait = self.answers.wait;
         let waited = Duration::from_millis(self.now.since(from));
         let max = wait.unwrap_or(WAIT_DEFAULT);
+        let mut gates = row.gates.iter();
+        let may_override =
+            gates.any(|gate| self.answers.override_reason(&self.model.id, gate).is_some());
+        if self.state.waits_in_vain(&self.model.id, row) && !may_override {
+            return true;
+        }
         if waited <= max {
             return false;
         }
-        if wait.is_none()
-            || row
-                .gates
-                .iter()
-                .any(|gate| self.answers.override_reason(&self.model.id, gate).is_some())
-        {
+        if wait.is_none() || may_override {
             return self.overdue_gate(row, from).is_some();
         }
         // After a resume each check runs once more, but a very slow one does not delay the decision.
