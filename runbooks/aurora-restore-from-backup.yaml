@@ -353,6 +353,7 @@ defaults:
   scheduler_dirs: { log: "{{ host.log_dir }}", backups: "{{ host.backup_dir }}", user: "{{ cluster.scheduler_user }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
   serving_leader: { among: schedulers, url_var: api_url }
+  start_log: { log: "{{ host.log_file }}", service: scheduler, quorum: "{{ cluster.quorum }}" }
   sweep: { url: "{{ host.api_url }}", master: "{{ cluster.master_url }}", frameworks: frameworks }
   unknown_tasks: { master: "{{ cluster.master_url }}", flags_var: flags_file, service: scheduler, backups: early, frameworks: frameworks }
   unlisted_schedulers:

@@ -83,7 +83,7 @@ steps:
     The top line counts down to it, if its time is known. You may stop waiting if you give a reason. The report then
     does not say what was lost.
   by_hand: curl -s http://{{ host.http_at }}/vars | grep reconciliation_implicit_runs
-  meanwhile: "{{ outputs.doomed.drain_commands }}"
+  meanwhile: "{{ outputs.followers.warning }}{{ outputs.doomed.drain_commands }}"
   offer:
     say: pause the resumed update of {{ outputs.doomed.updated_jobs }}
     aurora: { pause_updates: { updates: "{{ outputs.doomed.updates }}" } }
