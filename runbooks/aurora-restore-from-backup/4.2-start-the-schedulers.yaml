@@ -54,6 +54,7 @@
     # If this step runs again, a scheduler that gave up still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }
     - { first_start: {}, when: starts_direct_log, register: before_start }
+    - { start_log: { mark: {} }, register: normal_start }
     - service: { start: scheduler }
   gates:
     - flags: { running: { log: "{{ host.log_file }}", has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
@@ -65,6 +66,7 @@
       when: { all: [runs_to_the_end, { not: starts_direct_log }] }
       within: 120s
   checks: [uses_the_right_log]
+  explain: { start_log: { since: normal_start } }
 
 - id: first-leader
   title: Wait until a scheduler registers
@@ -78,7 +80,7 @@
   danger: reads
   may_skip: true
   gates:
-    - first_start: { since: before_start }
+    - first_start: { since: before_start, marks: normal_start, quorum: "{{ cluster.quorum }}" }
       register: started
       say: a scheduler has registered, or the start has failed
       every: 500ms
@@ -110,6 +112,11 @@
     - master: { registered: true, frameworks: frameworks }
       say: it is registered with the master
       within: 240s
+    # A quorum is enough to go on.
+    - start_log: { errors: normal_start }
+      register: followers
+      say: the log of each start is read
+  explain: { start_log: { all: { since: normal_start } } }
 
 - id: verify-snapshot
   title: Check that the leader has loaded the backup

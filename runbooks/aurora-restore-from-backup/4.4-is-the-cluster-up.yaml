@@ -28,6 +28,7 @@ steps:
     - flags: { running: { where_given: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
       say: its flags do not isolate it from Mesos
       within: 30s
+  explain: { start_log: { since: normal_start } }
 
 - id: one-leads
   title: Check that one of them leads
@@ -46,6 +47,7 @@ steps:
     - master: { registered: true, frameworks: frameworks }
       say: it is registered with the master
       within: 180s
+  explain: { start_log: { all: { since: normal_start } } }
 
 - id: uses-new-log
   title: Check that the leader uses the new log
@@ -142,6 +144,7 @@ steps:
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port still accepts connections
       within: 1s
+  explain: { start_log: { since: normal_start } }
 
 - id: no-orphans
   title: Look for orphaned tasks

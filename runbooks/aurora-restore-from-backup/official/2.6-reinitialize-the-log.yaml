@@ -109,6 +109,7 @@ steps:
   do:
     # If this step runs again, a former leader still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }
+    - { start_log: { mark: {} }, register: isolated_start }
     - { service: { start: scheduler }, when: { not: stays_blocked } }
     - { service: { start_held: {} }, when: stays_blocked }
   gates:
@@ -141,5 +142,6 @@ steps:
       every: 250ms
       within: 120s
   checks: [uses_the_right_log]
+  explain: { start_log: { since: isolated_start } }
   # Behind the block, nothing restarts a scheduler that has ended.
   watch: { process: { running: {} }, when: stays_blocked, then: recheck, until: commit }

@@ -56,6 +56,7 @@
       say: no unknown replica votes
       when: has_zookeeper
       within: 60s
+  explain: { start_log: { all: { since: isolated_start } } }
 
 - id: leader-ready
   title: Check that the leader is ready

@@ -273,6 +273,7 @@
       say: nothing answers at the new master address
   do:
     - service: { stop_unwatched: scheduler }
+    - { start_log: { mark: {} }, register: restart }
     - { service: { start: scheduler }, when: { not: stays_blocked } }
     - { service: { start_held: {} }, when: stays_blocked }
   gates:
@@ -282,6 +283,7 @@
       say: its HTTP port accepts connections
       every: 250ms
       within: 120s
+  explain: { start_log: { since: restart } }
   watch: { process: { running: {} }, when: stays_blocked, then: recheck, until: verify-tasks }
 
 - id: new-leader
@@ -300,6 +302,7 @@
       say: one scheduler leads
       within: 180s
       every: 500ms
+  explain: { start_log: { all: { since: restart } } }
 
 - id: verify-tasks
   title: Check the restored tasks

@@ -45,6 +45,7 @@ actions::kinds! {
     "flags" = Flags in flags: "Edit, restore or check a scheduler's flags.",
     "isolation" = Isolation in schedulers::isolation: "Prove on the running scheduler that it cannot reach the Mesos master.",
     "log_lines" = LogLines in schedulers::log_lines: "Count lines of a log by kind.",
+    "start_log" = StartLog in schedulers::start_log: "Find out from its log why a scheduler is not up after its start.",
     "aurora" = Aurora in schedulers::api: "Call the scheduler's API.",
     "aurora_login" = AuroraLogin in schedulers::login: "Check the login that a restore needs.",
     "vars" = Vars in schedulers::vars: "Check a scheduler's `/vars`.",

@@ -21,5 +21,6 @@ pub mod mesos_client;
 pub mod own_stops;
 mod releases;
 pub mod replay;
+mod starts;
 pub mod tls;
 pub mod zk;

@@ -29,6 +29,7 @@ mod rolling;
 mod same_name;
 pub mod scenarios;
 mod signals;
+mod starts;
 pub mod survivor;
 mod team_steps;
 mod unprepared;

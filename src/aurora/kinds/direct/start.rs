@@ -8,7 +8,9 @@ use futures_util::future::join_all;
 
 use crate::{
     leaders::{registration::Registrations, roster::required_var},
-    schedulers::{log_lines::scan_tail, log_source::host_zone},
+    schedulers::{
+        log_lines::scan_tail, log_source::host_zone, start_log::Starts, start_progress::StartMark,
+    },
 };
 use actions::prelude::*;
 use aurora::vars::SchedulerLifecycle;
@@ -22,7 +24,7 @@ fields! {
     /// Without `since`, on each host right before its start: notes the last leader in its log file.
     ///
     /// With `since`: passes once a scheduler has registered, or the start has failed. It has failed if a majority has led
-    /// and ended without registering, or if nobody leads three minutes after it.
+    /// and ended without registering, if no quorum can start, or if nobody leads or is still starting three minutes after it.
     ///
     /// Outputs: `registered`, and in `error` the reason. `never` is `yes` if every log file shows that nobody has
     /// registered.
@@ -35,6 +37,10 @@ fields! {
         pub since: Option<String> = default,
         /// True if the schedulers are stopped again. It then passes at once.
         pub stopped: bool = default,
+        /// The register of `start_log` from before the start. Without it, only the errors of leaders are found.
+        pub marks: Option<String> = default,
+        /// With `marks`: the number of schedulers that must run. Without it, all.
+        pub quorum: Option<Text> = default,
     }
 }
 
@@ -63,7 +69,9 @@ impl Spec for FirstStart {
     }
 
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
-        read_as::<Note>(&self.since)
+        let mut needed = read_as::<Note>(&self.since);
+        needed.extend(read_as::<StartMark>(&self.marks));
+        needed
     }
 
     fn describe(&self) -> String {
@@ -145,15 +153,22 @@ impl Probe for FirstStart {
             (*host, terms.filter(|_| note.is_read))
         }))
         .await;
-        let is_late = notes
-            .iter()
-            .all(|(_, note)| at_ms - note.at_ms > PATIENCE.as_millis() as i64);
+        let starts = match &self.marks {
+            Some(marks) => Starts::read(context, marks, self.quorum.as_ref()).await?,
+            None => Starts::default(),
+        };
+        let is_late = starts.slow().is_none()
+            && notes
+                .iter()
+                .all(|(_, note)| at_ms - note.at_ms > PATIENCE.as_millis() as i64);
         let hosts: Vec<_> = notes.iter().map(|(host, _)| *host).collect();
         let lacks_a_log = terms.iter().any(|(_, terms)| terms.is_none());
         let is_over = self.stopped
+            || starts.have_failed_for_good()
             || is_late && lacks_a_log && self.metrics_show_no_leader(context, &hosts).await;
         Ok(judge(
             &terms,
+            &starts,
             is_over,
             is_late && answers.first_unknown().is_none(),
         ))
@@ -173,7 +188,12 @@ fn registered(host: &HostName) -> Report {
 }
 
 /// Takes the leaders since the start; `None` for a log file that cannot be read.
-fn judge(hosts: &[(&HostName, Option<Vec<LeaderTerm>>)], is_over: bool, is_late: bool) -> Report {
+fn judge(
+    hosts: &[(&HostName, Option<Vec<LeaderTerm>>)],
+    starts: &Starts,
+    is_over: bool,
+    is_late: bool,
+) -> Report {
     let terms = || {
         hosts
             .iter()
@@ -187,13 +207,28 @@ fn judge(hosts: &[(&HostName, Option<Vec<LeaderTerm>>)], is_over: bool, is_late:
     let first = terms()
         .filter_map(|(host, term)| Some((term.started_ms, host, &term.ended_at.as_ref()?.text)))
         .min();
-    let error = first.map_or_else(
-        || "The cause is unknown: read the end of each scheduler's output.".to_owned(),
-        |(_, host, line)| clean::line(format!("{host}: {}", innermost(line))),
-    );
+    let of_leader =
+        first.map(|(_, host, line)| clean::line(format!("{host}: {}", innermost(line))));
+    let error = match (starts.errors(), of_leader) {
+        (Some(errors), _) if starts.have_failed_for_good() => Some(errors),
+        (errors, of_leader) => of_leader.or(errors),
+    };
     let has_failed =
         is_over || ended > hosts.len() / 2 || is_late && are_read && ended == terms().count();
-    passes_if(has_failed, format!("no scheduler has registered; {error}")).with_outputs(
+    if !has_failed {
+        let slow = starts.slow();
+        let remarks = error.iter().chain(&slow);
+        let remarks = remarks.map(|remark| format!("; {remark}")).joined("");
+        let report = Report::fails(format!("no scheduler has registered yet{remarks}"));
+        return match slow {
+            Some(_) => report.with_cause(Cause::StillStarting),
+            None => report,
+        };
+    }
+    let error = error.unwrap_or_else(|| {
+        "The cause is unknown: read the end of each scheduler's output.".to_owned()
+    });
+    Report::passes(format!("no scheduler has registered; {error}")).with_outputs(
         Outputs {
             registered: false,
             never: are_read,
@@ -243,7 +278,7 @@ mod tests {
             ),
         ] {
             let hosts = terms.map(|terms| (&host, terms));
-            let report = judge(&hosts, false, is_late);
+            let report = judge(&hosts, &Starts::default(), false, is_late);
             let outputs = Outputs::read(&report.outputs);
             assert_eq!(
                 (report.finding == Finding::Holds).then_some((outputs.registered, outputs.never)),

@@ -14,6 +14,7 @@ use crate::{
         initialize_log::remove_unused_log,
         log_path::{Evidence, wrong_start},
     },
+    schedulers::start_progress::{Progress, StartMark},
 };
 use actions::{
     kinds::{Service, process::find_processes},
@@ -22,6 +23,9 @@ use actions::{
 
 /// Longest wait until a started scheduler shows its flags.
 const FLAGS_TIMEOUT: Duration = Duration::from_mins(1);
+/// The part of the action's time that a slow start may take.
+const SLOW_START_SHARE: f32 = 0.85;
+const FIRST_LOOK: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 fields! {
@@ -74,6 +78,7 @@ outputs! {
         isolated: Option<bool> as OrUnknown,
         seen: String,
         other_log: Option<String>,
+        has_ended: Option<bool>,
     }
 }
 
@@ -159,6 +164,7 @@ impl ActionImpl for Isolation {
                     isolated,
                     seen,
                     other_log,
+                    has_ended,
                 } = context
                     .result_of(register, context.host_name)
                     .ok_or("Firstlight has not started it")?;
@@ -171,6 +177,9 @@ impl ActionImpl for Isolation {
                         "{seen}, so it does not use the flags file of the inventory. With a new log it would orphan every \
                          task. Abort, correct flags_file, and start again"
                     )),
+                    None if has_ended == Some(true) => {
+                        Report::unknown(seen).with_cause(Cause::StartFailed { is_final: true })
+                    }
                     None => Report::unknown(seen),
                 })
             }
@@ -204,7 +213,10 @@ impl ActionImpl for Isolation {
             } => {
                 stop_earlier_try(context, service, path).await?;
                 remove_unused_log(context, path, user).await?;
-                let logged_before = StartedMaster::in_log(context, log).await.ok();
+                let (logged_before, mark) = tokio::join!(
+                    StartedMaster::in_log(context, log),
+                    StartMark::now(context, log, service)
+                );
                 let start = if *held
                     && context
                         .env
@@ -219,17 +231,21 @@ impl ActionImpl for Isolation {
                 } else {
                     Service::Start(service.clone())
                 };
-                start.act(context).await?;
-                let found = wait_for_flags(context, service, url, log, logged_before).await;
-                let (isolated, seen) = match found {
-                    Ok(started) => (Some(started.is(master)), started.describe()),
-                    Err(why) => {
-                        match crate::start_error(&*context.host, log.as_str(), context.time_left())
-                            .await
-                        {
-                            Some(error) => (None, format!("the scheduler does not start: {error}")),
-                            None => (None, format!("it did not show its flags: {why}")),
-                        }
+                let found = match start.act(context).await {
+                    Ok(_) => wait_for_flags(context, &mark, url, logged_before.ok()).await,
+                    Err(ActionError::Failed(why)) => {
+                        return match mark.progress(context).await {
+                            Progress::Failed { error, .. } => failed(format!("{error}\n{why}")),
+                            Progress::Starting(_) | Progress::Unremarkable => failed(why),
+                        };
+                    }
+                    Err(error) => return Err(error),
+                };
+                let (isolated, seen, has_ended) = match found {
+                    Ok(started) => (Some(started.is(master)), started.describe(), None),
+                    Err(NoFlags::Ended(error)) => (None, error, Some(true)),
+                    Err(NoFlags::Hidden(why)) => {
+                        (None, format!("it did not show its flags: {why}"), None)
                     }
                 };
                 let other_log = match Evidence::of_process(context, path, service, url).await {
@@ -241,6 +257,7 @@ impl ActionImpl for Isolation {
                         isolated,
                         seen,
                         other_log,
+                        has_ended,
                     }
                     .into(),
                 ))
@@ -282,30 +299,47 @@ async fn stop_earlier_try(
     stop.act(context).await.map(drop)
 }
 
+/// Why a started scheduler has shown no flags.
+enum NoFlags {
+    Ended(String),
+    Hidden(String),
+}
+
 /// A log file counts only if it has changed, because its newest start may be an earlier one.
 async fn wait_for_flags(
     context: &Context<'_>,
-    service: &Text,
+    mark: &StartMark,
     url: &Text,
-    log: &Text,
     logged_before: Option<StartedMaster>,
-) -> Result<StartedMaster, String> {
-    let deadline = Instant::now() + FLAGS_TIMEOUT.min(context.time_left() / 2);
+) -> Result<StartedMaster, NoFlags> {
+    let (service, log) = (Text(mark.service.clone()), Text(mark.log.clone()));
+    let began = Instant::now();
+    let usual = FLAGS_TIMEOUT.min(context.time_left() / 2);
+    let longest = context.time_left().mul_f32(SLOW_START_SHARE);
     loop {
-        let why = match StartedMaster::of_process(context, service, url).await {
+        let why = match StartedMaster::of_process(context, &service, url).await {
             Ok(started) => return Ok(started),
             Err(why) => why,
         };
-        match StartedMaster::in_log(context, log).await {
-            Ok(logged)
-                if logged_before
-                    .as_ref()
-                    .is_some_and(|before| *before != logged) =>
-            {
-                return Ok(logged);
-            }
-            _ if Instant::now() >= deadline || context.stop.is_stopped() => return Err(why),
-            _ => sleep(POLL_INTERVAL).await,
+        if let Ok(logged) = StartedMaster::in_log(context, &log).await
+            && logged_before
+                .as_ref()
+                .is_some_and(|before| *before != logged)
+        {
+            return Ok(logged);
         }
+        let is_over = |limit| began.elapsed() >= limit || context.stop.is_stopped();
+        // A healthy scheduler shows its flags at once, and need not wait for a look at its log.
+        if is_over(FIRST_LOOK) {
+            match mark.progress(context).await {
+                Progress::Failed { error, is_final } if is_final || is_over(usual) => {
+                    return Err(NoFlags::Ended(error));
+                }
+                Progress::Starting(_) if !is_over(longest) => {}
+                _ if is_over(usual) => return Err(NoFlags::Hidden(why)),
+                _ => {}
+            }
+        }
+        sleep(POLL_INTERVAL).await;
     }
 }

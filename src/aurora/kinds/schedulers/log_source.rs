@@ -14,7 +14,8 @@ use actions::{
     prelude::*,
 };
 use hosts::{
-    Host, HostError, OutputSink, PathKind, ProgramEnd, Run, RunResult, StopSignal, TreeEntry, lock,
+    Host, HostError, OutputSink, PathKind, ProgramEnd, Run, RunResult, Stat, StopSignal, TreeEntry,
+    lock,
 };
 use logs::logscan::{
     JOURNAL_ARGS, LogUnpacker, RotationAge, glog_info_name, may_be_log, parse_rotated_name,
@@ -34,7 +35,7 @@ const COMPRESSION_RATIO: u64 = 10;
 /// Number of newest journal entries to read: more than a scheduler writes in a day, about 200 MB of output.
 const ENTRIES_MAX: usize = 200_000;
 /// Number of entries to read if only the end is needed; a start with its flags has about 300.
-const TAIL_ENTRIES_MAX: usize = 20_000;
+pub(super) const TAIL_ENTRIES_MAX: usize = 20_000;
 /// Size of one read.
 const READ_BYTES: usize = 256 * 1024;
 /// The output of `journalctl` if there are no entries.
@@ -42,11 +43,8 @@ const NO_ENTRIES: &[u8] = b"-- No entries --";
 
 /// One place to read from.
 pub(crate) enum LogSource {
-    /// A file, and when it was last written.
-    File {
-        path: String,
-        written_ms: Option<i64>,
-    },
+    /// A file, or a link to one.
+    File { path: String, stat: Stat },
     /// The journal of a unit.
     Journal(String),
 }
@@ -54,8 +52,9 @@ pub(crate) enum LogSource {
 impl LogSource {
     pub(crate) fn written_ms(&self) -> Option<i64> {
         match self {
-            Self::File { written_ms, .. } => *written_ms,
-            Self::Journal(_) => None,
+            // The time of a link does not tell when the log was written.
+            Self::File { stat, .. } if stat.kind == PathKind::File => Some(stat.modified_ms),
+            Self::File { .. } | Self::Journal(_) => None,
         }
     }
 
@@ -173,8 +172,7 @@ fn select_files(directory: &str, entries: Vec<TreeEntry>) -> LogSources {
         .filter(|entry| oldest.iter().all(|old| old.name != entry.name))
         .map(|entry| LogSource::File {
             path: format!("{directory}/{}", entry.name).replace("//", "/"),
-            // The time of a link does not tell when the log was written.
-            written_ms: (entry.stat.kind == PathKind::File).then_some(entry.stat.modified_ms),
+            stat: entry.stat.clone(),
         })
         .collect();
     LogSources { sources, notes }
@@ -279,23 +277,7 @@ pub(crate) async fn read_tail(
     if let Some(unit) = log_name.strip_prefix(JOURNAL_PREFIX) {
         let mut argv = journalctl_argv(unit, TAIL_ENTRIES_MAX);
         argv.push("--output=cat".to_owned());
-        let limit = usize::try_from(bytes).unwrap_or(usize::MAX);
-        let mut tail = Vec::new();
-        stream_stdout(
-            host,
-            argv,
-            timeout,
-            &StopSignal::never(),
-            &mut |bytes: &[u8]| {
-                tail.extend_from_slice(bytes);
-                if tail.len() / 2 > limit {
-                    tail.drain(..tail.len() - limit);
-                }
-            },
-        )
-        .await?;
-        tail.drain(..tail.len().saturating_sub(limit));
-        return Ok(tail);
+        return end_of_stdout(host, argv, bytes, timeout).await;
     }
     let metadata = host.stat(log_name).await?;
     if metadata.is_some_and(|stat| stat.kind == PathKind::Directory) {
@@ -311,7 +293,33 @@ pub(crate) async fn read_tail(
     Ok(host.read_tail(log_name, bytes).await?)
 }
 
-fn journalctl_argv(unit: &str, entries: usize) -> Vec<String> {
+/// Returns the last bytes that a program prints.
+pub(super) async fn end_of_stdout(
+    host: &dyn Host,
+    argv: Vec<String>,
+    bytes: u64,
+    timeout: Duration,
+) -> Result<Vec<u8>, String> {
+    let limit = usize::try_from(bytes).unwrap_or(usize::MAX);
+    let mut tail = Vec::new();
+    stream_stdout(
+        host,
+        argv,
+        timeout,
+        &StopSignal::never(),
+        &mut |bytes: &[u8]| {
+            tail.extend_from_slice(bytes);
+            if tail.len() / 2 > limit {
+                tail.drain(..tail.len() - limit);
+            }
+        },
+    )
+    .await?;
+    tail.drain(..tail.len().saturating_sub(limit));
+    Ok(tail)
+}
+
+pub(super) fn journalctl_argv(unit: &str, entries: usize) -> Vec<String> {
     let mut argv = vec!["journalctl".to_owned()];
     argv.extend(JOURNAL_ARGS.map(str::to_owned));
     argv.extend([unit.to_owned(), format!("--lines={entries}")]);

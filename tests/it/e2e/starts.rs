@@ -1,0 +1,93 @@
+//! Unattended runs in which a scheduler ends at one of its starts, or starts slowly.
+
+use std::{fs, os::unix::fs::PermissionsExt as _};
+
+use super::rig::{RECOVERY_TIMEOUT, Ran, Rig, answers_text};
+use practice::Scenario;
+
+const ERROR: &str = "the directory service cannot be reached";
+const FAILS: &str = "echo 'ldap: the directory service cannot be reached'; exit 1";
+const EARLIER_ERROR: &str = "Error: Could not find or load main class Earlier";
+
+/// Runs a recovery. On these hosts, a launcher first runs `line` once this step has begun. No earlier check sees that.
+fn recover(hosts: &[&str], step: &str, line: &str, answers: &str) -> (Rig, Ran) {
+    let rig = Rig::up(Scenario::WipedLog, 3);
+    let (state, program) = (rig.state().display(), crate::binary());
+    let has_begun =
+        format!(r#"grep -rqs --include=journal.jsonl '"step_started":{{"step":"{step}"' {state}"#);
+    let launcher = rig.file(
+        "launcher",
+        &format!("#!/bin/sh\nif {has_begun}; then {line}; else echo '{EARLIER_ERROR}'; fi\nexec {program} \"$@\"\n"),
+    );
+    fs::set_permissions(&launcher, fs::Permissions::from_mode(0o755)).unwrap();
+    for host in hosts {
+        let script = rig.cluster().layout().home(host).startup();
+        let text = fs::read_to_string(&script).unwrap();
+        fs::write(script, text.replace(program, &launcher)).unwrap();
+    }
+    let running = rig.start_recovery(&rig.file("answers.yaml", answers));
+    let ran = running.wait(RECOVERY_TIMEOUT);
+    (rig, ran)
+}
+
+/// Only an error can end the wait before the test's time is over.
+fn patient(route: &str) -> String {
+    answers_text(Scenario::WipedLog)
+        .replace("retries: 2\nwait: 3min", "wait: 1h")
+        .replace("inputs:\n", &format!("inputs:\n  route: {route}\n"))
+}
+
+#[track_caller]
+fn assert_shows_error(ran: &Ran, words: &str) {
+    let tail = ran.tail().replace('\n', " ");
+    assert!(tail.contains(words) && tail.contains(ERROR), "{tail}");
+    assert!(
+        !tail.contains("Earlier") && !tail.contains("cause is unknown"),
+        "{tail}"
+    );
+}
+
+#[test]
+#[ignore = "long"]
+fn a_start_with_the_new_log_shows_the_error_and_no_earlier_one() {
+    let (_rig, ran) = recover(&["s3"], "start-initialized", FAILS, &patient("official"));
+    assert_shows_error(&ran, "step `start-initialized`");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_trial_start_shows_the_error() {
+    // Its command line must not show the flags meanwhile.
+    let line = format!("exec sh -c \"{FAILS}\"");
+    let (_rig, ran) = recover(&["s3"], "prove-isolation", &line, &patient("official"));
+    assert_shows_error(&ran, "has not passed");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_direct_route_shows_the_error_if_no_quorum_starts() {
+    let (_rig, ran) = recover(&["s1", "s2"], "start-normal", FAILS, &patient("direct"));
+    assert_shows_error(&ran.expect(23), "no scheduler registered");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_direct_route_goes_on_with_a_quorum_and_shows_the_error() {
+    let (rig, ran) = recover(&["s3"], "start-normal", FAILS, &patient("direct"));
+    assert_shows_error(&ran, "PARTS OF IT ARE DOWN");
+    let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
+    assert!(journal.contains("Not every scheduler runs. s3: "));
+}
+
+#[test]
+#[ignore = "long"]
+fn a_slow_start_is_not_repeated() {
+    let slow = "for i in $(seq 25); do echo \"warming up $i\"; sleep 1; done";
+    let answers =
+        answers_text(Scenario::WipedLog).replace("retries: 2\nwait: 3min", "retries: 9\nwait: 15s");
+    let (rig, ran) = recover(&["s3"], "start-normal", slow, &answers);
+    let ran = ran.expect(0);
+    assert!(ran.err.contains("it is still starting") || ran.out.contains("it is still starting"));
+    let log = fs::read_to_string(rig.cluster().layout().home("s3").log_file()).unwrap();
+    assert_eq!(log.matches("warming up 1\n").count(), 1);
+}
