@@ -144,7 +144,6 @@ steps:
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port still accepts connections
       within: 1s
-  explain: { start_log: { since: normal_start } }
 
 - id: no-orphans
   title: Look for orphaned tasks

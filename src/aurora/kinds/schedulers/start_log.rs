@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
-use super::start_progress::{Progress, StartMark};
+use super::start_progress::{LOOK_INTERVAL, Progress, StartMark};
 use actions::prelude::*;
 
 /// A host that does not answer must not hide the errors of the others.
@@ -108,7 +108,13 @@ impl Probe for StartLog {
                 Ok(Starts::read(context, since, Some(quorum)).await?.report())
             }
             Self::Errors(since) => {
-                let errors = Starts::read(context, since, None).await?.errors();
+                let mut starts = Starts::read(context, since, None).await?;
+                // One look cannot tell a slow start from a loop of restarts.
+                if starts.slow().is_some() {
+                    sleep(LOOK_INTERVAL).await;
+                    starts = Starts::read(context, since, None).await?;
+                }
+                let errors = starts.errors();
                 let warning = phrase("Not every scheduler runs. ", &errors, "\n");
                 let seen = errors.unwrap_or_else(|| NO_FAILURE.to_owned());
                 Ok(Report::passes(seen).with_outputs(Errors { warning }.into()))

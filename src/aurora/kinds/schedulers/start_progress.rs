@@ -20,7 +20,7 @@ use hosts::lock;
 use logs::logscan::{StartOutput, StartStage};
 
 /// Several gates ask at the same time.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// A log that is slow to read must not delay the start for longer.
 const MARK_MAX: Duration = Duration::from_secs(5);
 /// A service manager may need a moment until it has a process.
