@@ -189,9 +189,14 @@ conditions:
       - { not: seems_recoverable }
       - { text: "{{ inputs.survivor }}", is: [restore] }
       - { all: [survivor_is_open, { not: may_keep_log }] }
-  plans_backup_alone: { all: [{ mode: recovery }, plans_a_backup, { not: names_a_plan }, { text: "{{ inputs.backup }}", is: [""] }] }
-  plans_without_master:
-    all: [plans_a_backup, { text: "{{ outputs.before.tasks }}", is: [unknown] }, { not: { text: "{{ outputs.before.at_least }}", known: true } }]
+  plans_a_commit: { any: [plans_a_backup, { text: "{{ inputs.survivor }}", is: [repair] }] }
+  plans_unchanged_file:
+    all:
+      - plans_a_backup
+      - { not: names_a_plan }
+      - { not: { text: "{{ inputs.new_backup }}", is: ["yes"] } }
+      - { text: "{{ inputs.delete_tasks }}", is: [""] }
+  plans_backup_alone: { all: [{ mode: recovery }, plans_unchanged_file, { text: "{{ inputs.backup }}", is: [""] }] }
   plans_listed_state:
     all:
       - { mode: recovery }
@@ -320,6 +325,7 @@ defaults:
     log: "{{ host.log_file }}"
     path: "{{ host.log_dir }}"
     user: "{{ cluster.scheduler_user }}"
+  kill_forecast: { backups: early, master: "{{ cluster.master_url }}", frameworks: frameworks }
   leader:
     among: schedulers
     url_var: api_url

@@ -121,10 +121,10 @@
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.total }}", when: kills_no_other_task }
     - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
   planned:
-    - { when: plans_without_master, numbers: none }
-    - { when: plans_backup_alone, numbers: "{{ outputs.plan.backup_kills }}" }
-    - { when: plans_listed_state, numbers: "{{ outputs.plan.kills }} {{ outputs.plan.backup_kills }}" }
-    - { when: plans_a_backup }
+    - { when: plans_backup_alone, numbers: "{{ outputs.plan.backup_kills }}", count: { kill_forecast: { backup: "" } } }
+    - { when: plans_listed_state, numbers: "{{ outputs.plan.kills }} {{ outputs.plan.backup_kills }}", count: { kill_forecast: {} } }
+    - { when: plans_unchanged_file, count: { kill_forecast: { backup: "{{ inputs.backup }}" } } }
+    - { when: plans_a_commit, count: { kill_forecast: {} } }
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }

@@ -25,7 +25,7 @@ pub mod need;
 pub mod output;
 pub mod overview;
 mod pasted;
-mod phrase_forms;
+pub mod phrase_forms;
 pub mod plan;
 mod plan_digest;
 mod plan_outline;

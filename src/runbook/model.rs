@@ -219,8 +219,11 @@ pub struct PlannedPhrase {
     /// It counts only if this is known to be true. A later question has the answer of the file here, or is empty.
     pub when: Condition,
     /// The numbers that the phrase will probably accept, the best one first. A file with another number gets a warning.
-    /// `none` refuses a file whose phrase has any number; after a resume, it warns.
+    /// `none` refuses a file whose phrase has any number.
     pub numbers: Option<Text>,
+    /// A check that runs on this machine before the first change and the first stop of an unattended run. Its output
+    /// `forms` lists how the count in the phrase can begin, such as `at least N`. A file with another form is refused.
+    pub count: Option<Kind>,
 }
 
 /// A step.

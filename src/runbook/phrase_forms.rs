@@ -11,27 +11,38 @@ use crate::{
 use text::{compose::JoinExt as _, phrase};
 
 /// Stands for the digits in a form of [`Shape::Count`].
-const DIGITS: &str = "N";
+pub const DIGITS: &str = "N";
 const SPACE: &str = r"\s+";
 const ANYTHING: &str = ".*";
 
 impl Runbook {
-    /// False if the step will certainly refuse this phrase. An unknown value can match anything.
-    pub fn phrase_may_fit(&self, step: &Step, typed: &str, known: &dyn Lookup) -> bool {
+    /// False if the step will certainly refuse this phrase. An unknown value can match anything. With `counted`, a count
+    /// has to begin with one of those forms.
+    pub fn phrase_may_fit(
+        &self,
+        step: &Step,
+        typed: &str,
+        known: &dyn Lookup,
+        counted: Option<&[String]>,
+    ) -> bool {
         let Confirm::Phrase(own) = &step.confirm else {
             return true;
         };
         let wider = step.wider_phrases.iter().map(|wider| &wider.phrase);
         let mut accepted = [own].into_iter().chain(&step.former_phrase).chain(wider);
-        // A session puts `unknown` in the place of an output that it lacks.
+        let is_possible = |form: &str| {
+            counted.is_none_or(|counted| counted.iter().any(|start| form.starts_with(start)))
+        };
         let any_form = |forms: &[&str]| {
-            let forms = forms
-                .iter()
+            // A session puts `unknown` in the place of an output that it lacks.
+            let forms = forms.iter().copied().chain(["unknown"]);
+            let patterns = forms
+                .filter(|form| is_possible(form))
                 .map(|form| words_pattern(form).replace(DIGITS, r"\d+"));
-            format!("(?:{}|unknown)", forms.joined("|"))
+            format!("(?:{})", patterns.joined("|"))
         };
         accepted.any(|text| self.matches(text, typed, known, any_form))
-            || !self.spelled_out(step, typed, known).is_empty()
+            || is_possible(DIGITS) && !self.spelled_out(step, typed, known).is_empty()
     }
 
     /// Returns the full forms of a phrase that ends with a bare number: `kill 1 tasks` and `kill 1 task` for `kill 1`.
@@ -56,26 +67,20 @@ impl Runbook {
 
     /// Shows a phrase with an unknown count in its usual form, as in `kill N tasks`.
     pub fn shown_phrase(&self, text: &Text, known: &dyn Lookup) -> String {
-        self.with_count(text, known, <[_]>::first)
+        self.phrase_with_count(text, known, |forms| Some((*forms.first()?).to_owned()))
     }
 
-    /// Shows a phrase in the form that it has if nobody can count.
-    pub fn phrase_without_count(&self, text: &Text, known: &dyn Lookup) -> String {
-        self.with_count(text, known, |forms| {
-            forms.iter().find(|form| !form.contains(DIGITS))
-        })
-    }
-
-    fn with_count(
+    /// Shows a phrase with the text that `count` makes from the forms of its count.
+    pub fn phrase_with_count(
         &self,
         text: &Text,
         known: &dyn Lookup,
-        choose: fn(&'static [&'static str]) -> Option<&'static &'static str>,
+        count: impl Fn(&[&str]) -> Option<String>,
     ) -> String {
         let mut shown = template::render_known(text, known);
         for name in template::names(&text.0).unwrap_or_default() {
-            if let Some(form) = self.count_forms(&name).and_then(choose) {
-                shown = shown.replace(&format!("<{name}>"), form);
+            if let Some(count) = self.count_forms(&name).and_then(&count) {
+                shown = shown.replace(&format!("<{name}>"), &count);
             }
         }
         shown

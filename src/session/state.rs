@@ -136,7 +136,7 @@ pub struct State {
     /// Where the best data was before the session last went back. It counts until the plans are compared again.
     pub(super) needed_before: Vec<Vec<HostName>>,
     /// The limits in the runbook of this state are this many times those in its file.
-    pub(super) time_factor: u64,
+    pub time_factor: u64,
     /// Chosen entries of lists whose files could not be used.
     pub(super) failed_entries: Arc<Vec<Value>>,
     pub forecast: crate::Forecast,

@@ -65,6 +65,7 @@ actions::kinds! {
     "serving_leader" = ServingLeader in leaders::serving_leader: "Wait for a leader that can write a backup.",
     "same_state" = SameState in backup_files::same_state: "Compare the state after a training with that before.",
     "master" = Master in tasks::master: "Ask the Mesos master for Aurora's running tasks.",
+    "kill_forecast" = KillForecast in tasks::kill_forecast: "Predict how the commit's phrase will count the killed tasks.",
     "frameworks" = Frameworks in tasks::frameworks: "Compare the framework ids, and find orphaned tasks.",
     "verdict" = Verdict in log::verdict: "Judge the replicated log from the results of earlier steps.",
     "elections" = Elections in leaders::elections: "Show who led when, from the logs of all hosts.",

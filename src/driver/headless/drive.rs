@@ -9,18 +9,19 @@ use std::{
 use super::{
     AnswersFile,
     answers::WAIT_DEFAULT,
+    counts::Counts,
     phrases,
     validate::{is_different, recorded_answer},
 };
 use crate::exit::Exit;
-use engine::{EngineHandle, WriteAccess, system_clock};
+use engine::{EngineHandle, Executor, WriteAccess, system_clock};
 use runbook::model::{
     ChecklistItem, Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target,
 };
 use session::{
-    AttemptId, Availability, Command, EndReason, Event, GateState, GivenAnswer, OpenInput,
-    Question, RenderContext, RowStatus, SessionLifecycle, State, StepQuestion, StepRow, StepState,
-    StepStatus, block_reasons, row_gates,
+    AttemptId, Availability, CheckRequest, Command, EndReason, Event, GateState, GivenAnswer,
+    OpenInput, Question, RenderContext, Report, RowStatus, SessionLifecycle, State, StepQuestion,
+    StepRow, StepState, StepStatus, block_reasons, row_gates,
 };
 use text::units::Stamp;
 
@@ -52,6 +53,7 @@ struct RetryState {
     killed: BTreeSet<RowKey>,
     /// When the checks of a host started, and when this process first saw them fail.
     waits: BTreeMap<RowKey, (Stamp, Stamp)>,
+    counts: Counts,
 }
 
 impl RetryState {
@@ -81,6 +83,8 @@ pub enum DriverMove {
     Send(Command),
     /// Send it after a pause, unless the session has moved on by then.
     SendAfter(Duration, Command),
+    /// Run this check, and give its result to [`AnswersDriver::counted`].
+    Count(Box<CheckRequest>),
     Wait,
     End(Exit, String),
 }
@@ -130,6 +134,10 @@ impl<'a> AnswersDriver<'a> {
         }
     }
 
+    pub fn counted(&mut self, report: Report) {
+        self.tried.counts.record(report);
+    }
+
     /// Ends the run if the service of an excluded host blocks the step for longer than the file allows.
     fn returned_host(&mut self, state: &State, now: Stamp) -> Option<DriverMove> {
         let warning = state
@@ -146,6 +154,7 @@ impl<'a> AnswersDriver<'a> {
 /// event with its number and time, and the state after it.
 pub async fn drive(
     mut handle: EngineHandle,
+    executor: Option<&dyn Executor>,
     answers: &AnswersFile,
     mut on_event: impl FnMut(&(u64, Stamp, Event), &State),
 ) -> (Exit, String) {
@@ -176,6 +185,11 @@ pub async fn drive(
                 }
             }
             DriverMove::SendAfter(pause, command) => send_after(&handle, pause, command).await,
+            DriverMove::Count(request) => {
+                if let Some(executor) = executor {
+                    driver.counted(executor.check(*request).await);
+                }
+            }
         }
     }
 }
@@ -365,7 +379,7 @@ fn next_in_step(
         now,
     };
     match state.question() {
-        Some(Question::Step(question)) => Some(current.when_ready(&question)),
+        Some(Question::Step(question)) => Some(current.when_ready(&question, &mut tried.counts)),
         _ if step.status != StepStatus::Active => None,
         Some(Question::Secrets(_, lost)) => current.when_active(&lost, tried),
         _ => current.when_active(&[], tried),
@@ -416,7 +430,7 @@ impl CurrentStep<'_> {
         })
     }
 
-    fn when_ready(&self, question: &StepQuestion<'_>) -> DriverMove {
+    fn when_ready(&self, question: &StepQuestion<'_>, counts: &mut Counts) -> DriverMove {
         let Self {
             state,
             model,
@@ -441,10 +455,7 @@ impl CurrentStep<'_> {
                         .or_else(|| refuse_later_pick(state, answers))
                 })?
             })
-            .or_else(|| {
-                let is_due = phrases::is_last_chance(state, model);
-                is_due.then(|| phrases::refusal(state, answers).map(missing_answer))?
-            })
+            .or_else(|| self.refuse_later_phrase(counts))
             .or_else(|| {
                 question
                     .inputs
@@ -467,6 +478,27 @@ impl CurrentStep<'_> {
                 item.id
             )),
             None => self.confirm(),
+        }
+    }
+
+    /// Counts again, and ends the run if a later step will certainly refuse its phrase. That is due before the first
+    /// change and before the first stop, because a training makes its backup before the plan is known.
+    fn refuse_later_phrase(&self, counts: &mut Counts) -> Option<DriverMove> {
+        let Self {
+            state,
+            model,
+            answers,
+            ..
+        } = *self;
+        let stops = model.kinds().any(|kind| kind.stopped_service().is_some());
+        let is_due = model.danger > Danger::Reads && !state.has_changed_anything()
+            || stops && !state.has_run_a_stop();
+        if !is_due {
+            return None;
+        }
+        match counts.next_request(state, &model.id, phrases::needed_counts(state, answers)) {
+            Some(request) => Some(DriverMove::Count(request.into())),
+            None => phrases::refusal(state, answers, counts).map(missing_answer),
         }
     }
 
@@ -549,7 +581,8 @@ impl CurrentStep<'_> {
             }
             // Earlier results are being checked. If one has changed, its step runs first.
             RowStatus::Stopped { why, .. } if !state.is_busy() && !state.is_rechecking() => {
-                Some(self.when_stopped(&row.host, why, tried))
+                let refusal = self.refuse_later_phrase(&mut tried.counts);
+                Some(refusal.unwrap_or_else(|| self.when_stopped(&row.host, why, tried)))
             }
             RowStatus::Verifying { since } => self.when_verifying(row, *since, tried),
             _ => None,

@@ -6,6 +6,7 @@
 
 mod answers;
 mod answers_template;
+mod counts;
 mod drive;
 mod event_line;
 mod leave_out;

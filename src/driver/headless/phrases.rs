@@ -2,12 +2,18 @@
 
 use serde_json::Value;
 
-use super::AnswersFile;
+use super::{
+    AnswersFile,
+    counts::{Counts, earlier_counts},
+};
 use runbook::{
-    model::{Confirm, Danger, InputId, PlannedPhrase, Step},
+    kind::Kind,
+    model::{Confirm, InputId, PlannedPhrase, Step},
+    output::Output as _,
+    phrase_forms::DIGITS,
     template::{self, Lookup, LookupError},
 };
-use session::{Need, RenderContext, State, StepStatus};
+use session::{Need, RenderContext, State, StepStatus, shared_outputs::Counted};
 
 const NO_NUMBER: &str = "none";
 
@@ -22,58 +28,82 @@ pub(super) fn typed(state: &State, model: &Step, written: &str) -> String {
     accepted.unwrap_or_else(|| written.to_owned())
 }
 
-/// True for the first change, and for the first stop. A training makes its backup before the plan is known.
-pub(super) fn is_last_chance(state: &State, model: &Step) -> bool {
-    let stops = model.kinds().any(|kind| kind.stopped_service().is_some());
-    model.danger > Danger::Reads && !state.has_changed_anything()
-        || stops && !state.has_run_a_stop()
-}
-
 /// Says why the run would certainly end at a later phrase.
-pub(super) fn refusal(state: &State, answers: &AnswersFile) -> Option<String> {
+pub(super) fn refusal(state: &State, answers: &AnswersFile, counts: &Counts) -> Option<String> {
+    let state = &counts.update(state);
     let known = WithLaterAnswers { state, answers };
     known.needed_phrases().into_iter().find_map(|(model, written, plan)| {
         let Confirm::Phrase(phrase) = &model.confirm else {
             return None;
         };
-        let (runbook, context) = (state.runbook(), RenderContext::local(state));
-        // The count was tried at the session's start. Before a resume, someone may have repaired the cause.
-        if is_uncountable(written, plan) && state.resumed_at.is_none() {
+        let (runbook, settled) = (state.runbook(), Settled(RenderContext::local(state)));
+        let report = known.count_of(plan).and_then(|count| counts.report(&count));
+        let counted = report.and_then(|report| Counted::from_json(&report.outputs));
+        let forms = counted.as_ref().map(|counted| &counted.forms[..]);
+        let reason = report.map(|report| format!(": {}", report.seen.trim_end_matches('.')));
+        let (id, reason) = (&model.id, reason.unwrap_or_default());
+        let is_uncountable = plan.is_some_and(has_no_number)
+            || forms.is_some_and(|forms| forms.iter().all(|form| !form.contains(DIGITS)));
+        if is_uncountable && numbers(written).next().is_some() {
+            let right = runbook.phrase_with_count(phrase, &settled, |forms| {
+                Some((*forms.iter().find(|form| !form.contains(DIGITS))?).to_owned())
+            });
             return Some(format!(
-                "step `{}` will not accept \u{201c}{written}\u{201d}, because that number cannot be counted here. Repair the cause, which `firstlight doctor` names, or write \u{201c}{}\u{201d} below `type:`",
-                model.id,
-                runbook.phrase_without_count(phrase, &Settled(context))
+                "step `{id}` will not accept \u{201c}{written}\u{201d}, because that number cannot be counted here{reason}. Repair the cause, which `firstlight doctor` names, or write \u{201c}{right}\u{201d} below `type:`"
             ));
         }
-        (!runbook.phrase_may_fit(model, written, &Settled(context))).then(|| {
-            format!(
-                "step `{}` will ask for the phrase \u{201c}{}\u{201d}, not \u{201c}{written}\u{201d}. Correct it below `type:`",
-                model.id,
-                runbook.shown_phrase(phrase, &Settled(context))
-            )
-        })
+        if runbook.phrase_may_fit(model, written, &settled, forms) {
+            return None;
+        }
+        let right = runbook.phrase_with_count(phrase, &settled, |forms| {
+            expected_count(forms, counted.as_ref(), &known.numbers_of(plan))
+        });
+        Some(format!(
+            "step `{id}` will ask for the phrase \u{201c}{right}\u{201d}, not \u{201c}{written}\u{201d}{reason}. Correct it below `type:`"
+        ))
     })
 }
 
-/// True if the phrase has a number, although the plan found nothing to count with.
-fn is_uncountable(written: &str, plan: Option<&PlannedPhrase>) -> bool {
-    let expected = plan.and_then(|plan| plan.numbers.as_ref());
-    expected.is_some_and(|text| text.as_str() == NO_NUMBER) && numbers(written).next().is_some()
+/// The count that a phrase will probably have. `N` stays if nobody knows the number.
+fn expected_count(forms: &[&str], counted: Option<&Counted>, predicted: &[u64]) -> Option<String> {
+    if let Some(total) = counted.and_then(|counted| counted.total.clone()) {
+        return Some(total);
+    }
+    let start = counted.and_then(|counted| counted.forms.first());
+    let mut forms = forms.iter();
+    let form = forms.find(|form| start.is_none_or(|start| form.starts_with(start.as_str())))?;
+    Some(match predicted.first() {
+        Some(number) => form.replace(DIGITS, &number.to_string()),
+        None => (*form).to_owned(),
+    })
+}
+
+/// The checks that say which counts the later phrases can have.
+pub(super) fn needed_counts(state: &State, answers: &AnswersFile) -> Vec<Kind> {
+    let known = WithLaterAnswers { state, answers };
+    let mut kinds = Vec::new();
+    for (model, _, plan) in known.needed_phrases() {
+        // Such a plan is chosen by the result of an earlier count, which may be outdated.
+        if model.planned.iter().any(has_no_number) {
+            kinds.extend(earlier_counts(state).map(|(_, kind)| kind));
+        }
+        kinds.extend(known.count_of(plan));
+    }
+    kinds
+}
+
+fn has_no_number(plan: &PlannedPhrase) -> bool {
+    let numbers = plan.numbers.as_ref();
+    numbers.is_some_and(|text| text.as_str() == NO_NUMBER)
 }
 
 /// Says that a later phrase ends with a number that the plan does not predict.
 pub(super) fn warning(state: &State, answers: &AnswersFile) -> Option<String> {
     let known = WithLaterAnswers { state, answers };
     known.needed_phrases().into_iter().find_map(|(model, written, plan)| {
-        if is_uncountable(written, plan) {
-            return Some(format!(
-                "the phrase of step `{}` has a number that could not be counted when the session began. If it still cannot, the run stops at that step",
-                model.id
-            ));
-        }
-        let predicted = template::render(plan?.numbers.as_ref()?, &known).ok()?;
-        let (best, number) = (numbers(&predicted).next()?, numbers(written).last()?);
-        numbers(&predicted).all(|other| other != number).then(|| {
+        let predicted = known.numbers_of(plan);
+        let (best, number) = (predicted.first()?, numbers(written).last()?);
+        (!predicted.contains(&number)).then(|| {
             format!(
                 "the phrase of step `{}` has the number {number}, but the plan predicts {best}. If it differs then, the run stops at that step",
                 model.id
@@ -120,6 +150,17 @@ impl<'a> WithLaterAnswers<'a> {
         let mode = self.state.session.opened.mode;
         let mut plans = model.planned.iter();
         plans.find(|plan| template::evaluate(&plan.when, mode, self) == Ok(true))
+    }
+
+    fn count_of(&self, plan: Option<&PlannedPhrase>) -> Option<Kind> {
+        let mut kind = plan?.count.clone()?;
+        template::render_kind(&mut kind, self).ok()?;
+        Some(kind)
+    }
+
+    fn numbers_of(&self, plan: Option<&PlannedPhrase>) -> Vec<u64> {
+        let text = plan.and_then(|plan| template::render(plan.numbers.as_ref()?, self).ok());
+        numbers(&text.unwrap_or_default()).collect()
     }
 
     /// The later steps that the run gets to, each with its phrase in the file. It ends where the file has none.

@@ -66,8 +66,8 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
             print_output();
         }
     };
-    let mut has_warned = false;
-    let driving = drive(running.handle.clone(), answers, |entry, state| {
+    let (mut has_warned, executor) = (false, running.executor.as_deref());
+    let driving = drive(running.handle.clone(), executor, answers, |entry, state| {
         print_output();
         if !has_warned
             && let (.., Event::StepStarted { step, .. }) = entry

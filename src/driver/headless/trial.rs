@@ -7,7 +7,9 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{AnswersDriver, AnswersFile, DriverMove, drive::describe_block};
+use super::{
+    AnswersDriver, AnswersFile, DriverMove, counts::Counts, drive::describe_block, phrases,
+};
 use crate::exit::Exit;
 use actions::{Environment, Sink, StopSignal, kinds::Wait};
 use engine::system_clock;
@@ -67,6 +69,10 @@ impl Trial {
                     sleep(pause).await;
                     (command, false)
                 }
+                DriverMove::Count(request) => {
+                    driver.counted(actions::check(&env, &request).await);
+                    continue;
+                }
                 DriverMove::Wait if running.is_empty() => {
                     sleep(POLL_INTERVAL).await;
                     continue;
@@ -99,6 +105,7 @@ impl Trial {
             trial.state = decision.next;
             trial.note_early_end(&decision.events);
             if let Some(step) = trial.first_untried(&decision.events) {
+                trial.check_phrases_behind(&env, &step, answers).await;
                 trial.stop_before(&env, step, &decision.effects).await;
                 break;
             }
@@ -145,7 +152,7 @@ impl Trial {
     }
 
     pub fn phrase_warning(&self, answers: &AnswersFile) -> Option<String> {
-        super::phrases::warning(&self.state, answers)
+        phrases::warning(&self.state, answers)
     }
 
     fn note_result(&mut self, command: &Command) {
@@ -206,6 +213,27 @@ impl Trial {
                 || begins && model.danger > Danger::Reads;
             is_untried.then(|| step.clone())
         })
+    }
+
+    /// A team's step ends the trial, so it never gets to the step before which a run checks its phrases.
+    async fn check_phrases_behind(
+        &mut self,
+        env: &Environment,
+        step: &StepId,
+        answers: &AnswersFile,
+    ) {
+        let state = &self.state;
+        if self.refusal.is_some() || state.runbook_step(step).is_some_and(Step::is_for_cluster) {
+            return;
+        }
+        let (mut counts, needed) = (Counts::default(), phrases::needed_counts(state, answers));
+        while let Some(request) = counts.next_request(state, step, needed.clone()) {
+            counts.record(actions::check(env, &request).await);
+        }
+        self.refusal = phrases::refusal(state, answers, &counts).map(|why| Refusal {
+            exit: Exit::MissingAnswer,
+            why,
+        });
     }
 
     /// Ends before a step. The guards of its first actions only read, so they still run.

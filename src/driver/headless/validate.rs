@@ -205,7 +205,7 @@ fn missing_confirmation(
             let message = format!("step `{id}` asks for the phrase \u{201c}{shown}\u{201d}");
             match answers.phrases.get(id) {
                 None => Some(format!("{message}: {title}")),
-                Some(typed) => (!runbook.phrase_may_fit(step, typed, known))
+                Some(typed) => (!runbook.phrase_may_fit(step, typed, known, None))
                     .then(|| format!("{message}, not \u{201c}{typed}\u{201d}")),
             }
         }

@@ -318,6 +318,9 @@ impl<'a> NameChecker<'a, '_> {
         for (path, plan) in path.list("planned", &step.planned) {
             self.check_condition([&plan.when], &path.key("when"), &scope);
             self.check_texts(&plan.numbers, &path.key("numbers"), &scope);
+            if let Some(count) = &plan.count {
+                self.check_kind(count, &path.key("count"), &scope);
+            }
         }
         self.check_texts(&step.meanwhile, &path.key("meanwhile"), &scope);
 

@@ -203,7 +203,9 @@ impl DecisionDraft<'_> {
         }
         request.earlier_outputs = self.earlier_outputs_on(host, &request.kind);
         for guard in &request.guards {
-            request.earlier_outputs.merge(self.earlier_outputs(guard));
+            request
+                .earlier_outputs
+                .merge(self.state.earlier_outputs(guard));
         }
         if request.kind.starts_service() {
             self.add_explain(step, host, &mut request.earlier_outputs);
@@ -239,7 +241,9 @@ impl DecisionDraft<'_> {
         self.record_start(&request, action_index, Some(entry.id), None, None)?;
         request.earlier_outputs = self.earlier_outputs_on(&request.host, &request.kind);
         for guard in &request.guards {
-            request.earlier_outputs.merge(self.earlier_outputs(guard));
+            request
+                .earlier_outputs
+                .merge(self.state.earlier_outputs(guard));
         }
         self.push_effect(Effect::Attempt(request));
         Ok(())

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use super::DecisionDraft;
 use crate::{
-    CheckPurpose, CheckRequest, EarlierOutputs, RenderContext, progress::gate::CHECK_TIMEOUT_MS,
-    state::SessionLifecycle, values::later_actions::needed_programs,
+    CheckPurpose, CheckRequest, EarlierOutputs, RenderContext, State,
+    progress::gate::CHECK_TIMEOUT_MS, state::SessionLifecycle,
+    values::later_actions::needed_programs,
 };
 use runbook::{
     CountsFor,
@@ -16,6 +17,27 @@ use runbook::{
 
 /// With more hosts than this, each host checks only its own programs.
 const PREFLIGHT_HOSTS_MAX: usize = 12;
+
+impl State {
+    /// The complete outputs of earlier steps that an action or a check needs.
+    pub fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
+        let mut outputs = self.hosts_meant_by(kind);
+        for needed in kind.needed_registers() {
+            let register = Register::from(needed.name);
+            let by_host = self.outputs.get(&register).cloned().unwrap_or_default();
+            outputs.insert(register, Arc::unwrap_or_clone(by_host));
+        }
+        outputs.is_of_other_release =
+            self.only_release.as_deref() != Some(env!("CARGO_PKG_VERSION"));
+        if kind.facts().needs_own_stops {
+            outputs.own_stops = self.stop_times();
+        }
+        outputs.excluded_hosts = (self.excluded_hosts.iter())
+            .map(|excluded| (excluded.host.clone(), excluded.reason.clone()))
+            .collect();
+        outputs
+    }
+}
 
 impl DecisionDraft<'_> {
     /// Creates a check with the usual time limit.
@@ -29,7 +51,7 @@ impl DecisionDraft<'_> {
         CheckRequest {
             purpose,
             host: host.clone(),
-            earlier_outputs: self.earlier_outputs(&kind),
+            earlier_outputs: self.state.earlier_outputs(&kind),
             kind,
             delay_ms: after_ms,
             timeout_ms: CHECK_TIMEOUT_MS * self.state.time_factor,
@@ -43,39 +65,15 @@ impl DecisionDraft<'_> {
             .runbook_step(id)
             .and_then(|model| model.explain.as_ref());
         if let Some(Ok(kind)) = written.map(|kind| self.render_kind(id, host, kind)) {
-            outputs.merge(self.earlier_outputs(&kind));
+            outputs.merge(self.state.earlier_outputs(&kind));
             outputs.explain = Some(kind);
         }
     }
 
-    /// The complete outputs of earlier steps that an action or a check needs.
-    pub(super) fn earlier_outputs(&self, kind: &Kind) -> EarlierOutputs {
-        let mut outputs = self.state.hosts_meant_by(kind);
-        for needed in kind.needed_registers() {
-            let register = Register::from(needed.name);
-            let by_host = self
-                .state
-                .outputs
-                .get(&register)
-                .cloned()
-                .unwrap_or_default();
-            outputs.insert(register, Arc::unwrap_or_clone(by_host));
-        }
-        outputs.is_of_other_release =
-            self.state.only_release.as_deref() != Some(env!("CARGO_PKG_VERSION"));
-        if kind.facts().needs_own_stops {
-            outputs.own_stops = self.state.stop_times();
-        }
-        outputs.excluded_hosts = (self.state.excluded_hosts.iter())
-            .map(|excluded| (excluded.host.clone(), excluded.reason.clone()))
-            .collect();
-        outputs
-    }
-
-    /// As [`Self::earlier_outputs`], for an action on a host. An undo also gets the action that made the files in its
+    /// As [`State::earlier_outputs`], for an action on a host. An undo also gets the action that made the files in its
     /// way.
     pub(crate) fn earlier_outputs_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
-        let mut outputs = self.earlier_outputs(kind);
+        let mut outputs = self.state.earlier_outputs(kind);
         if let Some(Role::Restores { to, .. }) = kind.role() {
             outputs.path_creator = self.path_creator(host, to.as_str());
         }

@@ -32,6 +32,14 @@ outputs! {
         gap: bool,
     }
 
+    /// The result of a `count` in `planned`.
+    pub struct Counted {
+        /// How the count in the phrase can begin, the most likely form first. `N` stands for the digits.
+        forms: Vec<String>,
+        /// The whole count, if it is known.
+        total: Option<String>,
+    }
+
     /// The result of a watch that warns.
     pub struct Warned {
         reminder: Option<String>,

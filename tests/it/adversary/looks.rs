@@ -84,6 +84,8 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::Impact(_) if listing != Listing::Complete => {
             holds(json!({ "kills": "an unknown number of", "total": "an unknown number of tasks" }))
         }
+        Typed::KillForecast(_) if listing == Listing::Complete => holds(json!({ "forms": ["N"] })),
+        Typed::KillForecast(_) => holds(json!({ "forms": ["an unknown number of"] })),
         Typed::AuroraLogin(_) => is(
             !cluster.refuses_login,
             if cluster.refuses_login {

@@ -193,6 +193,56 @@ async fn the_confirmed_kills_say_what_is_unknown() {
 }
 
 #[tokio::test]
+async fn the_forecast_has_the_form_that_the_commit_will_count_in() {
+    const UNKNOWN: &str = "an unknown number of";
+    let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
+    let path = dir.path().join("scheduler-backup-1");
+    // A snapshot with a time, the framework id `f`, and no task.
+    let snapshot = b"\x0a\x00\x01\0\0\x01\x90\0\0\0\0\x0c\x00\x06\x0b\x00\x01\0\0\0\x01f\0\0";
+    std::fs::write(&path, snapshot).unwrap();
+    let entry =
+        json!({ "name": "b", "path": path, "host": "s1", "fit": "yes", "framework_id": "f" });
+    let list = super::kinds::completed::<aurora_kinds::outputs::BackupList>(
+        &json!({ "backups": [entry] }),
+    );
+    let known = register("early", "s1", list);
+    let (busy, away) = (framework("f", false), json!([{ "id": "a2" }]));
+    let mut idle = busy.clone();
+    idle["tasks"] = json!([]);
+    // The master's state, the count of this backup, and the forms for any other file.
+    for (state, total, forms) in [
+        (None, "an unknown number of tasks", vec![UNKNOWN]),
+        (Some(json!({ "frameworks": [busy] })), "1 task", vec!["N"]),
+        (Some(json!({ "frameworks": [idle] })), "0 tasks", vec!["N"]),
+        (
+            Some(json!({ "frameworks": [busy], "recovered_slaves": away })),
+            "at least 1 task",
+            vec!["at least N", UNKNOWN],
+        ),
+        (
+            Some(json!({ "frameworks": [idle], "recovered_slaves": away })),
+            "an unknown number of tasks",
+            vec!["at least N", UNKNOWN],
+        ),
+    ] {
+        if let Some(state) = state {
+            site.set_state(state);
+        }
+        let commit = site
+            .check("impact", json!({ "backup": path }), &known)
+            .await;
+        assert_eq!(commit.outputs["total"], total);
+        let forecast = async |backup: &str| {
+            let fields = json!({ "backups": "early", "backup": backup });
+            site.check("kill_forecast", fields, &known).await.outputs
+        };
+        assert_eq!(forecast("").await["total"], total);
+        assert_eq!(forecast("b").await["total"], total);
+        assert_eq!(forecast("recommended").await["forms"], json!(forms));
+    }
+}
+
+#[tokio::test]
 async fn the_time_of_the_first_reconciliation_comes_from_the_flags_file() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("aurora-scheduler");

@@ -114,12 +114,6 @@ fn torn_journal_end_is_set_aside_and_damage_is_refused() {
         "{}",
         resumed.err
     );
-    // The master did not run when the session began.
-    assert!(
-        resumed.err.contains("could not be counted"),
-        "{}",
-        resumed.err
-    );
     assert_eq!(fs::read(dir.join("journal.torn-1")).unwrap(), half);
     assert!(fs::read(&journal).unwrap().starts_with(&whole));
     rig.verify();

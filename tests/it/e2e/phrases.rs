@@ -46,9 +46,33 @@ fn a_phrase_may_fit_only_in_a_form_that_its_step_accepts() {
         let typed = format!("overwrite west.1 and kill {end}");
         for id in ["commit", "set-old-aside"] {
             assert_eq!(
-                aurora.phrase_may_fit(step(id), &typed, &OnlyTheName),
+                aurora.phrase_may_fit(step(id), &typed, &OnlyTheName, None),
                 may_fit,
                 "{id}: {typed}"
+            );
+        }
+    }
+    for (form, fitting) in [
+        ("N", ["7 tasks", "7"]),
+        ("at least N", ["at least 7 tasks", "at least 1 task"]),
+        ("an unknown number of", ["an unknown number of tasks"; 2]),
+    ] {
+        for end in [
+            "7 tasks",
+            "7",
+            "at least 7 tasks",
+            "at least 1 task",
+            "an unknown number of tasks",
+            "unknown tasks",
+        ] {
+            let (typed, forms) = (
+                format!("overwrite west.1 and kill {end}"),
+                [form.to_owned()],
+            );
+            assert_eq!(
+                aurora.phrase_may_fit(step("commit"), &typed, &OnlyTheName, Some(&forms)),
+                fitting.contains(&end),
+                "{form}: {typed}"
             );
         }
     }
@@ -60,7 +84,7 @@ fn a_phrase_may_fit_only_in_a_form_that_its_step_accepts() {
         ("start-normal", "startwest.1", false),
     ] {
         assert_eq!(
-            aurora.phrase_may_fit(step(id), typed, &OnlyTheName),
+            aurora.phrase_may_fit(step(id), typed, &OnlyTheName, None),
             may_fit,
             "{typed}"
         );
@@ -141,7 +165,52 @@ fn a_bare_number_counts_and_another_one_gets_a_warning() {
 
 #[test]
 #[ignore = "long"]
-fn a_number_that_was_refused_without_a_master_counts_after_its_repair() {
+fn a_vague_count_is_refused_while_the_master_can_count() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    for (count, route) in [
+        ("an unknown number of", "official"),
+        ("at least 6", "direct"),
+    ] {
+        let text = answers_text(Scenario::WipedLog)
+            .replace("kill 6", &format!("kill {count}"))
+            .replace("inputs:\n", &format!("inputs:\n  route: {route}\n"));
+        let (answers, inventory) = (rig.file("answers.yaml", &text), rig.inventory());
+        let run = [
+            "run",
+            "aurora-restore-from-backup",
+            "--cluster",
+            &inventory,
+            "--answers",
+            &answers,
+        ];
+        let ran = rig
+            .start(&[&run[..], &["--dry-run"]].concat())
+            .wait(RECOVERY_TIMEOUT)
+            .expect(4);
+        assert!(
+            ran.err.contains("“overwrite practice and kill 7 tasks”"),
+            "{}",
+            ran.err
+        );
+    }
+    let vague = [("kill 6", "kill an unknown number of")];
+    let ran = run_with(&rig, Scenario::WipedLog, &vague).expect(4);
+    assert!(
+        ran.err.contains("“overwrite practice and kill 7 tasks”"),
+        "{}",
+        ran.err
+    );
+    assert!(!has_confirmed(&rig, "stop-schedulers"));
+    let printed = answers_text(Scenario::WipedLog).replace("kill 6", "kill 7");
+    let answers = rig.file("answers.yaml", &printed);
+    rig.start(&["resume", &rig.id(), "--answers", &answers])
+        .wait(RECOVERY_TIMEOUT)
+        .expect(0);
+}
+
+#[test]
+#[ignore = "long"]
+fn every_resume_counts_again_before_the_stop() {
     let rig = Rig::up(Scenario::WipedLog, 1);
     let right = std::fs::read_to_string(rig.inventory()).unwrap();
     let url = format!(
@@ -150,21 +219,25 @@ fn a_number_that_was_refused_without_a_master_counts_after_its_repair() {
     );
     let wrong = right.replace(&url, &format!("{url}/nowhere"));
     std::fs::write(rig.inventory(), wrong).unwrap();
-    let ran = run_with(&rig, Scenario::WipedLog, &[]).expect(4);
-    assert!(ran.err.contains("cannot be counted here"), "{}", ran.err);
+    let first = run_with(&rig, Scenario::WipedLog, &[]).expect(4);
+    let answers = rig.path("answers.yaml").display().to_string();
+    let resume = || {
+        let args = [
+            "resume",
+            &rig.id(),
+            "--inventory",
+            &rig.inventory(),
+            "--answers",
+            &answers,
+        ];
+        rig.start(&args).wait(RECOVERY_TIMEOUT)
+    };
+    for ran in [first, resume().expect(4)] {
+        assert!(ran.err.contains("cannot be counted here"), "{}", ran.err);
+    }
     assert!(!has_confirmed(&rig, "stop-schedulers"));
 
     std::fs::write(rig.inventory(), right).unwrap();
-    let answers = rig.path("answers.yaml").display().to_string();
-    rig.start(&[
-        "resume",
-        &rig.id(),
-        "--inventory",
-        &rig.inventory(),
-        "--answers",
-        &answers,
-    ])
-    .wait(RECOVERY_TIMEOUT)
-    .expect(0);
+    resume().expect(0);
     assert!(has_confirmed(&rig, "commit"));
 }

@@ -80,7 +80,9 @@ impl Sim<Finds> {
             match driver.next_move(&self.state, self.now) {
                 DriverMove::Send(command) => return self.send(&command).map(|()| None).unwrap(),
                 DriverMove::End(exit, _) => return Some(exit),
-                DriverMove::Wait | DriverMove::SendAfter(..) => self.settle(1),
+                DriverMove::Wait | DriverMove::SendAfter(..) | DriverMove::Count(_) => {
+                    self.settle(1)
+                }
             }
         }
         panic!("it waits for ever");

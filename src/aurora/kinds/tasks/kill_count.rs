@@ -51,6 +51,15 @@ impl KillCount {
         }
     }
 
+    /// How its text begins, with `N` for the digits.
+    pub fn form(self) -> &'static str {
+        match self {
+            Self::Exact(_) => "N",
+            Self::AtLeast(_) => "at least N",
+            Self::Unknown => UNKNOWN_NUMBER,
+        }
+    }
+
     pub fn exact(self) -> Option<u64> {
         match self {
             Self::Exact(kills) => Some(kills),
