@@ -7,7 +7,7 @@ use super::{
     require_reason,
 };
 use crate::{
-    AttemptId, Command, Event, GivenAnswer, RecordedAnswer, RenderContext, UndoId,
+    AttemptId, Command, Event, GivenAnswer, RecordedAnswer, RenderContext, State, UndoId,
     asking::{picks, questions::lost_secret_message},
     normalize_answer,
     progress::{
@@ -31,6 +31,109 @@ const PHRASE_BEFORE_RESUME: &str =
     "its phrase was typed before this session was resumed: r asks for it again";
 /// Longest answer in bytes. A list of a few thousand task ids fits.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
+
+impl State {
+    /// Returns what the session would record for an answer, or why it refuses it.
+    pub(crate) fn checked_answer(
+        &self,
+        input: &Input,
+        given: &GivenAnswer,
+    ) -> Result<Option<RecordedAnswer>, Refusal> {
+        self.why_answer_is_final(&input.id)
+            .map_or(Ok(()), not_yet)?;
+        let context = RenderContext::local(self);
+        if let Some(when) = &input.when
+            && context.rules_out(when)
+        {
+            let why = format!(
+                "“{}” is not asked: {}",
+                input.title,
+                context.why_false(when)
+            );
+            return not_yet(why);
+        }
+        if let GivenAnswer::Text(text) = given
+            && context
+                .offered_choices(input)
+                .iter()
+                .any(|choice| choice.waits && choice.value == *text)
+        {
+            return not_yet("waiting: the answers change as soon as there is news");
+        }
+        let answer = self.validate_answer(input, given);
+        answer.map_err(|why| Refusal::BadAnswer {
+            input: input.title.clone(),
+            why,
+        })
+    }
+
+    fn validate_answer(
+        &self,
+        input: &Input,
+        given: &GivenAnswer,
+    ) -> Result<Option<RecordedAnswer>, String> {
+        let text = match given {
+            GivenAnswer::Withdrawn => return Ok(None),
+            GivenAnswer::Secret if input.kind == InputKind::Secret => {
+                return Ok(Some(RecordedAnswer::Secret));
+            }
+            GivenAnswer::Secret => return Err("this question does not ask for a secret".to_owned()),
+            GivenAnswer::Text(_) if input.kind == InputKind::Secret => {
+                return Err(
+                    "this question asks for a secret, which is never written down".to_owned(),
+                );
+            }
+            GivenAnswer::Text(text) | GivenAnswer::Pick(text) => text.trim(),
+        };
+        if text.len() > ANSWER_BYTES_MAX {
+            return Err(format!(
+                "the answer is longer than {ANSWER_BYTES_MAX} bytes"
+            ));
+        }
+        let text = normalize_answer(&input.kind, text)?;
+        match &input.kind {
+            InputKind::Host(group)
+                if !self
+                    .inventory()
+                    .hosts_of(group)
+                    .iter()
+                    .any(|host| host.as_str() == text) =>
+            {
+                return Err(format!("there is no host {text} in group {group}"));
+            }
+            InputKind::Pick { .. } => {
+                let entries = RenderContext::local(self).nameable_entries(input);
+                return picks::choose(input, &entries, &text).map(Some);
+            }
+            InputKind::Choice(choices) => {
+                let choice = choices.iter().find(|choice| choice.value == text);
+                let context = RenderContext::local(self);
+                if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
+                    && context.rules_out(when)
+                {
+                    let offered: Vec<_> = context
+                        .offered_choices(input)
+                        .iter()
+                        .map(|choice| format!("“{}”", choice.value))
+                        .collect();
+                    return Err(format!(
+                        "“{text}” is not offered, only {}. The reason: {}",
+                        offered.join(", "),
+                        context.why_false(when)
+                    ));
+                }
+            }
+            InputKind::Text(_)
+            | InputKind::Rows { .. }
+            | InputKind::Duration
+            | InputKind::Path
+            | InputKind::Host(_)
+            | InputKind::Secret
+            | InputKind::YesNoUnsure => {}
+        }
+        Ok(Some(RecordedAnswer::Text(text)))
+    }
+}
 
 impl DecisionDraft<'_> {
     pub(super) fn emit_unless(&mut self, is_redundant: bool, event: Event) -> DecideResult {
@@ -90,31 +193,7 @@ impl DecisionDraft<'_> {
     pub(super) fn answer(&mut self, id: &InputId, given: &GivenAnswer) -> DecideResult {
         let question = self.before.runbook().input(id);
         let (step, input) = question.ok_or_else(|| Refusal::NoSuch(format!("question {id}")))?;
-        self.state.why_answer_is_final(id).map_or(Ok(()), not_yet)?;
-        let context = RenderContext::local(&self.state);
-        if let Some(when) = &input.when
-            && context.rules_out(when)
-        {
-            let why = format!(
-                "“{}” is not asked: {}",
-                input.title,
-                context.why_false(when)
-            );
-            return not_yet(why);
-        }
-        if let GivenAnswer::Text(text) = given
-            && context
-                .offered_choices(input)
-                .iter()
-                .any(|choice| choice.waits && choice.value == *text)
-        {
-            return not_yet("waiting: the answers change as soon as there is news");
-        }
-        let answer = self.validate_answer(input, given);
-        let answer = answer.map_err(|why| Refusal::BadAnswer {
-            input: input.title.clone(),
-            why,
-        })?;
+        let answer = self.state.checked_answer(input, given)?;
         let is_secret = input.kind == InputKind::Secret;
         let step = step.and_then(|step| self.state.step(&step.id));
         let has_begun = step.is_some_and(|step| step.status == StepStatus::Active);
@@ -155,74 +234,6 @@ impl DecisionDraft<'_> {
             }
         }
         Ok(())
-    }
-
-    fn validate_answer(
-        &self,
-        input: &Input,
-        given: &GivenAnswer,
-    ) -> Result<Option<RecordedAnswer>, String> {
-        let text = match given {
-            GivenAnswer::Withdrawn => return Ok(None),
-            GivenAnswer::Secret if input.kind == InputKind::Secret => {
-                return Ok(Some(RecordedAnswer::Secret));
-            }
-            GivenAnswer::Secret => return Err("this question does not ask for a secret".to_owned()),
-            GivenAnswer::Text(_) if input.kind == InputKind::Secret => {
-                return Err(
-                    "this question asks for a secret, which is never written down".to_owned(),
-                );
-            }
-            GivenAnswer::Text(text) | GivenAnswer::Pick(text) => text.trim(),
-        };
-        if text.len() > ANSWER_BYTES_MAX {
-            return Err(format!(
-                "the answer is longer than {ANSWER_BYTES_MAX} bytes"
-            ));
-        }
-        let text = normalize_answer(&input.kind, text)?;
-        match &input.kind {
-            InputKind::Host(group)
-                if !self
-                    .state
-                    .inventory()
-                    .hosts_of(group)
-                    .iter()
-                    .any(|host| host.as_str() == text) =>
-            {
-                return Err(format!("there is no host {text} in group {group}"));
-            }
-            InputKind::Pick { .. } => {
-                let entries = RenderContext::local(&self.state).nameable_entries(input);
-                return picks::choose(input, &entries, &text).map(Some);
-            }
-            InputKind::Choice(choices) => {
-                let choice = choices.iter().find(|choice| choice.value == text);
-                let context = RenderContext::local(&self.state);
-                if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
-                    && context.rules_out(when)
-                {
-                    let offered: Vec<_> = context
-                        .offered_choices(input)
-                        .iter()
-                        .map(|choice| format!("“{}”", choice.value))
-                        .collect();
-                    return Err(format!(
-                        "“{text}” is not offered, only {}. The reason: {}",
-                        offered.join(", "),
-                        context.why_false(when)
-                    ));
-                }
-            }
-            InputKind::Text(_)
-            | InputKind::Rows { .. }
-            | InputKind::Duration
-            | InputKind::Path
-            | InputKind::Host(_)
-            | InputKind::Secret
-            | InputKind::YesNoUnsure => {}
-        }
-        Ok(Some(RecordedAnswer::Text(text)))
     }
 
     pub(super) fn tick(&mut self, step: &StepId, item: &ItemId, on: bool) -> DecideResult {
