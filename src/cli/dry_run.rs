@@ -16,7 +16,7 @@ use driver::{
     connect,
     exit::Exit,
     headless::{
-        AnswersFile, Rehearsal,
+        AnswersFile,
         run::{ensure_complete, ensure_same_plan, read_secrets},
         trial::{Refusal, Trial},
     },
@@ -31,7 +31,8 @@ use runbook::{
     model::{HostName, Step},
 };
 use session::{
-    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Event, Finding, Need, RecordedAnswer,
+    ActionPrediction, AttemptId, Basis, CheckPurpose, CheckRequest, Event, Finding, Later, Need,
+    RecordedAnswer, State, Walk,
 };
 
 pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
@@ -82,7 +83,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
                 why,
             });
         }
-        report(&env, trial, Rehearsal { state, answers }).await
+        report(&env, trial, &state, answers).await
     };
     let exit = runtime.block_on(async {
         tokio::select! {
@@ -99,12 +100,18 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
 async fn report(
     env: &Environment,
     trial: Trial,
-    mut rehearsal: Rehearsal<'_>,
+    state: &State,
+    answers: &AnswersFile,
 ) -> anyhow::Result<Exit> {
-    let (runbook, answers) = (trial.state.runbook(), rehearsal.answers);
+    let runbook = trial.state.runbook();
     let (mut earlier, mut possible) = (EarlierActions::default(), Finding::Holds);
-    rehearsal.continue_after(&trial.state);
-    let refusals = rehearsal.answer(&runbook.inputs);
+    let mut walk = Walk::new(state, Basis::Steps, Later::File(answers));
+    walk.continue_after(&trial.state, trial.next.as_ref());
+    let refusals: Vec<_> = walk
+        .begin()
+        .into_iter()
+        .filter_map(|asked| asked.refusal)
+        .collect();
     let mut answers_valid = refusals.is_empty();
     for why in refusals {
         print(&format!("  REFUSED: {why}\n"))?;
@@ -119,12 +126,17 @@ async fn report(
             }
             continue;
         }
+        let Some(turn) = walk.next() else { break };
         if let Some(why) = answers.skip.get(&step.id) {
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;
         }
-        let need = rehearsal.need(step);
-        for (why, is_certain) in rehearsal.refusals(step, &need) {
+        let need = turn.need.clone();
+        let refusals = turn
+            .questions
+            .iter()
+            .filter_map(|asked| Some((asked.refusal.clone()?, need == Need::Yes)));
+        for (why, is_certain) in refusals.chain(answers.exclusion_refusals(walk.state(), &turn)) {
             print(&format!(
                 "  {}: {why}\n",
                 if is_certain { "REFUSED" } else { "might fail" }
@@ -136,15 +148,12 @@ async fn report(
             print(&format!("  not needed: {why}\n"))?;
             continue;
         }
-        let is_certain = need == Need::Yes;
-        rehearsal.begin(step);
-        let (predicted, found) = predict_step(env, &rehearsal, step, need, &mut earlier).await;
+        let (predicted, found) = predict_step(env, &walk, step, need, &mut earlier).await;
         for line in predicted.lines {
             print(&format!("  {line}\n"))?;
         }
         possible = predict::worse(possible, predicted.possible);
-        rehearsal.finish(step, is_certain, &found);
-        if let Some(end) = rehearsal.end_after(step, is_certain) {
+        if let Some(end) = walk.finish(&found) {
             print(&format!("  {end}\n"))?;
         }
     }
@@ -181,15 +190,15 @@ type CheckOutputs = Vec<(HostName, Kind, Value)>;
 /// Predicts the actions of a step after those before it. Some checks really run, and their outputs are returned.
 async fn predict_step(
     env: &Environment,
-    rehearsal: &Rehearsal<'_>,
+    walk: &Walk<'_>,
     step: &Step,
     need: Need,
     earlier: &mut EarlierActions,
 ) -> (predict::StepPrediction, CheckOutputs) {
-    let (state, check_outputs) = (&rehearsal.state, RefCell::new(Vec::new()));
+    let (state, check_outputs) = (walk.state(), RefCell::new(Vec::new()));
     let predicted = predict::for_step(state, step, need, earlier, async |host, kind, earlier| {
         let needs_results = !provides_outputs(kind) && !kind.needed_registers().is_empty();
-        if kind.is_read_only() && (needs_results || rehearsal.lacks_results_for(kind)) {
+        if kind.is_read_only() && (needs_results || walk.lacks_results_for(kind)) {
             return ActionPrediction::new(
                 Finding::Holds,
                 format!("would check: {}", kind.describe()),

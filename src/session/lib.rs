@@ -33,6 +33,7 @@ pub use asking::confirmations::{
     Confirmations, begin_commands, last_answered_step, steps_confirmed_with,
 };
 pub use asking::plans;
+pub use asking::prepared::PreparedAnswers;
 pub use asking::questions::{OpenInput, Question, StepQuestion};
 pub use changes::aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
 pub use changes::on_pause::{PauseAction, PauseRun};
@@ -80,10 +81,11 @@ pub use state::{
     StepState, StepStatus, UndoEntry, UndoStatus,
 };
 pub use text::units::Stamp;
-pub use values::foresight::Foresight;
+pub use values::foresight::{Basis, Foresight};
 pub use values::later_actions::needed_programs;
 pub use values::missing_values::MissingValue;
 pub use values::prediction::{ActionPrediction, Forecast};
+pub use values::walk::{Asked, Later, Turn, Walk};
 
 use runbook::kind::Kind;
 use serde::{Deserialize, Serialize};

@@ -13,6 +13,7 @@ use runbook::{
     parse_duration_ms,
     problem::DocPath,
 };
+use session::PreparedAnswers;
 use text::{decode, phrase};
 
 /// Longest wait for the checks of one step if the file has no `wait`. A check for which the runbook allows more gets
@@ -113,6 +114,20 @@ pub struct AnswersFile {
     /// The same as a duration; `None` if the file does not say it.
     #[serde(skip)]
     pub wait: Option<Duration>,
+}
+
+impl PreparedAnswers for AnswersFile {
+    fn text(&self, input: &InputId) -> Option<&str> {
+        self.inputs.get(input).map(String::as_str)
+    }
+
+    fn has_secret(&self, input: &InputId) -> bool {
+        self.secrets.contains_key(input)
+    }
+
+    fn skips(&self, step: &StepId) -> bool {
+        self.skip.contains_key(step)
+    }
 }
 
 /// The place of a secret.

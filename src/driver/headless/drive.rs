@@ -15,9 +15,7 @@ use super::{
 };
 use crate::exit::Exit;
 use engine::{EngineHandle, Executor, WriteAccess, system_clock};
-use runbook::model::{
-    ChecklistItem, Confirm, Danger, Gate, HostName, Input, InputKind, Step, StepId, Target,
-};
+use runbook::model::{ChecklistItem, Confirm, Danger, Gate, HostName, Input, Step, StepId, Target};
 use session::{
     AttemptId, Availability, CheckRequest, Command, EndReason, Event, GateState, GivenAnswer,
     OpenInput, Question, RenderContext, Report, RowStatus, SessionLifecycle, State, StepQuestion,
@@ -301,31 +299,16 @@ fn next_before_begin(
 }
 
 /// Answers a question that is still open. `of_step` names its step in messages.
-pub(super) fn answer_input(
+fn answer_input(
     state: &State,
-    OpenInput { input, is_required }: OpenInput<'_>,
+    open: OpenInput<'_>,
     of_step: &str,
     answers: &AnswersFile,
 ) -> Option<DriverMove> {
-    let Input { id, title, .. } = input;
-    if answers.secrets.contains_key(id) {
-        Some(send_answer(input, GivenAnswer::Secret))
-    } else if let Some(text) = answers.inputs.get(id) {
-        Some(send_answer(input, GivenAnswer::Text(text.clone())))
-    } else if state.is_agreed_unattended(input) {
-        Some(state.agreed_command(input).map_or_else(|| missing_answer(format!("input `{id}`{of_step} is not answered, and the earlier choice no longer answers it: {title} `firstlight resume` shows what has changed")), DriverMove::Send))
-    } else {
-        is_required.then(|| match default_of_pick(state, input) {
-            // The session accepts a last resort as an answer, but not as a default. Otherwise it says why not.
-            Some(default) => send_answer(input, GivenAnswer::Text(default)),
-            None => missing_answer(format!("input `{id}`{of_step} is not answered: {title}")),
-        })
+    match state.prepared_answer(open, answers, of_step) {
+        Ok(given) => Some(send_answer(open.input, given?)),
+        Err(why) => Some(missing_answer(why)),
     }
-}
-
-fn default_of_pick(state: &State, input: &Input) -> Option<String> {
-    let is_pick = matches!(input.kind, InputKind::Pick { .. });
-    RenderContext::local(state).render_if_known(input.default.as_ref().filter(|_| is_pick))
 }
 
 /// Ends the run before a change, if a later step will certainly refuse what the file chooses from its list.
@@ -340,7 +323,7 @@ fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove>
         ahead.flat_map(|model| model.inputs.iter().map(move |input| (&model.id, input)));
     inputs.find_map(|(step, input)| {
         let given = answers.inputs.get(&input.id).cloned();
-        let text = given.or_else(|| default_of_pick(state, input).filter(|_| !state.is_agreed_unattended(input)));
+        let text = given.or_else(|| state.default_of_pick(input).filter(|_| !state.is_agreed_unattended(input)));
         let text = text.filter(|_| state.is_asked(input))?;
         let (id, text) = (&input.id, text.trim());
         if let Some(why) = state.why_none_is_recommended(input, text) {

@@ -2,7 +2,7 @@
 
 use super::AnswersFile;
 use runbook::model::{HostName, Step};
-use session::{RenderContext, State};
+use session::{Need, RenderContext, State, Turn};
 
 fn excluded_by(state: &State, step: &Step) -> Vec<HostName> {
     let names = RenderContext::local(state).render_if_known(step.excludes.as_ref());
@@ -39,6 +39,26 @@ impl AnswersFile {
         Some(format!(
             "{name} cannot be excluded: neither the inventory nor the cluster has it. Correct `leave_out`"
         ))
+    }
+
+    /// Returns each reason why a later step would refuse `leave_out`, and whether that is certain.
+    pub fn exclusion_refusals(&self, state: &State, turn: &Turn<'_>) -> Vec<(String, bool)> {
+        let mut all = Vec::new();
+        if !turn.need.is_no() {
+            let missing = self.missing_exclusions(state, turn.step);
+            all.extend(missing.map(|why| (why, turn.need == Need::Yes)));
+        }
+        if let Some(names) = &turn.step.excludes
+            && let Some(why) = self.unknown_exclusion(state)
+        {
+            if RenderContext::local(state).is_unforeseen(names) {
+                let why = "`leave_out` has a name outside the inventory, and only the run can tell whether the cluster has it";
+                all.push((why.to_owned(), false));
+            } else {
+                all.push((why, true));
+            }
+        }
+        all
     }
 
     /// Says what the file lacks to confirm a step with `excludes`.

@@ -7,5 +7,6 @@ pub mod local_backups;
 pub mod namesakes;
 pub mod picks;
 pub mod plans;
+pub mod prepared;
 pub mod questions;
 pub mod sections;

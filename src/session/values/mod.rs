@@ -7,3 +7,4 @@ pub mod missing_values;
 pub mod prediction;
 pub mod shared_outputs;
 pub mod time_factor;
+pub mod walk;

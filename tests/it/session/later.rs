@@ -1,4 +1,4 @@
-//! What the gate `possible` learns about later steps.
+//! The walk over the later steps, and what the gate `possible` learns from it.
 
 use super::{cases::Scripted, sim::Sim};
 use crate::typed::{Typed, typed};
@@ -7,7 +7,7 @@ use runbook::{
     kind::{LaterAction, PlannedAction},
     model::HostName,
 };
-use session::{CheckRequest, Finding, Report};
+use session::{Basis, CheckRequest, Finding, Later, Need, Report, Walk};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -178,6 +178,58 @@ fn a_plan_has_the_changes_that_its_answers_choose() {
         assert_eq!(
             steps,
             ["Move it aside", "Move it aside", "If all is well"][..expected]
+        );
+    }
+}
+
+#[test]
+fn the_walk_says_which_steps_the_answers_reach() {
+    let runbook = RUNBOOK
+        .replace(
+            "default: badly }",
+            "default: badly }\n          - { id: go_on, title: Go on, type: choice, choices: [\"yes\", \"no\"], default: \"yes\" }\n        \
+             ends: { when: { text: \"{{ inputs.go_on }}\", is: [\"no\"] }, outcome: ended }",
+        )
+        .replace(
+            "        on: { host:",
+            "        when: { text: \"{{ session.changed }}\", is: [\"yes\"] }\n        on: { host:",
+        );
+    let state = Sim::new(&runbook, Mode::Recovery, Scripted::default()).state;
+    // The steps `aside`, `never`, `perhaps` and `copy`.
+    for (basis, inputs, expected) in [
+        (Basis::Answers, None, "yes no perhaps perhaps"),
+        (Basis::Answers, Some("{}"), "yes no no perhaps"),
+        (Basis::Answers, Some("{ how: well }"), "yes no yes perhaps"),
+        (Basis::Steps, Some("{ how: well }"), "yes no yes yes"),
+        (
+            Basis::Steps,
+            Some("{ how: well, go_on: \"no\" }"),
+            "no no no no",
+        ),
+        (Basis::SoFar, None, "yes no perhaps no"),
+    ] {
+        let file = inputs.map(|inputs| {
+            let text = format!(
+                "format: 1\nrunbook: ahead\nmode: recovery\nplan: practice\ninputs: {inputs}"
+            );
+            driver::headless::load_answers("answers.yaml", text.as_bytes()).unwrap()
+        });
+        let later = file
+            .as_ref()
+            .map_or(Later::Unknown, |file| Later::File(file));
+        let needs = Walk::new(&state, basis, later)
+            .skip(2)
+            .take(4)
+            .map(|turn| match turn.need {
+                Need::Yes => "yes",
+                Need::No(_) => "no",
+                Need::Perhaps(_) => "perhaps",
+                Need::Expected(_) | Need::Undecidable(_) => "other",
+            });
+        assert_eq!(
+            needs.collect::<Vec<_>>().join(" "),
+            expected,
+            "{basis:?} {inputs:?}"
         );
     }
 }
