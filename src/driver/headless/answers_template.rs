@@ -1,12 +1,11 @@
 //! Writes an answers file to fill in, with an explanation for each question.
 
-use super::validate::KnownAtStart;
 use runbook::{
     model::{Confirm, Input, InputKind, Step},
     problem::one_of,
-    template::{render, render_known},
+    template::{Lookup, render, render_known},
 };
-use session::{RenderContext, State};
+use session::{Basis, Later, RenderContext, State, Walk};
 use text::{clean, wrap_hanging};
 
 /// Columns of a comment.
@@ -18,13 +17,13 @@ its default counts. Values in <>, and a number N, are known only during the sess
 
 /// The answers file for a session that has not started. It is valid only for the plan with this digest.
 pub fn answers_template(state: &State, digest: &str) -> String {
-    let (known, runbook) = (KnownAtStart::new(state), state.runbook());
+    let mut walk = Walk::new(state, Basis::Answers, Later::Unknown);
+    let turns: Vec<_> = walk.by_ref().filter(|turn| !turn.need.is_no()).collect();
+    let (context, runbook) = (RenderContext::local(walk.state()), state.runbook());
+    let known = context.certain();
     let mut questions: Vec<_> = runbook.inputs.iter().map(|input| (None, input)).collect();
     let (mut by_key, mut ticks, mut phrases, mut may_skip) = (vec![], vec![], vec![], vec![]);
-    for step in runbook
-        .all_steps()
-        .filter(|step| known.is_needed(step) != Some(false))
-    {
+    for step in turns.iter().map(|turn| turn.step) {
         let (id, title) = (step.id.as_str(), &step.title);
         questions.extend(step.inputs.iter().map(|input| (Some(step), input)));
         for item in step.checklist.iter().filter(|item| !item.in_person) {
@@ -74,7 +73,7 @@ pub fn answers_template(state: &State, digest: &str) -> String {
         consequences.collect(),
     );
 
-    questions.retain(|(_, input)| known.applies(input.when.as_ref()) != Some(false));
+    questions.retain(|(_, input)| !context.need(input.when.as_ref()).is_no());
     let inputs = questions
         .into_iter()
         .map(|(step, input)| describe_input(state, step, input, &known));
@@ -122,7 +121,7 @@ fn describe_input<'a>(
     state: &State,
     step: Option<&Step>,
     input: &'a Input,
-    known: &KnownAtStart<'_>,
+    known: &dyn Lookup,
 ) -> (String, &'a str, String) {
     let advised = RenderContext::local(state)
         .recommended_choice(input)

@@ -17,7 +17,6 @@ mod printer;
 pub mod run;
 pub mod trial;
 mod validate;
-mod validate_selections;
 
 pub use answers::{
     ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,

@@ -1,20 +1,16 @@
 //! Finds missing and wrong answers before a session starts. Without this check, the session would stop in the middle,
 //! and leave the cluster as it is at that step.
 
-use std::collections::BTreeMap;
-
-use serde_json::Value;
-
 use super::AnswersFile;
 use runbook::{
-    model::{Condition, Confirm, Input, InputId, InputKind, Runbook, Step},
-    need::{Knowledge, Need},
+    kind::ValueFormat,
+    model::{Confirm, Input, InputId, InputKind, Runbook, Step},
     problem::did_you_mean,
-    template::{self, Lookup, LookupError, RenderError},
+    template,
 };
 use session::{
-    Command, RecordedAnswer, RenderContext, SessionLifecycle, State, StepStatus, decide,
-    normalize_answer,
+    Asked, Basis, Command, Later, Need, RecordedAnswer, RenderContext, SessionLifecycle, State,
+    StepStatus, Turn, Walk, decide, normalize_answer,
 };
 
 /// Descriptions of missing and wrong answers.
@@ -34,6 +30,62 @@ impl AnswerProblems {
             None => self.possible.push(problem),
         }
     }
+
+    /// Adds the questions that nothing answers. `is_needed` is about their step.
+    fn add_questions(
+        &mut self,
+        state: &State,
+        questions: &[Asked<'_>],
+        is_needed: Option<bool>,
+        answers: &AnswersFile,
+    ) {
+        for Asked {
+            input, is_certain, ..
+        } in questions
+        {
+            let Input { id, title, .. } = input;
+            let mut agreed = input
+                .agreed
+                .iter()
+                .filter_map(|agreed| agreed.unattended.as_ref());
+            let has_answer = answers.inputs.contains_key(id)
+                || state.answers.contains_key(id)
+                || input.optional
+                || input.default.is_some()
+                || agreed.any(|when| !RenderContext::local(state).need(Some(when)).is_no());
+            if !has_answer {
+                let is_asked = if *is_certain { is_needed } else { None };
+                self.add(is_asked, format!("input `{id}` is not answered: {title}"));
+            }
+        }
+    }
+
+    /// Adds the ticks and the confirmation that a later step lacks. `state` is the session at that step.
+    pub fn add_confirmations(&mut self, state: &State, turn: &Turn<'_>, answers: &AnswersFile) {
+        let (step, context) = (turn.step, RenderContext::local(state));
+        for item in step.checklist.iter().filter(|item| !item.in_person) {
+            let is_ticked = state
+                .step(&step.id)
+                .is_some_and(|step| step.ticked.contains(&item.id));
+            if !is_ticked && !answers.tick.contains(&item.id.0) {
+                let need = turn.need.clone().and(|| context.need(item.when.as_ref()));
+                let problem = format!(
+                    "checklist item `{}` of step `{}` is not ticked",
+                    item.id, step.id
+                );
+                self.add(need.expectation(), problem);
+            }
+        }
+        if let Some(problem) = missing_confirmation(state, step, answers) {
+            // A phrase with open values has always been accepted here, also for a step that the plan leaves out.
+            let is_open = matches!(&step.confirm, Confirm::Phrase(phrase) if template::render(phrase, &context.certain()).is_err());
+            let is_needed = match turn.need {
+                Need::Expected(_) if is_open && answers.phrases.contains_key(&step.id) => None,
+                _ => turn.need.expectation(),
+            };
+            self.add(is_needed, problem);
+        }
+    }
 }
 
 /// Compares the answers with the rest of a session.
@@ -45,97 +97,78 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
     let (runbook, answers) = (state.runbook(), &*answers.for_session(state));
     gaps.certain = invalid_entries(runbook, answers);
     gaps.certain.extend(exclusion_refusal(state, answers));
-    gaps.certain
-        .extend(super::validate_selections::invalid_selections(
-            runbook, answers,
-        ));
-    let mut known = KnownAtStart::new(state);
+    let mut walk = Walk::new(state, Basis::Answers, Later::File(answers));
     let is_opening = state.lifecycle == SessionLifecycle::Opening;
     for item in &runbook.consequences {
         if is_opening
             && !state.acknowledged.contains(&item.id)
             && !answers.acknowledge.contains(&item.id.0)
         {
+            let known = RenderContext::local(walk.state()).certain();
             let text = template::render_known(&item.text, &known);
             gaps.certain
                 .push(format!("consequence `{}` is not accepted: {text}", item.id));
         }
     }
-    for input in &runbook.inputs {
-        known.add_answer(input, Some(true), is_opening, answers, &mut gaps);
-    }
-    // True if an answer in the file ends the session early. Only the phases that always run come after it.
-    let mut ends_early = false;
-    for (phase, step) in runbook.steps_with_phases() {
-        let step_state = state.step(&step.id);
-        let is_waiting = step_state.is_some_and(|step_state| {
-            matches!(step_state.status, StepStatus::Locked | StepStatus::Ready)
-        });
-        let is_ahead = is_waiting && (phase.always || state.end_reason().is_none());
-        let mut is_needed = if ends_early && !phase.always {
-            Some(false)
-        } else {
-            known.is_needed(step)
-        };
-        if is_ahead && answers.skip.contains_key(&step.id) {
-            if !step.may_skip {
-                gaps.add(
-                    is_needed,
-                    format!("step `{}` may not be skipped: {}", step.id, step.title),
-                );
-            }
-            is_needed = Some(false);
-        }
+    let questions = walk.begin();
+    gaps.add_questions(walk.state(), &questions, Some(true), answers);
+    while let Some(turn) = walk.next() {
+        let (ahead, step, is_needed) = (walk.state(), turn.step, turn.need.expectation());
         for input in &step.inputs {
-            known.add_answer(input, is_needed, is_ahead, answers, &mut gaps);
             let has_rows = matches!(input.kind, InputKind::Rows { .. })
-                && answers
-                    .inputs
-                    .get(&input.id)
-                    .is_some_and(|rows| !rows.is_empty());
-            if has_rows && is_opening && known.is_off_route(step) {
+                && answers.inputs.contains_key(&input.id);
+            if has_rows && is_opening && ahead.is_off_route(step) {
                 gaps.certain.push(format!("input `{}` would have no effect, because this route leaves out “{}”: remove it, or take the other route", input.id, step.title));
             }
         }
-        let ends = step
-            .ends
-            .as_ref()
-            .and_then(|ends| known.applies(Some(&ends.when)));
-        ends_early |= is_needed == Some(true) && ends == Some(true);
-        if is_ahead {
-            for item in step.checklist.iter().filter(|item| !item.in_person) {
-                if step_state.is_some_and(|step_state| step_state.ticked.contains(&item.id))
-                    || answers.tick.contains(&item.id.0)
-                {
-                    continue;
-                }
-                let is_needed = match known.applies(item.when.as_ref()) {
-                    Some(true) => is_needed,
-                    _ if is_needed == Some(false) => is_needed,
-                    other => other,
-                };
-                gaps.add(
-                    is_needed,
-                    format!(
-                        "checklist item `{}` of step `{}` is not ticked",
-                        item.id, step.id
-                    ),
-                );
-            }
-            if let Some(problem) = missing_confirmation(step, answers, &known) {
-                // A phrase with open values has always been accepted here, also for a step that the plan leaves out.
-                let is_open = matches!(&step.confirm, Confirm::Phrase(phrase) if template::render(phrase, &known).is_err());
-                if is_open
-                    && answers.phrases.contains_key(&step.id)
-                    && runbook.need(step, &known) != Need::Yes
-                {
-                    is_needed = is_needed.filter(|is_needed| !is_needed);
-                }
-                gaps.add(is_needed, problem);
-            }
+        if !turn.is_skipped && !turn.need.is_no() {
+            gaps.certain
+                .extend(unreadable_answers(ahead, step, answers));
+        }
+        if state
+            .step(&step.id)
+            .is_some_and(|step| step.status == StepStatus::Active)
+        {
+            continue;
+        }
+        if !turn.is_skipped {
+            gaps.add_questions(ahead, &turn.questions, is_needed, answers);
+            gaps.add_confirmations(ahead, &turn, answers);
+        } else if !step.may_skip {
+            gaps.add(
+                is_needed,
+                format!("step `{}` may not be skipped: {}", step.id, step.title),
+            );
         }
     }
     gaps
+}
+
+/// Describes each answer that an action of this step could not read, such as a selection of tasks. The session records it
+/// as a text, and only that action knows the syntax.
+fn unreadable_answers(state: &State, step: &Step, answers: &AnswersFile) -> Vec<String> {
+    let formats = step.action_kinds().flat_map(|kind| kind.formats());
+    let problems = formats.filter_map(|(text, format)| {
+        let ValueFormat::Parsed(problem) = format else {
+            return None;
+        };
+        let mut inputs = Vec::new();
+        for name in template::names(text.as_str()).ok()? {
+            let ["inputs", id] = name.parts()[..] else {
+                return None;
+            };
+            let id = InputId::from(id);
+            // An empty answer selects nothing.
+            if !answers.inputs.contains_key(&id) || recorded_answer(state, &id)?.is_empty() {
+                return None;
+            }
+            inputs.push(id);
+        }
+        let input = inputs.first()?;
+        let why = problem(&RenderContext::local(state).render(text).ok()?)?;
+        Some(format!("input `{input}`: {why}"))
+    });
+    problems.collect()
 }
 
 /// Why the dead hosts in the answers cannot be excluded together.
@@ -186,11 +219,7 @@ pub(super) fn is_different(input: &Input, text: &str, given: &str) -> bool {
 }
 
 /// Why a step would not be allowed to run.
-fn missing_confirmation(
-    step: &Step,
-    answers: &AnswersFile,
-    known: &KnownAtStart<'_>,
-) -> Option<String> {
+fn missing_confirmation(state: &State, step: &Step, answers: &AnswersFile) -> Option<String> {
     let (id, title) = (&step.id, &step.title);
     match &step.confirm {
         Confirm::None => None,
@@ -200,7 +229,7 @@ fn missing_confirmation(
             "step `{id}` is not allowed to run (`run:`): {title}"
         )),
         Confirm::Phrase(phrase) => {
-            let runbook = known.state.runbook();
+            let (runbook, known) = (state.runbook(), &RenderContext::local(state).certain());
             let shown = runbook.shown_phrase(phrase, known);
             let message = format!("step `{id}` asks for the phrase \u{201c}{shown}\u{201d}");
             match answers.phrases.get(id) {
@@ -269,134 +298,4 @@ fn unknown_ids(
         format!("{key}: the runbook has no {what} `{name}`{suggestion}")
     });
     problems.collect()
-}
-
-/// The facts that are known before the first step: the cluster, the mode, and answers to questions that certainly
-/// come.
-pub(super) struct KnownAtStart<'a> {
-    state: &'a State,
-    inputs: BTreeMap<&'a str, String>,
-}
-
-impl<'a> KnownAtStart<'a> {
-    /// Without any answer.
-    pub(super) fn new(state: &'a State) -> Self {
-        Self {
-            state,
-            inputs: BTreeMap::new(),
-        }
-    }
-
-    fn is_off_route(&self, step: &Step) -> bool {
-        self.state.runbook().need_on_route(step, self).is_no()
-    }
-
-    /// Whether the file has to be ready for a step, if that is known.
-    pub(super) fn is_needed(&self, step: &Step) -> Option<bool> {
-        self.state.runbook().need(step, self).expectation()
-    }
-
-    /// Whether a condition applies, if that is known.
-    pub(super) fn applies(&self, when: Option<&Condition>) -> Option<bool> {
-        Need::when(when, self).expectation()
-    }
-
-    /// Adds the answer to a question. `is_needed` is about its step. `is_open` is true if it can still be answered.
-    fn add_answer(
-        &mut self,
-        input: &'a Input,
-        is_needed: Option<bool>,
-        is_open: bool,
-        answers: &AnswersFile,
-        gaps: &mut AnswerProblems,
-    ) {
-        let is_asked = match (is_needed, self.applies(input.when.as_ref())) {
-            (Some(false), _) | (_, Some(false)) => Some(false),
-            (Some(true), Some(true)) => Some(true),
-            _ => None,
-        };
-        let is_corrected = self.state.why_answer_is_final(&input.id).is_none()
-            && answers.inputs.contains_key(&input.id);
-        let given = match self.state.answers.get(&input.id).filter(|_| !is_corrected) {
-            Some(RecordedAnswer::Text(text)) => Some(text.clone()),
-            // Conditions cannot depend on these answers before the session.
-            Some(RecordedAnswer::Picked { .. } | RecordedAnswer::Secret) => return,
-            None => {
-                let text = answers
-                    .inputs
-                    .get(&input.id)
-                    .filter(|_| is_open || is_corrected);
-                text.and_then(|text| normalize_answer(&input.kind, text).ok())
-            }
-        };
-        if input.kind == InputKind::Secret && answers.secrets.contains_key(&input.id) {
-            return;
-        }
-        if given.is_none()
-            && is_asked != Some(false)
-            && let Some(agreed) = input
-                .agreed
-                .as_ref()
-                .filter(|agreed| agreed.unattended.is_some())
-            && let applies @ (None | Some(true)) = self.applies(agreed.unattended.as_ref())
-        {
-            // The agreed answer replaces the default.
-            if applies == Some(true)
-                && is_asked == Some(true)
-                && matches!(input.kind, InputKind::Choice(_))
-                && let Ok(answer) = template::render(&agreed.answer, self)
-            {
-                self.inputs.insert(input.id.as_str(), answer);
-            }
-            return;
-        }
-        if is_open && given.is_none() && !input.optional && input.default.is_none() {
-            gaps.add(
-                is_asked,
-                format!("input `{}` is not answered: {}", input.id, input.title),
-            );
-        }
-        if matches!(input.kind, InputKind::Pick { .. } | InputKind::Secret) {
-            return;
-        }
-        let default = input
-            .default
-            .as_ref()
-            .and_then(|text| template::render(text, self).ok());
-        let fallback = default.or_else(|| input.optional.then(String::new));
-        let value = match is_asked {
-            Some(true) => given.or(fallback),
-            Some(false) => fallback,
-            None => fallback.filter(|fallback| given.is_none_or(|given| given == *fallback)),
-        };
-        self.inputs
-            .extend(value.map(|value| (input.id.as_str(), value)));
-    }
-}
-
-impl Knowledge for KnownAtStart<'_> {
-    fn evaluate(&self, condition: &Condition) -> Result<bool, RenderError> {
-        template::evaluate(condition, self.state.session.opened.mode, self)
-    }
-}
-
-impl Lookup for KnownAtStart<'_> {
-    fn is_forecast(&self) -> bool {
-        true
-    }
-
-    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        match path {
-            ["cluster", _] | ["session", "mode"] | ["service", _, "runs_held"] => {
-                RenderContext::local(self.state).get(path)
-            }
-            ["inputs", id] => self
-                .inputs
-                .get(id)
-                .cloned()
-                .map(Value::String)
-                .ok_or(LookupError::NotYet),
-            _ => Err(LookupError::NotYet),
-        }
-    }
 }
