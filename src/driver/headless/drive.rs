@@ -17,9 +17,9 @@ use crate::exit::Exit;
 use engine::{EngineHandle, Executor, WriteAccess, system_clock};
 use runbook::model::{ChecklistItem, Confirm, Danger, Gate, HostName, Input, Step, StepId, Target};
 use session::{
-    AttemptId, Availability, CheckRequest, Command, EndReason, Event, GateState, GivenAnswer,
-    OpenInput, Question, RenderContext, Report, RowStatus, SessionLifecycle, State, StepQuestion,
-    StepRow, StepState, StepStatus, block_reasons, row_gates,
+    AttemptId, Availability, Basis, CheckRequest, Command, EndReason, Event, GateState,
+    GivenAnswer, Later, OpenInput, Question, RenderContext, Report, RowStatus, SessionLifecycle,
+    State, StepQuestion, StepRow, StepState, StepStatus, Turn, Walk, block_reasons, row_gates,
 };
 use text::units::Stamp;
 
@@ -313,15 +313,15 @@ fn answer_input(
 
 /// Ends the run before a change, if a later step will certainly refuse what the file chooses from its list.
 fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
-    let ahead = state.runbook().all_steps().filter(|model| {
-        let status = state.step(&model.id).map(|step| &step.status);
-        status == Some(&StepStatus::Locked)
-            && !answers.skip.contains_key(&model.id)
-            && state.will_run(model) == Some(true)
+    let walk = Walk::new(state, Basis::Steps, Later::File(answers));
+    let ahead = walk.filter(|turn| phrases::sure_need(state, turn).is_expected());
+    let mut inputs = ahead.flat_map(|Turn { step, plan, .. }| {
+        let is_planned = step.planned.is_empty() || plan.is_some();
+        step.inputs
+            .iter()
+            .map(move |input| (&step.id, is_planned, input))
     });
-    let mut inputs =
-        ahead.flat_map(|model| model.inputs.iter().map(move |input| (&model.id, input)));
-    inputs.find_map(|(step, input)| {
+    inputs.find_map(|(step, is_planned, input)| {
         let given = answers.inputs.get(&input.id).cloned();
         let text = given.or_else(|| state.default_of_pick(input).filter(|_| !state.is_agreed_unattended(input)));
         let text = text.filter(|_| state.is_asked(input))?;
@@ -329,7 +329,7 @@ fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove>
         if let Some(why) = state.why_none_is_recommended(input, text) {
             return Some(missing_answer(format!("input `{id}`: {why} Name an entry, or write `{id}: first`")));
         }
-        if !state.runbook_step(step).is_some_and(|model| phrases::is_planned(state, answers, model)) {
+        if !is_planned {
             return None;
         }
         if let Some(why) = state.foreseen_refusal(input, text) {

@@ -1,19 +1,19 @@
 //! Compares the phrases of an answers file with the chosen plan, while the cluster is still as it was.
 
-use serde_json::Value;
-
 use super::{
     AnswersFile,
     counts::{Counts, earlier_counts},
 };
 use runbook::{
     kind::Kind,
-    model::{Confirm, InputId, PlannedPhrase, Step},
+    model::{Confirm, PlannedPhrase, Step},
     output::Output as _,
     phrase_forms::DIGITS,
-    template::{self, Lookup, LookupError},
+    template,
 };
-use session::{Need, RenderContext, State, StepStatus, shared_outputs::Counted};
+use session::{
+    Basis, Later, Need, RenderContext, State, StepStatus, Turn, Walk, shared_outputs::Counted,
+};
 
 const NO_NUMBER: &str = "none";
 
@@ -31,18 +31,20 @@ pub(super) fn typed(state: &State, model: &Step, written: &str) -> String {
 /// Says why the run would certainly end at a later phrase.
 pub(super) fn refusal(state: &State, answers: &AnswersFile, counts: &Counts) -> Option<String> {
     let state = &counts.update(state);
-    let known = WithLaterAnswers { state, answers };
-    known.needed_phrases().into_iter().find_map(|(model, written, plan)| {
+    // A result that a phrase names may be read again.
+    let settled = state.foreseen(Basis::Answers, Later::Unknown);
+    let (runbook, settled) = (state.runbook(), RenderContext::local(&settled).certain());
+    later_phrases(state, answers).into_iter().find_map(|later| {
+        let LaterPhrase { model, written, .. } = later;
         let Confirm::Phrase(phrase) = &model.confirm else {
             return None;
         };
-        let (runbook, settled) = (state.runbook(), Settled(RenderContext::local(state)));
-        let report = known.count_of(plan).and_then(|count| counts.report(&count));
+        let report = later.count.as_ref().and_then(|count| counts.report(count));
         let counted = report.and_then(|report| Counted::from_json(&report.outputs));
         let forms = counted.as_ref().map(|counted| &counted.forms[..]);
         let reason = report.map(|report| format!(": {}", report.seen.trim_end_matches('.')));
         let (id, reason) = (&model.id, reason.unwrap_or_default());
-        let is_uncountable = plan.is_some_and(has_no_number)
+        let is_uncountable = later.is_uncountable
             || forms.is_some_and(|forms| forms.iter().all(|form| !form.contains(DIGITS)));
         if is_uncountable && numbers(written).next().is_some() {
             let right = runbook.phrase_with_count(phrase, &settled, |forms| {
@@ -56,7 +58,7 @@ pub(super) fn refusal(state: &State, answers: &AnswersFile, counts: &Counts) -> 
             return None;
         }
         let right = runbook.phrase_with_count(phrase, &settled, |forms| {
-            expected_count(forms, counted.as_ref(), &known.numbers_of(plan))
+            expected_count(forms, counted.as_ref(), &later.predicted)
         });
         Some(format!(
             "step `{id}` will ask for the phrase \u{201c}{right}\u{201d}, not \u{201c}{written}\u{201d}{reason}. Correct it below `type:`"
@@ -80,14 +82,13 @@ fn expected_count(forms: &[&str], counted: Option<&Counted>, predicted: &[u64]) 
 
 /// The checks that say which counts the later phrases can have.
 pub(super) fn needed_counts(state: &State, answers: &AnswersFile) -> Vec<Kind> {
-    let known = WithLaterAnswers { state, answers };
     let mut kinds = Vec::new();
-    for (model, _, plan) in known.needed_phrases() {
+    for LaterPhrase { model, count, .. } in later_phrases(state, answers) {
         // Such a plan is chosen by the result of an earlier count, which may be outdated.
         if model.planned.iter().any(has_no_number) {
             kinds.extend(earlier_counts(state).map(|(_, kind)| kind));
         }
-        kinds.extend(known.count_of(plan));
+        kinds.extend(count);
     }
     kinds
 }
@@ -99,107 +100,77 @@ fn has_no_number(plan: &PlannedPhrase) -> bool {
 
 /// Says that a later phrase ends with a number that the plan does not predict.
 pub(super) fn warning(state: &State, answers: &AnswersFile) -> Option<String> {
-    let known = WithLaterAnswers { state, answers };
-    known.needed_phrases().into_iter().find_map(|(model, written, plan)| {
-        let predicted = known.numbers_of(plan);
-        let (best, number) = (predicted.first()?, numbers(written).last()?);
-        (!predicted.contains(&number)).then(|| {
-            format!(
-                "the phrase of step `{}` has the number {number}, but the plan predicts {best}. If it differs then, the run stops at that step",
-                model.id
-            )
-        })
+    later_phrases(state, answers).into_iter().find_map(|later| {
+        let (best, number) = (later.predicted.first()?, numbers(later.written).last()?);
+        if later.predicted.contains(&number) {
+            return None;
+        }
+        Some(format!(
+            "the phrase of step `{}` has the number {number}, but the plan predicts {best}. If it differs then, the run stops at that step",
+            later.model.id
+        ))
     })
-}
-
-/// False if a step names its plans, and the file does not certainly choose one of them.
-pub(super) fn is_planned(state: &State, answers: &AnswersFile, model: &Step) -> bool {
-    model.planned.is_empty() || WithLaterAnswers { state, answers }.plan_of(model).is_some()
 }
 
 fn numbers(text: &str) -> impl Iterator<Item = u64> {
     text.split_whitespace().filter_map(|word| word.parse().ok())
 }
 
-/// The values that no later step can change.
-struct Settled<'a>(RenderContext<'a>);
-
-impl Lookup for Settled<'_> {
-    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        match path {
-            ["cluster", _] | ["session", "mode"] => self.0.get(path),
-            _ => Err(LookupError::NotYet),
-        }
-    }
+/// The file's phrase for a later step that the run gets to.
+struct LaterPhrase<'a> {
+    model: &'a Step,
+    written: &'a str,
+    /// True if the chosen plan found nothing to count with.
+    is_uncountable: bool,
+    predicted: Vec<u64>,
+    count: Option<Kind>,
 }
 
-/// The session's values, and the file's answers to the questions of later steps.
-struct WithLaterAnswers<'a> {
-    state: &'a State,
-    answers: &'a AnswersFile,
+/// It ends where the file has no phrase.
+fn later_phrases<'a>(state: &'a State, answers: &'a AnswersFile) -> Vec<LaterPhrase<'a>> {
+    let mut phrases = Vec::new();
+    if answers.copies_phrases {
+        return phrases;
+    }
+    let mut walk = Walk::new(state, Basis::Steps, Later::File(answers));
+    while let Some(turn) = walk.next() {
+        let (model, plan) = (turn.step, turn.plan);
+        if !matches!(model.confirm, Confirm::Phrase(_)) || model.excludes.is_some() {
+            continue;
+        }
+        let need = sure_need(state, &turn);
+        if need.is_no() || plan.is_none() && need != Need::Yes {
+            continue;
+        }
+        let Some(written) = answers.phrases.get(&model.id) else {
+            break;
+        };
+        let known = walk.planned().certain();
+        let predicted = plan.and_then(|plan| template::render(plan.numbers.as_ref()?, &known).ok());
+        let count = plan.and_then(|plan| {
+            let mut kind = plan.count.clone()?;
+            template::render_kind(&mut kind, &known).ok()?;
+            Some(kind)
+        });
+        phrases.push(LaterPhrase {
+            model,
+            written,
+            is_uncountable: plan.is_some_and(has_no_number),
+            predicted: numbers(&predicted.unwrap_or_default()).collect(),
+            count,
+        });
+    }
+    phrases
 }
 
-impl<'a> WithLaterAnswers<'a> {
-    fn is_ahead(&self, model: &Step) -> bool {
-        self.state
-            .step(&model.id)
-            .is_some_and(|step| step.status == StepStatus::Locked)
+/// Whether a step after the current one runs. The walk follows a run that does not end early, but this one may. So the
+/// results so far have to agree.
+pub(super) fn sure_need(state: &State, turn: &Turn<'_>) -> Need {
+    let is_later = state
+        .step(&turn.step.id)
+        .is_some_and(|step| step.status == StepStatus::Locked);
+    if !is_later || turn.is_skipped {
+        return Need::No(String::new());
     }
-
-    fn plan_of(&self, model: &'a Step) -> Option<&'a PlannedPhrase> {
-        let mode = self.state.session.opened.mode;
-        let mut plans = model.planned.iter();
-        plans.find(|plan| template::evaluate(&plan.when, mode, self) == Ok(true))
-    }
-
-    fn count_of(&self, plan: Option<&PlannedPhrase>) -> Option<Kind> {
-        let mut kind = plan?.count.clone()?;
-        template::render_kind(&mut kind, self).ok()?;
-        Some(kind)
-    }
-
-    fn numbers_of(&self, plan: Option<&PlannedPhrase>) -> Vec<u64> {
-        let text = plan.and_then(|plan| template::render(plan.numbers.as_ref()?, self).ok());
-        numbers(&text.unwrap_or_default()).collect()
-    }
-
-    /// The later steps that the run gets to, each with its phrase in the file. It ends where the file has none.
-    fn needed_phrases(&self) -> Vec<(&'a Step, &'a str, Option<&'a PlannedPhrase>)> {
-        let Self { state, answers } = *self;
-        let mut needed = Vec::new();
-        if answers.copies_phrases {
-            return needed;
-        }
-        for model in state.runbook().all_steps() {
-            let has_phrase =
-                matches!(model.confirm, Confirm::Phrase(_)) && model.excludes.is_none();
-            if !has_phrase || !self.is_ahead(model) || answers.skip.contains_key(&model.id) {
-                continue;
-            }
-            let need = state.need_so_far(model);
-            let plan = self.plan_of(model);
-            if need.is_no() || plan.is_none() && need != Need::Yes {
-                continue;
-            }
-            let Some(written) = answers.phrases.get(&model.id) else {
-                break;
-            };
-            needed.push((model, written.as_str(), plan));
-        }
-        needed
-    }
-}
-
-impl Lookup for WithLaterAnswers<'_> {
-    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        if let ["inputs", id] = *path
-            && let id = InputId::from(id)
-            && let Some((Some(model), _)) = self.state.runbook().input(&id)
-            && self.is_ahead(model)
-        {
-            let written = self.answers.inputs.get(&id).map_or("", |text| text.trim());
-            return Ok(written.into());
-        }
-        RenderContext::local(self.state).get(path)
-    }
+    turn.need.clone().and(|| state.need_so_far(turn.step))
 }
