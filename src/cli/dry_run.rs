@@ -22,7 +22,7 @@ use driver::{
     },
     locate,
     output::print,
-    predict::{self, EarlierActions},
+    predict::{self, Actions, EarlierActions},
     run::{SessionSetup, wait_for_signal},
 };
 use engine::system_clock;
@@ -196,49 +196,56 @@ async fn predict_step(
     earlier: &mut EarlierActions,
 ) -> (predict::StepPrediction, CheckOutputs) {
     let (state, check_outputs) = (walk.state(), RefCell::new(Vec::new()));
-    let predicted = predict::for_step(state, step, need, earlier, async |host, kind, earlier| {
-        let needs_results = !provides_outputs(kind) && !kind.needed_registers().is_empty();
-        if kind.is_read_only() && (needs_results || walk.lacks_results_for(kind)) {
-            return ActionPrediction::new(
-                Finding::Holds,
-                format!("would check: {}", kind.describe()),
-            );
-        }
-        if !provides_outputs(kind) {
-            let timeout = Duration::from_millis(step.timeout_ms);
-            return predict_within(
-                env,
-                host,
-                kind,
-                &state.hosts_meant_by(kind),
-                earlier,
-                timeout,
-            )
-            .await;
-        }
-        let outputs = state.outputs.iter();
-        let request = CheckRequest {
-            purpose: CheckPurpose::Happened {
-                attempt: AttemptId(0),
-            },
-            host: host.clone(),
-            kind: kind.clone(),
-            earlier_outputs: session::EarlierOutputs {
-                registers: outputs
-                    .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
-                    .collect(),
-                ..state.hosts_meant_by(kind)
-            },
-            delay_ms: 0,
-            timeout_ms: step.timeout_ms,
-        };
-        let report = check(env, &request).await;
-        let description = format!("would check ({}); now: {}", kind.name(), report.seen);
-        check_outputs
-            .borrow_mut()
-            .push((request.host, request.kind, report.outputs));
-        ActionPrediction::new(report.finding, description).with_details(report.details)
-    })
+    let predicted = predict::for_step(
+        state,
+        step,
+        need,
+        Actions::All,
+        earlier,
+        async |host, kind, earlier| {
+            let needs_results = !provides_outputs(kind) && !kind.needed_registers().is_empty();
+            if kind.is_read_only() && (needs_results || walk.lacks_results_for(kind)) {
+                return ActionPrediction::new(
+                    Finding::Holds,
+                    format!("would check: {}", kind.describe()),
+                );
+            }
+            if !provides_outputs(kind) {
+                let timeout = Duration::from_millis(step.timeout_ms);
+                return predict_within(
+                    env,
+                    host,
+                    kind,
+                    &state.hosts_meant_by(kind),
+                    earlier,
+                    timeout,
+                )
+                .await;
+            }
+            let outputs = state.outputs.iter();
+            let request = CheckRequest {
+                purpose: CheckPurpose::Happened {
+                    attempt: AttemptId(0),
+                },
+                host: host.clone(),
+                kind: kind.clone(),
+                earlier_outputs: session::EarlierOutputs {
+                    registers: outputs
+                        .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
+                        .collect(),
+                    ..state.hosts_meant_by(kind)
+                },
+                delay_ms: 0,
+                timeout_ms: step.timeout_ms,
+            };
+            let report = check(env, &request).await;
+            let description = format!("would check ({}); now: {}", kind.name(), report.seen);
+            check_outputs
+                .borrow_mut()
+                .push((request.host, request.kind, report.outputs));
+            ActionPrediction::new(report.finding, description).with_details(report.details)
+        },
+    )
     .await;
     (predicted, check_outputs.into_inner())
 }

@@ -1,13 +1,12 @@
 //! Predicts all later actions right before a session's first change, when the results of its reading steps are known.
 
-use std::{cell::RefCell, sync::Arc, time::Duration};
+use std::{cell::RefCell, collections::BTreeMap, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 
 use crate::{predict, run::RunningSession};
 use engine::Executor;
-use runbook::model::{Condition, Step};
-use session::{ActionPrediction, Command, Finding, Need, RenderContext, State};
+use session::{ActionPrediction, Basis, Command, Finding, Later, Need, State, Turn, Walk};
 
 /// The first change waits no longer.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -33,36 +32,20 @@ pub async fn serve(running: &RunningSession) -> std::convert::Infallible {
     std::future::pending().await
 }
 
-/// Leaves out what depends on a later result. Such a condition usually exists because the action is not always possible.
-fn without_undecided(state: &State, step: &Step) -> Option<Step> {
-    if state.will_run(step) != Some(true) {
-        return None;
-    }
-    let is_decided = |when: &Condition| {
-        !RenderContext::local(state)
-            .evaluate(when)
-            .is_err_and(|error| error.is_not_yet_known() || error.is_unforeseen())
-    };
-    let mut step = step.clone();
-    step.actions
-        .retain(|action| action.when.iter().all(is_decided));
-    Some(step)
-}
-
 async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
     let found = RefCell::new(Vec::new());
     let all = async {
-        let (state, mut earlier) = (&state.looking_ahead(), predict::EarlierActions::default());
-        for step in state
-            .runbook()
-            .all_steps()
-            .skip_while(|step| !state.is_current(&step.id))
-            .filter_map(|step| without_undecided(state, step))
-        {
+        let (no_answers, mut earlier) = (BTreeMap::new(), predict::EarlierActions::default());
+        let mut walk = Walk::new(state, Basis::Steps, Later::Plan(&no_answers));
+        while let Some(Turn { step, need, .. }) = walk.next() {
+            if !need.is_expected() {
+                continue;
+            }
             predict::for_step(
-                state,
-                &step,
+                walk.state(),
+                step,
                 Need::Yes,
+                predict::Actions::Decided,
                 &mut earlier,
                 async |host, kind, earlier| {
                     // A check may depend on the changes before it.

@@ -25,6 +25,14 @@ pub struct EarlierActions {
     pub certain: PrecedingActions,
 }
 
+/// Which actions of a step are predicted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Actions {
+    All,
+    /// Not those whose condition depends on a later result. It usually exists because the action is not always possible.
+    Decided,
+}
+
 /// The prediction for a step.
 pub struct StepPrediction {
     pub lines: Vec<String>,
@@ -76,6 +84,7 @@ pub async fn for_step(
     state: &State,
     step: &Step,
     need: Need,
+    actions: Actions,
     earlier: &mut EarlierActions,
     predict: impl AsyncFn(&HostName, &Kind, &PrecedingActions) -> ActionPrediction,
 ) -> StepPrediction {
@@ -103,6 +112,9 @@ pub async fn for_step(
             ) else {
                 continue;
             };
+            if !applies && actions == Actions::Decided {
+                continue;
+            }
             let is_certain = runs && applies;
             if let Some(why) = state.runbook().why_value_is_missing(&action.kind) {
                 predicted.fail(&host, &why, is_certain);

@@ -156,6 +156,7 @@ fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
             state,
             step,
             need,
+            predict::Actions::All,
             &mut before,
             async |host, kind, before| executor.predict(host, kind, before).await,
         );
