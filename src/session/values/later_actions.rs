@@ -1,45 +1,57 @@
 //! The later actions and checks on a host, as far as they are known. Some checks need them to predict problems.
 
-use std::collections::BTreeMap;
-
-use serde_json::Value;
-
-use crate::{RenderContext, State, StepState, state::StepStatus};
+use crate::{Basis, Later, RenderContext, State, Turn, Walk, values::foresight::Certain};
 use runbook::{
     CountsFor,
     inventory::HostVars,
     kind::{Kind, LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible, WayPast},
-    model::{Action, Condition, Danger, HostName, InputId, LOCAL, Step, Target},
+    model::{Action, Condition, Danger, HostName, LOCAL, Step, Target},
     need::{KnownSoFar, Need},
-    output::Output as _,
-    template::{Lookup, LookupError, render_known_kind},
+    template::render_known_kind,
 };
+
+/// A step, and whether it runs on any host.
+type LaterStep<'a> = (&'a Step, Need);
 
 /// Adds the later actions, programs and checks of a host.
 pub(crate) fn fill_in(possible: &mut Possible, state: &State, host: &HostName) {
     let plan = possible.plan.clone();
+    let later = plan.as_ref().map_or(Later::Unknown, Later::Plan);
+    let mut walk = Walk::new(state, Basis::SoFar, later);
+    let turns = walk
+        .by_ref()
+        .filter(|turn| plan.is_none() || is_required(turn));
+    let mut steps: Vec<LaterStep<'_>> = turns.map(|turn| (turn.step, turn.need)).collect();
     let ahead = Ahead {
-        state,
+        state: walk.state(),
         host,
-        plan: plan.as_ref(),
     };
-    let mut steps = if plan.is_some() {
-        let steps = ahead.plan_steps();
+    if plan.is_some() {
+        let reads = steps
+            .iter()
+            .take_while(|(step, _)| step.danger == Danger::Reads)
+            .count();
+        steps.drain(..reads);
         possible.actions = ahead.plan_actions(&steps);
         possible.checks = ahead.plan_checks(&steps);
-        steps
     } else {
-        let all = state.runbook().all_steps();
-        let steps: Vec<&Step> = all
-            .filter(|step| is_listed(step, &possible.steps))
-            .collect();
-        possible.actions = ahead.listed_actions(&possible.steps);
-        let expected = steps.iter().filter(|step| ahead.need(step).is_expected());
-        possible.checks = expected.flat_map(|step| ahead.checks(step)).collect();
-        steps
-    };
-    steps.retain(|step| step.counts_for() != CountsFor::Warning);
+        possible.actions = ahead.listed_actions(&steps, &possible.steps);
+        steps.retain(|(step, _)| is_listed(step, &possible.steps));
+        let expected = steps.iter().filter(|later| ahead.need(later).is_expected());
+        possible.checks = expected.flat_map(|(step, _)| ahead.checks(step)).collect();
+    }
+    steps.retain(|(step, _)| step.counts_for() != CountsFor::Warning);
     possible.programs = ahead.programs(&steps);
+}
+
+/// True if a plan cannot do without this step.
+fn is_required(
+    Turn {
+        phase, step, need, ..
+    }: &Turn<'_>,
+) -> bool {
+    let is_optional = !step.is_for_cluster() || step.may_skip && (phase.always || phase.serves);
+    !is_optional && need.is_expected()
 }
 
 fn is_listed(step: &Step, ids: &[String]) -> bool {
@@ -49,12 +61,12 @@ fn is_listed(step: &Step, ids: &[String]) -> bool {
 /// The programs that steps need on a host, each with the first step that needs it. Programs that an earlier step may
 /// install are not included.
 pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<NeededProgram> {
-    Ahead {
-        state,
-        host,
-        plan: None,
-    }
-    .programs(steps)
+    let state = &state.foreseen(Basis::SoFar, Later::Unknown);
+    let steps: Vec<_> = steps
+        .iter()
+        .map(|step| (*step, state.need_so_far(step)))
+        .collect();
+    Ahead { state, host }.programs(&steps)
 }
 
 /// All actions and checks of a step on its hosts.
@@ -93,48 +105,26 @@ fn kind_programs(state: &State, host: &HostName, kind: &Kind) -> Vec<String> {
     })
 }
 
-/// The steps that a host has ahead, and the values that their conditions can use.
+/// What the later steps do on one host.
 #[derive(Clone, Copy)]
 struct Ahead<'a> {
     state: &'a State,
     host: &'a HostName,
-    /// The answers of the plan to follow. Without one, a question that is still open has no answer.
-    plan: Option<&'a BTreeMap<String, String>>,
 }
 
 impl<'a> Ahead<'a> {
-    fn known(self) -> KnownSoFar<Self> {
-        KnownSoFar(self.state.session.opened.mode, self)
-    }
-
-    /// Whether a step runs, on any host.
-    fn need_anywhere(self, step: &Step) -> Need {
-        let local = HostName::from(LOCAL);
-        let known = Ahead {
-            state: self.state,
-            host: &local,
-            plan: self.plan,
-        }
-        .known();
-        let need = self.state.runbook().need(step, &known);
-        let mut plans = step.planned.iter().filter(|_| self.plan.is_some());
-        match need {
-            Need::Perhaps(why)
-                if plans.any(|plan| Need::when(Some(&plan.when), &known) == Need::Yes) =>
-            {
-                Need::Expected(why)
-            }
-            need => need,
-        }
+    fn known(self) -> KnownSoFar<Certain<'a>> {
+        let context = RenderContext::new(self.state, self.host);
+        KnownSoFar(self.state.session.opened.mode, Certain(context))
     }
 
     /// Whether a step runs on this host.
-    fn need(self, step: &Step) -> Need {
-        self.need_of_host(step).and(|| self.need_anywhere(step))
+    fn need(self, (step, need): &LaterStep<'_>) -> Need {
+        self.need_of_host(step).and(|| need.clone())
     }
 
     fn need_of_host(self, step: &Step) -> Need {
-        let Self { state, host, .. } = self;
+        let Self { state, host } = self;
         let is_local = host.as_str() == LOCAL;
         let is_target = match &step.on {
             Target::Local => is_local,
@@ -153,33 +143,17 @@ impl<'a> Ahead<'a> {
         }
     }
 
-    /// The steps that the plan cannot do without, from its first change on.
-    fn plan_steps(self) -> Vec<&'a Step> {
-        let state = self.state;
-        let all = state.runbook().steps_with_phases();
-        let required = all.filter(|(phase, step)| {
-            let is_optional =
-                !step.is_for_cluster() || step.may_skip && (phase.always || phase.serves);
-            let is_over = state.step(&step.id).is_some_and(StepState::is_closed);
-            !is_optional && !is_over && self.need_anywhere(step).is_expected()
-        });
-        let steps = required.map(|(_, step)| step);
-        steps
-            .skip_while(|step| step.danger == Danger::Reads)
-            .collect()
-    }
-
     /// The changes of a plan. Its reading actions would find something else after them.
-    fn plan_actions(self, steps: &[&Step]) -> Vec<LaterAction> {
+    fn plan_actions(self, steps: &[LaterStep<'_>]) -> Vec<LaterAction> {
         let mut actions: Vec<LaterAction> = Vec::new();
         let is_change = |action: &Action| {
             !action.kind.is_read_only() && !action.kind.is_undo() && !action.may_fail
         };
-        for step in steps
+        for later in steps
             .iter()
-            .filter(|step| self.need_of_host(step) == Need::Yes)
+            .filter(|(step, _)| self.need_of_host(step) == Need::Yes)
         {
-            let mut own = self.actions(step, is_change);
+            let mut own = self.actions(later, is_change);
             // If all of them are open, they are alternatives, and the step needs one.
             if own.iter().any(|action| !action.perhaps) {
                 own.retain(|action| !action.perhaps);
@@ -194,12 +168,12 @@ impl<'a> Ahead<'a> {
     }
 
     /// Each check of a plan once, with the first step that has it.
-    fn plan_checks(self, steps: &[&Step]) -> Vec<LaterCheck> {
+    fn plan_checks(self, steps: &[LaterStep<'_>]) -> Vec<LaterCheck> {
         let mut checks: Vec<LaterCheck> = Vec::new();
         let here = steps
             .iter()
-            .filter(|step| step.on == Target::Local || self.need_of_host(step) == Need::Yes);
-        for check in here.flat_map(|step| self.checks(step)) {
+            .filter(|(step, _)| step.on == Target::Local || self.need_of_host(step) == Need::Yes);
+        for check in here.flat_map(|(step, _)| self.checks(step)) {
             if !check.kind.predicts_steps()
                 && checks.iter().all(|earlier| earlier.kind != check.kind)
             {
@@ -210,20 +184,16 @@ impl<'a> Ahead<'a> {
     }
 
     /// The actions of these steps that may run, with the changes between them, in the runbook's order.
-    fn listed_actions(self, ids: &[String]) -> Vec<LaterAction> {
-        let steps: Vec<&Step> = self.state.runbook().all_steps().collect();
+    fn listed_actions(self, steps: &[LaterStep<'_>], ids: &[String]) -> Vec<LaterAction> {
         let last = steps
             .iter()
-            .rposition(|step| is_listed(step, ids))
+            .rposition(|(step, _)| is_listed(step, ids))
             .map_or(0, |last| last + 1);
         let mut actions = Vec::new();
-        for step in steps.into_iter().take(last) {
-            let unasked = !is_listed(step, ids);
-            if unasked && self.state.step(&step.id).is_some_and(StepState::is_closed) {
-                continue;
-            }
+        for later in steps.iter().take(last) {
+            let unasked = !is_listed(later.0, ids);
             // Checks that predict something themselves run later.
-            for action in self.actions(step, |action| !action.kind.predicts_steps()) {
+            for action in self.actions(later, |action| !action.kind.predicts_steps()) {
                 if !unasked
                     || !action.perhaps
                         && action
@@ -237,8 +207,12 @@ impl<'a> Ahead<'a> {
         actions
     }
 
-    fn actions(self, step: &Step, is_wanted: impl Fn(&Action) -> bool) -> Vec<LaterAction> {
-        let step_runs = self.need(step);
+    fn actions(
+        self,
+        later: &LaterStep<'_>,
+        is_wanted: impl Fn(&Action) -> bool,
+    ) -> Vec<LaterAction> {
+        let (step, step_runs) = (later.0, self.need(later));
         let mut actions = Vec::new();
         for action in step.actions.iter().filter(|action| is_wanted(action)) {
             let action_runs = step_runs
@@ -268,19 +242,23 @@ impl<'a> Ahead<'a> {
 
     /// The checks of a step whose values are known.
     fn checks(self, step: &Step) -> Vec<LaterCheck> {
-        LaterCheck::for_step(step, self.state.session.opened.mode, &self)
+        let KnownSoFar(mode, known) = self.known();
+        LaterCheck::for_step(step, mode, &known)
     }
 
-    fn programs(self, steps: &[&Step]) -> Vec<NeededProgram> {
+    fn programs(self, steps: &[LaterStep<'_>]) -> Vec<NeededProgram> {
         let mut programs: Vec<NeededProgram> = Vec::new();
-        for (index, step) in steps.iter().enumerate() {
-            if !self.need(step).is_expected() {
+        for (index, later @ (step, _)) in steps.iter().enumerate() {
+            if !self.need(later).is_expected() {
                 continue;
             }
             let kinds = conditional_kinds(step)
                 .filter(|(when, _)| Need::when(*when, &self.known()).is_expected());
             for program in kinds.flat_map(|(_, kind)| kind_programs(self.state, self.host, kind)) {
-                let mut earlier = steps.iter().take(index + 1).flat_map(|step| &step.actions);
+                let mut earlier = steps
+                    .iter()
+                    .take(index + 1)
+                    .flat_map(|(step, _)| &step.actions);
                 if !programs.iter().any(|needed| needed.program == program)
                     && !earlier.any(|action| action.kind.may_install_program(&program))
                 {
@@ -293,42 +271,5 @@ impl<'a> Ahead<'a> {
             }
         }
         programs
-    }
-
-    fn is_open(self, id: &InputId) -> bool {
-        let asked_by = self.state.runbook().input(id).and_then(|(step, _)| step);
-        let status = asked_by
-            .and_then(|step| self.state.step(&step.id))
-            .map(|step| &step.status);
-        matches!(status, Some(StepStatus::Locked | StepStatus::Ready))
-            && !self.state.answers.contains_key(id)
-    }
-}
-
-impl Lookup for Ahead<'_> {
-    fn is_data_directory(&self, var: &str) -> bool {
-        self.state.runbook().is_data_directory(var)
-    }
-
-    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        match (path, self.plan) {
-            (["inputs", id, ..], Some(plan)) => {
-                if let Some(answer) = plan.get(*id) {
-                    return Ok(answer.as_str().into());
-                }
-            }
-            // A proposed answer is no answer.
-            (["inputs", id, ..], None) if self.is_open(&InputId::from(*id)) => {
-                return Err(LookupError::NotYet);
-            }
-            (["session", "changed"], Some(_)) => return Ok(true.to_json()),
-            (["session", "stopped"], Some(_)) => {
-                let mut kinds = self.state.runbook().all_steps().flat_map(Step::kinds);
-                return Ok(kinds.any(|kind| kind.stopped_service().is_some()).to_json());
-            }
-            (["session", "no_way_back"], Some(_)) => return Err(LookupError::NotYet),
-            _ => {}
-        }
-        RenderContext::new(self.state, self.host).get(path)
     }
 }
