@@ -16,11 +16,13 @@ use runbook::{
     model::{HostName, Runbook},
     text::Text,
 };
+use session::{SessionStart, State};
 
 /// Runs all checks, and adds their rows to `rows`.
 pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>) -> CheckUp {
     let inventory = doctor.inventory();
-    let runbooks = Arc::new(matching_runbooks(inventory, file, &mut rows));
+    let runbooks = matching_runbooks(inventory, file, &mut rows);
+    let unbegun = Arc::new(super::plans::unbegun_sessions(&runbooks, inventory));
     let (of_sessions, has_begun) = active_session::rows(doctor).await;
     rows.extend(of_sessions);
     let names: Vec<_> = inventory
@@ -28,8 +30,8 @@ pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>)
         .map(|host| host.name.clone())
         .collect();
     let (of_hosts, _) = host::check_each(doctor, &names, |target| {
-        let runbooks = runbooks.clone();
-        async move { (check_host(&target, &runbooks).await, ()) }
+        let unbegun = unbegun.clone();
+        async move { (check_host(&target, &unbegun).await, ()) }
     })
     .await;
     rows.extend(runbook_checks::missing_hosts(doctor).await);
@@ -47,17 +49,17 @@ pub async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<CheckRow>)
 
 /// Returns the reasons why a host that a session has excluded is not repaired. It has to answer. After a completed
 /// procedure, it also has to pass that procedure's final checks.
-pub async fn unrepaired(
-    doctor: &Arc<Doctor>,
-    state: &session::State,
-    name: &HostName,
-) -> Vec<String> {
+pub async fn unrepaired(doctor: &Arc<Doctor>, state: &State, name: &HostName) -> Vec<String> {
     let target = CheckedHost {
         doctor: doctor.clone(),
         name: name.clone(),
     };
     let is_completed = state.is_over() && state.end_reason().is_none();
-    let rows = check_host(&target, std::slice::from_ref(state.runbook())).await;
+    let unbegun = state.rewound(SessionStart {
+        inventory: doctor.inventory().clone(),
+        ..state.session.opened.clone()
+    });
+    let rows = check_host(&target, &[unbegun]).await;
     rows.iter()
         .filter(|row| {
             row.check == CheckKind::Reach || row.check == CheckKind::Serves && is_completed
@@ -106,7 +108,7 @@ fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<CheckRow>
     matching
 }
 
-async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow> {
+async fn check_host(target: &CheckedHost, unbegun: &[State]) -> Vec<CheckRow> {
     let inventory = target.doctor.inventory();
     let (host, user) = match target.connect(None).await {
         Ok(connected) => connected,
@@ -121,8 +123,9 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
         rows.push(target.service(service).await.with_advice("look at its log"));
     }
     let groups: Vec<_> = inventory.groups_of(&target.name).collect();
-    let needed: BTreeSet<&String> = runbooks
+    let needed: BTreeSet<&String> = unbegun
         .iter()
+        .map(State::runbook)
         .flat_map(|runbook| {
             groups
                 .iter()
@@ -142,7 +145,7 @@ async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<CheckRow>
     }
     let checks = groups
         .iter()
-        .flat_map(|group| runbook_checks::first_and_last(target, runbooks, group))
+        .flat_map(|group| runbook_checks::first_and_last(target, unbegun, group))
         .collect();
     rows.extend(runbook_checks::run(target, checks).await);
     rows.extend(super::plans::rows(target, &super::plans::of_host(target)).await);

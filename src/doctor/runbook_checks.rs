@@ -1,7 +1,5 @@
 //! Takes checks from runbooks, as far as they are known without a session.
 
-use serde_json::Value;
-
 use super::{
     CheckedHost, Doctor,
     check_up::{CheckKind, CheckRow},
@@ -15,8 +13,9 @@ use runbook::{
     model::{Danger, GroupName, HostName, Runbook, Target},
     plan::HostLookup,
     shipped::RUNBOOKS,
-    template::{self, Lookup, LookupError},
+    template,
 };
+use session::{Basis, Later, RenderContext, State, Turn, Walk};
 
 /// A check of a runbook, with its texts rendered for one host.
 pub struct RunbookCheck {
@@ -147,31 +146,30 @@ pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
 /// end. Leaves out checks that need results of other steps.
 pub fn first_and_last(
     target: &CheckedHost,
-    runbooks: &[Runbook],
+    unbegun: &[State],
     group: &GroupName,
 ) -> Vec<RunbookCheck> {
     let mut checks: Vec<RunbookCheck> = Vec::new();
-    for runbook in runbooks {
-        let names = Variables {
-            runbook,
-            on: target,
-        };
-        let first = runbook
-            .steps_with_phases()
-            .take_while(|(_, step)| step.danger == Danger::Reads)
-            .map(|(_, step)| (CheckKind::Ready, step));
-        let last = runbook
-            .steps_with_phases()
-            .filter(|(phase, _)| phase.serves)
-            .map(|(_, step)| (CheckKind::Serves, step));
-        for (row, step) in first.chain(last) {
+    for state in unbegun {
+        let mut walk = Walk::new(state, Basis::Answers, Later::Unknown);
+        let turns: Vec<_> = walk.by_ref().collect();
+        let names = RenderContext::new(walk.state(), &target.name).certain();
+        let first = turns
+            .iter()
+            .take_while(|turn| turn.step.danger == Danger::Reads)
+            .map(|turn| (CheckKind::Ready, turn));
+        let last = turns
+            .iter()
+            .filter(|turn| turn.phase.serves)
+            .map(|turn| (CheckKind::Serves, turn));
+        for (row, Turn { step, need, .. }) in first.chain(last) {
             let advice = format!(
                 "\u{201c}{}\u{201d} failed. To list the procedures that can repair it, run `firstlight runbooks`",
                 step.title
             );
             // The procedures for one system end with the same step.
             let is_new = checks.iter().all(|check| check.advice != advice);
-            if !is_new || !matches!(&step.on, Target::Group(of) if of == group) {
+            if !is_new || need.is_no() || !matches!(&step.on, Target::Group(of) if of == group) {
                 continue;
             }
             for gate in step
@@ -222,23 +220,5 @@ fn lookup(target: &CheckedHost) -> HostLookup<'_> {
     HostLookup {
         inventory: target.doctor.inventory(),
         host: Some(&target.name),
-    }
-}
-
-/// The variables of a host as a runbook sees them: an optional one is empty if the host does not have it.
-struct Variables<'a> {
-    runbook: &'a Runbook,
-    on: &'a CheckedHost,
-}
-
-impl Lookup for Variables<'_> {
-    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        match path {
-            ["host", var] => self
-                .runbook
-                .host_var(self.on.doctor.inventory(), &self.on.name, var)
-                .ok_or(LookupError::Undefined),
-            _ => lookup(self.on).get(path),
-        }
     }
 }
