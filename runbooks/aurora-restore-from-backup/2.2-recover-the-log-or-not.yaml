@@ -120,6 +120,7 @@ steps:
         unattended: names_a_plan
   confirm: key
   with: stop-schedulers
+  planned: [{ when: seems_recoverable }]
   ends:
     when: { text: "{{ inputs.survivor }}", is: [stop here] }
     outcome: >-

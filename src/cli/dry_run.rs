@@ -16,13 +16,13 @@ use driver::{
     connect,
     exit::Exit,
     headless::{
-        AnswersFile,
+        AnswerProblems, AnswersFile,
         run::{ensure_complete, ensure_same_plan, read_secrets},
         trial::{Refusal, Trial},
     },
     locate,
     output::print,
-    predict::{self, Actions, EarlierActions},
+    predict::{self, Actions, EarlierActions, StepPrediction},
     run::{SessionSetup, wait_for_signal},
 };
 use engine::system_clock;
@@ -32,7 +32,7 @@ use runbook::{
 };
 use session::{
     ActionPrediction, AttemptId, Basis, CheckPurpose, CheckRequest, Event, Finding, Later, Need,
-    RecordedAnswer, State, Walk,
+    RecordedAnswer, State, Turn, Walk,
 };
 
 pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
@@ -103,26 +103,22 @@ async fn report(
     state: &State,
     answers: &AnswersFile,
 ) -> anyhow::Result<Exit> {
-    let runbook = trial.state.runbook();
-    let (mut earlier, mut possible) = (EarlierActions::default(), Finding::Holds);
+    let (mut earlier, mut findings) = (EarlierActions::default(), Findings::new());
     let mut walk = Walk::new(state, Basis::Steps, Later::File(answers));
     walk.continue_after(&trial.state, trial.next.as_ref());
-    let refusals: Vec<_> = walk
-        .begin()
-        .into_iter()
-        .filter_map(|asked| asked.refusal)
-        .collect();
-    let mut answers_valid = refusals.is_empty();
-    for why in refusals {
-        print(&format!("  REFUSED: {why}\n"))?;
+    for why in walk.begin().into_iter().filter_map(|asked| asked.refusal) {
+        findings.print("Before the first step", Weight::Refusal, &why)?;
     }
     let mut has_run = true;
-    for (_, phase, step) in runbook.numbered_steps() {
+    for (_, phase, step) in trial.state.runbook().numbered_steps() {
         print(&format!("\n{phase} / {} [{:?}]\n", step.title, step.danger))?;
         has_run &= trial.next.as_ref() != Some(&step.id);
         if has_run {
             for line in trial.lines(&step.id) {
                 print(&format!("  {line}\n"))?;
+            }
+            if let Some(warning) = trial.warning(&step.id) {
+                findings.print(&step.title, Weight::Warning, &warning)?;
             }
             continue;
         }
@@ -131,57 +127,147 @@ async fn report(
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;
         }
-        let need = turn.need.clone();
-        let refusals = turn
-            .questions
-            .iter()
-            .filter_map(|asked| Some((asked.refusal.clone()?, need == Need::Yes)));
-        for (why, is_certain) in refusals.chain(answers.exclusion_refusals(walk.state(), &turn)) {
-            print(&format!(
-                "  {}: {why}\n",
-                if is_certain { "REFUSED" } else { "might fail" }
-            ))?;
-            answers_valid &= !is_certain;
-            possible = predict::worse(possible, Finding::Unknown);
+        for (weight, why) in answer_problems(walk.state(), &turn, answers) {
+            findings.print(&step.title, weight, &why)?;
         }
-        if let Need::No(why) = need {
-            print(&format!("  not needed: {why}\n"))?;
-            continue;
-        }
-        let (predicted, found) = predict_step(env, &walk, step, need, &mut earlier).await;
-        for line in predicted.lines {
+        let (predicted, found) = predict_step(env, &walk, step, turn.need, &mut earlier).await;
+        for line in predicted.lines.iter().chain(&walk.finish(&found)) {
             print(&format!("  {line}\n"))?;
         }
-        possible = predict::worse(possible, predicted.possible);
-        if let Some(end) = walk.finish(&found) {
-            print(&format!("  {end}\n"))?;
-        }
+        findings.add_prediction(&step.title, predicted);
     }
+    findings.list();
     if let Some(warning) = trial.phrase_warning(answers) {
         tell!("firstlight: warning: {warning}");
     }
-    let refusal = trial.refusal.as_ref();
-    if let Some(Refusal { why, .. }) = refusal {
-        tell!("firstlight: the run would be refused before its first change: {why}");
+    Ok(findings.exit(trial.refusal.as_ref()))
+}
+
+/// Says why the answers file may not get past a later step.
+fn answer_problems(state: &State, turn: &Turn<'_>, answers: &AnswersFile) -> Vec<(Weight, String)> {
+    let weight = match turn.need {
+        Need::Yes => Weight::Refusal,
+        Need::Perhaps(_) if turn.plan.is_none() => Weight::Warning,
+        Need::Expected(_) | Need::Perhaps(_) | Need::Undecidable(_) | Need::No(_) => Weight::Doubt,
+    };
+    let mut problems = Vec::new();
+    for why in turn
+        .questions
+        .iter()
+        .filter_map(|asked| asked.refusal.as_ref())
+    {
+        problems.push(match weight {
+            Weight::Warning => (weight, format!("{IF_ASKED}: {why}")),
+            Weight::Doubt | Weight::Refusal => (weight, why.clone()),
+        });
     }
-    Ok(match (refusal.map(|refusal| refusal.exit), possible) {
-        _ if !answers_valid => Exit::MissingAnswer,
-        (Some(Exit::Unknown), Finding::Fails) => Exit::Unhealthy,
-        (Some(exit), _) => exit,
-        (None, Finding::Holds) => Exit::Done,
-        (None, Finding::Fails) => {
-            tell!(
-                "firstlight: some actions would fail: see \u{201c}could not\u{201d} above, and fix them before the run"
-            );
-            Exit::Unhealthy
+    for (why, is_certain) in answers.exclusion_refusals(state, turn) {
+        problems.push((
+            if is_certain {
+                Weight::Refusal
+            } else {
+                Weight::Doubt
+            },
+            why,
+        ));
+    }
+    // Those that are certain without any result have ended the dry run already.
+    let mut gaps = AnswerProblems::default();
+    gaps.add_confirmations(state, turn, answers);
+    for why in gaps.certain.iter().chain(&gaps.possible) {
+        problems.push((Weight::Warning, format!("{IF_ASKED}: {why}")));
+    }
+    problems
+}
+
+const IF_ASKED: &str = "the session stops if this is asked";
+
+/// What a problem means for the exit code.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Weight {
+    Warning,
+    Doubt,
+    /// The run would end at a wrong answer.
+    Refusal,
+}
+
+/// What the last lines of a dry run repeat.
+struct Findings {
+    warnings: Vec<String>,
+    problems: Vec<String>,
+    possible: Finding,
+    has_wrong_answer: bool,
+}
+
+impl Findings {
+    fn new() -> Self {
+        Self {
+            warnings: Vec::new(),
+            problems: Vec::new(),
+            possible: Finding::Holds,
+            has_wrong_answer: false,
         }
-        (None, Finding::Unknown) => {
-            tell!(
-                "firstlight: it is unknown whether all actions would work: see \u{201c}cannot tell\u{201d} and \u{201c}might fail\u{201d} above"
-            );
-            Exit::Unknown
+    }
+
+    /// Prints a finding below its step, and keeps it.
+    fn print(&mut self, step: &str, weight: Weight, why: &str) -> anyhow::Result<()> {
+        let (label, list) = match weight {
+            Weight::Warning => ("warning", &mut self.warnings),
+            Weight::Doubt => ("might fail", &mut self.problems),
+            Weight::Refusal => ("REFUSED", &mut self.problems),
+        };
+        list.push(format!("\u{201c}{step}\u{201d}: {label}: {why}"));
+        if weight == Weight::Doubt {
+            self.possible = predict::worse(self.possible, Finding::Unknown);
         }
-    })
+        self.has_wrong_answer |= weight == Weight::Refusal;
+        print(&format!("  {label}: {why}\n"))
+    }
+
+    fn add_prediction(&mut self, step: &str, predicted: StepPrediction) {
+        self.possible = predict::worse(self.possible, predicted.possible);
+        for line in predicted.findings {
+            self.problems
+                .push(format!("\u{201c}{step}\u{201d}: {line}"));
+        }
+    }
+
+    /// The worst come last, where they stay on the screen.
+    fn list(&self) {
+        if !self.warnings.is_empty() || !self.problems.is_empty() {
+            tell!("firstlight: the dry run has found:");
+        }
+        for line in self.warnings.iter().chain(&self.problems) {
+            tell!("  {line}");
+        }
+    }
+
+    /// Says what the findings mean for the run.
+    fn exit(&self, refusal: Option<&Refusal>) -> Exit {
+        if let Some(Refusal { why, .. }) = refusal {
+            tell!("firstlight: the run would be refused before its first change: {why}");
+        }
+        match (refusal.map(|refusal| refusal.exit), self.possible) {
+            _ if self.has_wrong_answer => {
+                tell!("firstlight: the run would end at a wrong answer: correct the answers file");
+                Exit::MissingAnswer
+            }
+            (Some(Exit::Unknown), Finding::Fails) => Exit::Unhealthy,
+            (Some(exit), _) => exit,
+            (None, Finding::Holds) => {
+                tell!("firstlight: nothing is known to stop the run");
+                Exit::Done
+            }
+            (None, Finding::Fails) => {
+                tell!("firstlight: some actions would fail: fix them before the run");
+                Exit::Unhealthy
+            }
+            (None, Finding::Unknown) => {
+                tell!("firstlight: it is unknown whether all actions would work");
+                Exit::Unknown
+            }
+        }
+    }
 }
 
 /// Outputs of checks, for later steps.
@@ -194,7 +280,7 @@ async fn predict_step(
     step: &Step,
     need: Need,
     earlier: &mut EarlierActions,
-) -> (predict::StepPrediction, CheckOutputs) {
+) -> (StepPrediction, CheckOutputs) {
     let (state, check_outputs) = (walk.state(), RefCell::new(Vec::new()));
     let predicted = predict::for_step(
         state,

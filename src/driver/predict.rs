@@ -36,6 +36,8 @@ pub enum Actions {
 /// The prediction for a step.
 pub struct StepPrediction {
     pub lines: Vec<String>,
+    /// The lines that say why an action may not work.
+    pub findings: Vec<String>,
     /// Whether all actions would work.
     pub possible: Finding,
 }
@@ -48,11 +50,10 @@ impl StepPrediction {
             Need::No(why) => (format!("not needed: {why}"), None),
             Need::Expected(why) | Need::Perhaps(why) => (format!("may run: {why}"), Some(false)),
             Need::Undecidable(why) => {
-                self.possible = worse(self.possible, Finding::Unknown);
-                (
-                    format!("cannot tell whether it is needed, so the run stops here: {why}"),
-                    Some(false),
-                )
+                let line =
+                    format!("{host}cannot tell whether it is needed, so the run stops here: {why}");
+                self.add_finding(Finding::Unknown, line);
+                return Some(false);
             }
         };
         self.lines.push(format!("{host}{line}"));
@@ -65,7 +66,12 @@ impl StepPrediction {
         } else {
             ("might fail", Finding::Unknown)
         };
-        self.lines.push(format!("{host}: {verb}: {why}"));
+        self.add_finding(finding, format!("{host}: {verb}: {why}"));
+    }
+
+    fn add_finding(&mut self, finding: Finding, line: String) {
+        self.findings.push(line.clone());
+        self.lines.push(line);
         self.possible = worse(self.possible, finding);
     }
 }
@@ -90,6 +96,7 @@ pub async fn for_step(
 ) -> StepPrediction {
     let mut predicted = StepPrediction {
         lines: Vec::new(),
+        findings: Vec::new(),
         possible: Finding::Holds,
     };
     let Some(runs) = predicted.note("", need) else {
@@ -217,22 +224,27 @@ fn add_prediction(
     is_certain: bool,
 ) {
     let is_early = kind.is_read_only() && earlier.iter().any(|(_, kind)| !kind.is_read_only());
-    let (would, so_far) = (&prediction.summary, predicted.possible);
+    let (would, so_far, found) = (
+        &prediction.summary,
+        predicted.possible,
+        predicted.findings.len(),
+    );
     match prediction.possible {
         Finding::Fails if !is_early => {
             predicted.fail(host, &format!("{would} ({})", describe(kind)), is_certain);
         }
         Finding::Unknown if !is_early => {
-            predicted
-                .lines
-                .push(format!("{host}: cannot tell: {would} ({})", describe(kind)));
-            predicted.possible = worse(so_far, Finding::Unknown);
+            predicted.add_finding(
+                Finding::Unknown,
+                format!("{host}: cannot tell: {would} ({})", describe(kind)),
+            );
         }
         _ => predicted.lines.push(format!("{host}: {would}")),
     }
     // A system answers differently after the earlier steps.
     if kind.system().is_some() {
         predicted.possible = so_far;
+        predicted.findings.truncate(found);
     }
     // The sentence may contain the command already.
     let details = prediction

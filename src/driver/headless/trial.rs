@@ -142,13 +142,17 @@ impl Trial {
                 }));
             }
         }
-        let warning = self
-            .state
-            .runbook_step(id)
-            .and_then(|model| model.warning.as_ref());
-        let warning = RenderContext::local(&self.state).render_if_known(warning);
-        lines.extend(warning.map(|warning| format!("warning: {}", text::clean::line(warning))));
         lines
+    }
+
+    /// The warning of a step that has really run.
+    pub fn warning(&self, id: &StepId) -> Option<String> {
+        if !self.state.step(id)?.is_done() {
+            return None;
+        }
+        let warning = self.state.runbook_step(id)?.warning.as_ref();
+        let warning = RenderContext::local(&self.state).render_if_known(warning)?;
+        Some(text::clean::line(warning))
     }
 
     pub fn phrase_warning(&self, answers: &AnswersFile) -> Option<String> {

@@ -2,7 +2,7 @@
 //! be filled in.
 
 use crate::{
-    e2e::rig::{Rig, SHORT, answers_text, wait_for},
+    e2e::rig::{RECOVERY_TIMEOUT, Rig, SHORT, answers_text, wait_for},
     session::sim::{Healthy, INVENTORY, Sim},
 };
 use driver::headless::{AnswerProblems, answers_template, load_answers, validate_answers};
@@ -237,4 +237,47 @@ phases:
     rig.run(&["resume", "last", "--answers", &answers])
         .expect(0);
     assert_eq!(std::fs::read_to_string(rig.path("list")).unwrap(), "new\n");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_dry_run_ends_with_its_findings_and_only_warns_of_an_unlikely_question() {
+    for (scenario, line, code, finding) in [
+        (
+            Scenario::WipedLog,
+            "  other_restore: keep it\n",
+            0,
+            "warning: the session stops if this is asked: input `other_restore`",
+        ),
+        // This log can be recovered, so the run will ask.
+        (
+            Scenario::LostQuorum,
+            "  survivor: copy\n",
+            16,
+            "might fail: input `survivor` is not answered",
+        ),
+    ] {
+        let rig = Rig::up(scenario, 3);
+        let whole = answers_text(scenario);
+        assert!(whole.contains(line), "{line}");
+        let (answers, inventory) = (
+            rig.file("answers.yaml", &whole.replace(line, "")),
+            rig.inventory(),
+        );
+        let args = [
+            "run",
+            RUNBOOKS[0].name,
+            "--cluster",
+            &inventory,
+            "--answers",
+            &answers,
+            "--dry-run",
+        ];
+        let ran = rig.start(&args).wait(RECOVERY_TIMEOUT).expect(code);
+        let (_, last) = ran.err.split_once("the dry run has found:").unwrap();
+        assert!(
+            last.contains(finding) && last.lines().count() < 10,
+            "{last}"
+        );
+    }
 }
