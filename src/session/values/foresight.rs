@@ -98,33 +98,6 @@ impl State {
             .filter(|(step, _)| statuses.contains(&step.status));
         steps.flat_map(|(_, model)| &model.inputs).collect()
     }
-
-    /// A copy for predicting any of the steps that are not over.
-    #[must_use]
-    pub fn looking_ahead(&self) -> Self {
-        let ahead = || {
-            self.steps_with_models()
-                .filter(|(step, _)| !step.is_closed())
-                .map(|(_, model)| model)
-        };
-        let inputs = ahead()
-            .flat_map(|model| &model.inputs)
-            .filter(|input| RenderContext::local(self).answer(input).is_none());
-        let foresight = Foresight {
-            open_outputs: ahead()
-                .flat_map(|model| model.registers().cloned())
-                .collect(),
-            open_inputs: inputs.map(|input| input.id.clone()).collect(),
-            changed: self.has_changed_anything().then_some(true),
-            stopped: self.has_run_a_stop().then_some(true),
-            no_way_back: self.passed_point_of_no_return().map(|_| true),
-            ..Foresight::default()
-        };
-        Self {
-            foresight: Some(foresight.into()),
-            ..self.clone()
-        }
-    }
 }
 
 impl Knowledge for RenderContext<'_> {
