@@ -791,7 +791,8 @@ pub(super) fn describe_block(state: &State, model: &Step, now: Stamp) -> String 
     } else {
         ""
     };
-    format!("step `{}`: {lines}{hint}", model.id)
+    let leave_out = super::leave_out::hint(state, model);
+    format!("step `{}`: {lines}{leave_out}{hint}", model.id)
 }
 
 #[cfg(test)]

@@ -13,6 +13,23 @@ fn excluded_by(state: &State, step: &Step) -> Vec<HostName> {
         .collect()
 }
 
+/// Says how a file does without the hosts that block a step, if the others are enough.
+pub(super) fn hint(state: &State, step: &Step) -> String {
+    let rows = state.step(&step.id).into_iter().flat_map(|step| &step.rows);
+    let causes = rows
+        .flat_map(|row| &row.gates)
+        .filter_map(session::GateState::cause);
+    let hosts = causes.flat_map(session::Cause::dispensable_hosts);
+    let entries: Vec<_> = hosts.map(|host| format!("{host}: WHY")).collect();
+    if entries.is_empty() {
+        return String::new();
+    }
+    format!(
+        " The others are enough: to go on with them, stop the service there, and write `leave_out: {{ {} }}`",
+        entries.join(", ")
+    )
+}
+
 impl AnswersFile {
     /// Without such a step, every name has to be a host.
     pub fn hosts_to_exclude(&self, state: &State) -> impl Iterator<Item = (&HostName, &String)> {

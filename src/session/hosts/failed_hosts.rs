@@ -42,7 +42,7 @@ impl State {
     pub fn cannot_start_on(&self, host: &HostName) -> bool {
         let rows = self.current_step().into_iter().flat_map(|step| &step.rows);
         let gates = rows.flat_map(|row| &row.gates);
-        let mut causes = gates.filter_map(|gate| gate.observation.as_ref()?.cause.as_ref());
+        let mut causes = gates.filter_map(crate::GateState::cause);
         causes
             .any(|cause| matches!(cause, Cause::CannotStart { hosts, .. } if hosts.contains(host)))
     }

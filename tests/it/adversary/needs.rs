@@ -138,6 +138,7 @@ fn no_route_begins_while_a_scheduler_cannot_start_and_only_a_quorum_goes_on_with
                 walk.set_lack(Some(Lack::Start(count)));
                 let why = walk.end_with(&text, Exit::Blocked);
                 assert!(why.contains("cannot write backups"), "{why}");
+                assert_eq!(why.contains("leave_out: { s1: WHY }"), count == 1, "{why}");
                 assert!(!walk.sim.state.has_changed_anything());
                 let remedies = walk.sim.state.problem(walk.sim.now).unwrap().remedies;
                 let offers =
