@@ -171,8 +171,9 @@ async fn since_mark(log: &str, start: fn(&Path)) -> Report {
 
 #[tokio::test]
 async fn only_lines_since_this_start_are_shown() {
+    type Start = fn(&Path);
     const NEW: &str = "ldap: cannot connect\n";
-    let starts: [(&str, fn(&Path)); 7] = [
+    let starts: [(&str, Start); 7] = [
         ("a.log", |dir| append(&dir.join("a.log"), NEW)),
         ("new.log", |dir| append(&dir.join("new.log"), NEW)),
         ("", |dir| append(&dir.join("other.log"), NEW)),

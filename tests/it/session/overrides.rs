@@ -81,7 +81,7 @@ impl Sim<Finds> {
                 DriverMove::Send(command) => return self.send(&command).map(|()| None).unwrap(),
                 DriverMove::End(exit, _) => return Some(exit),
                 DriverMove::Wait | DriverMove::SendAfter(..) | DriverMove::Count(_) => {
-                    self.settle(1)
+                    self.settle(1);
                 }
             }
         }

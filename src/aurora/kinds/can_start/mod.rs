@@ -4,7 +4,7 @@ mod directories;
 mod flags;
 mod ports;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
 use crate::{leaders::roster::required_var, log::verdict::parse_quorum, schedulers::vars};
 use actions::{kinds::process::find_processes, prelude::*};
@@ -138,10 +138,8 @@ impl CanStart {
         let url = Text(url);
         // A scheduler that hangs never answers.
         let metrics = tokio::time::timeout(context.time_left() / 4, vars::fetch(context, &url));
-        let (processes, vars) = tokio::join!(
-            find_processes(context, context.host_name, &self.service),
-            metrics
-        );
+        let processes = find_processes(context, context.host_name, &self.service);
+        let (processes, vars) = join(processes, metrics).await;
         let scheduler = Scheduler {
             context,
             check: self,

@@ -40,6 +40,7 @@ impl BaseBackup {
 }
 
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct Offer {
     pub way: Way,
     pub base: Option<BaseBackup>,

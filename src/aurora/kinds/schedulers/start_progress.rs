@@ -61,7 +61,9 @@ pub(crate) enum Progress {
 
 /// The history of each start, by its host and its time.
 #[derive(Default)]
-struct Histories(Mutex<BTreeMap<(HostName, i64), Arc<tokio::sync::Mutex<History>>>>);
+struct Histories(Mutex<BTreeMap<(HostName, i64), SharedHistory>>);
+
+type SharedHistory = Arc<tokio::sync::Mutex<History>>;
 
 impl StartMark {
     pub async fn now(context: &Context<'_>, log: &Text, service: &Text) -> Self {
