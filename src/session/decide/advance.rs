@@ -218,6 +218,7 @@ impl DecisionDraft<'_> {
         }
         self.redo_outdated(OutdatedCause::NewTargets)?;
         if was_reopened {
+            self.recheck_after_reruns()?;
             self.continue_after_rerun(id)?;
         }
         self.include_if_chosen(model)?;

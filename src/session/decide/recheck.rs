@@ -98,6 +98,21 @@ impl DecisionDraft<'_> {
         Ok(())
     }
 
+    /// Once nothing else has to run again, repeats the checks that had no result before. The steps that ran again may have
+    /// brought back the service that they ask.
+    pub(super) fn recheck_after_reruns(&mut self) -> DecideResult {
+        let unknown = (self.state.relevant_drift()).find(|drift| drift.finding == Finding::Unknown);
+        let Some((step, host)) = unknown.map(|drift| (drift.step.clone(), drift.host.clone()))
+        else {
+            return Ok(());
+        };
+        if self.state.first_invalidated_step().is_none() && self.state.rechecking.is_empty() {
+            self.emit(Event::RecheckStarted { step, host })?;
+            self.recheck();
+        }
+        Ok(())
+    }
+
     pub(super) fn gate_rechecked(
         &mut self,
         step: &StepId,

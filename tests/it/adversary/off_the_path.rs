@@ -228,6 +228,9 @@ fn one_page_repeats_all_outdated_steps_in_their_order() {
         let mut wizard = ScriptedWizard::default();
         walk.wait_for(&mut wizard, " steps, from “Isolate the schedulers");
         wizard.press(walk, &[KeyCode::Enter]);
+        // The same host leads again. Only its answer can show that the staged backup is gone.
+        walk.wait_for(&mut wizard, "has changed: none staged");
+        wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: overwrite");
         let confirmed = walk.sim.events[since..]
             .iter()
