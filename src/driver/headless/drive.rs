@@ -744,7 +744,11 @@ impl CurrentStep<'_> {
     fn has_waited_enough(&self, row: &StepRow, from: Stamp) -> bool {
         let wait = self.answers.wait;
         let waited = Duration::from_millis(self.now.since(from));
-        let max = wait.unwrap_or(WAIT_DEFAULT);
+        let max = match wait {
+            Some(wait) => wait,
+            None if row.cannot_start() => Duration::ZERO,
+            None => WAIT_DEFAULT,
+        };
         let mut gates = row.gates.iter();
         let may_override =
             gates.any(|gate| self.answers.override_reason(&self.model.id, gate).is_some());

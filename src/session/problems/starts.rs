@@ -9,6 +9,12 @@ impl StepRow {
         self.has_gate_with(&Cause::StillStarting)
     }
 
+    /// True while a gate finds that a start would fail. Only a person changes that.
+    pub fn cannot_start(&self) -> bool {
+        let mut causes = self.gates.iter().filter_map(crate::GateState::cause);
+        causes.any(|cause| matches!(cause, Cause::CannotStart { .. }))
+    }
+
     fn has_gate_with(&self, cause: &Cause) -> bool {
         let mut gates = self.gates.iter();
         gates.any(|gate| gate.is_required() && gate.cause() == Some(cause))

@@ -136,7 +136,12 @@ fn no_route_begins_while_a_scheduler_cannot_start_and_only_a_quorum_goes_on_with
         for count in [1, 2] {
             story(logs, |walk| {
                 walk.set_lack(Some(Lack::Start(count)));
-                let why = walk.end_with(&text, Exit::Blocked);
+                let began = walk.sim.now;
+                let why = walk.end_with(&text.replace("wait: 3min", ""), Exit::Blocked);
+                assert!(
+                    walk.sim.now.since(began) < 300_000,
+                    "it has waited for a repair"
+                );
                 assert!(why.contains("cannot write backups"), "{why}");
                 assert_eq!(why.contains("leave_out: { s1: WHY }"), count == 1, "{why}");
                 assert!(!walk.sim.state.has_changed_anything());

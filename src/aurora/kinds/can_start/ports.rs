@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::{Findings, Scheduler};
-use crate::flags::next_start::NextStart;
+use crate::flags::{next_start::NextStart, running::PORT_FLAG};
 use actions::{
     kinds::{process::find_processes, service::signs::is_descendant},
     prelude::*,
@@ -13,6 +13,7 @@ use aurora::vars::SchedulerLifecycle;
 use hosts::{DiscardOutput, ProcessInfo, ProgramEnd, Run};
 
 const SCRIPT: &str = include_str!("ports.sh");
+const ADDRESS_FLAG: &str = "ip";
 const REPLICA_PORT: &str = "LIBPROCESS_PORT";
 const LISTENERS_MAX: usize = 20;
 
@@ -79,15 +80,15 @@ async fn unproven_ports(scheduler: &Scheduler<'_>, next: Option<&NextStart>) -> 
     let vars = scheduler.vars.as_ref();
     let mut needed = Vec::new();
     let running = vars.and_then(aurora::vars::Vars::flags).unwrap_or_default();
-    if let Some(port) = next.flags.get("http_port")
-        && running.get("http_port") != Some(port)
+    if let Some(port) = next.flags.get(PORT_FLAG)
+        && running.get(PORT_FLAG) != Some(port)
     {
         let at = scheduler.var("http_at").unwrap_or_default();
         let is_on_host = at.rsplit(':').next() == Some(port);
         needed.extend(Needed::new(
             "-http_port",
             port,
-            next.flags.get("ip"),
+            next.flags.get(ADDRESS_FLAG),
             is_on_host,
         ));
     }

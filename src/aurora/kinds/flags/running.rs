@@ -24,7 +24,7 @@ use text::units::{master_address::MasterAddress, release};
 /// Flags that name a directory on the host.
 const DIRECTORY_FLAGS: [&str; 2] = ["native_log_file_path", "backup_dir"];
 /// The flag that contains only the port.
-pub(super) const PORT_FLAG: &str = "http_port";
+pub(crate) const PORT_FLAG: &str = "http_port";
 /// Flags and the inventory variables with the same meaning.
 const INVENTORY_VARS: [(&str, &str); 8] = [
     ("native_log_file_path", "log_dir"),
