@@ -17,7 +17,8 @@ steps:
   holds_until: stop-schedulers
   warning: "{{ outputs.starts.warning }}"
   gates:
-    - can_start: {}
+    # Released answers files accept a flag of another release with an override of the next step.
+    - can_start: { overridden_with: way-is-open }
       register: starts
       say: each scheduler can start
       needs_repair: host

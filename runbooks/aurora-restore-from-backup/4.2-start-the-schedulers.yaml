@@ -63,7 +63,7 @@
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port accepts connections
       # A leader that cannot load the new log closes it. The next step finds out why.
-      when: { all: [runs_to_the_end, { not: starts_direct_log }] }
+      when: { any: [{ all: [runs_to_the_end, { not: starts_direct_log }] }, ends_recovered] }
       within: 120s
   checks: [uses_the_right_log]
   explain: { start_log: { since: normal_start } }

@@ -6,9 +6,7 @@ conditions:
     all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }]
   cannot_back_up:
     say: Firstlight cannot have a backup written
-    any:
-      - all: [{ any: [chose_direct_route, keeps_recovered_log] }, { text: "{{ outputs.routes.no_login }}", known: true }]
-      - { text: "{{ outputs.routes.unwritable }}", known: true }
+    all: [{ any: [chose_direct_route, keeps_recovered_log] }, { text: "{{ outputs.routes.no_login }}", known: true }]
   can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
   has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
 
@@ -44,7 +42,7 @@ steps:
 
 - id: backup-later
   title: Find the leader, to ask for a backup
-  why: Firstlight lacks a login, or a scheduler cannot write backups. The newest backup is from before this recovery.
+  why: Firstlight lacks a login. The newest backup is from before this recovery.
   expect: The last page reminds you.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
   when: { all: [cannot_back_up, { any: [ends_recovered, has_restored] }, quorum_has_state] }

@@ -204,6 +204,13 @@ impl CheckRow {
         self
     }
 
+    /// Adds why a check that passes is worth reading.
+    #[must_use]
+    pub fn with_remark(self, reason: RowReason) -> Self {
+        let reason = Some(reason);
+        Self { reason, ..self }
+    }
+
     /// Adds an advice that starts or restarts the host's service.
     #[must_use]
     pub fn with_advice_to_start(self, advice: impl Into<String>) -> Self {

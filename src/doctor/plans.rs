@@ -113,7 +113,7 @@ fn judge(plans: Vec<CheckRow>) -> Option<CheckRow> {
                     "note: a restore can run, but not by every route; {}",
                     closed.seen
                 ))
-                .with_reason(RowReason::RouteClosed),
+                .with_remark(RowReason::RouteClosed),
         );
     }
     let row = plans.into_iter().find(|plan| plan.state == best)?;

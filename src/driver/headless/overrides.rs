@@ -11,8 +11,14 @@ impl AnswersFile {
         if let Some(reason) = self.overrides.get(step) {
             return Some(reason);
         }
-        let Cause::LaterSteps { ways } = gate.observation.as_ref()?.cause.as_ref()? else {
-            return None;
+        let ways = match gate.cause()? {
+            Cause::LaterSteps { ways } => ways,
+            Cause::CannotStart {
+                overridden_with, ..
+            } => {
+                return self.overrides.get(overridden_with.as_ref()?);
+            }
+            _ => return None,
         };
         let reasons = ways.iter().map(|way| match way {
             WayPast::Skip(step) => self.skip.get(step),

@@ -309,6 +309,10 @@ impl State {
                 .filter(|input| self.answer_names_host(input, host));
             RedoScope::Questions(inputs.map(|input| input.id.clone()).collect())
         };
+        if let Some(first) = self.step_to_repeat_without(host) {
+            let why = format!("{host} is excluded, so no plan can use its data");
+            return vec![RedoScope::AllFromHere.for_step(first, why)];
+        }
         let mut outdated = Vec::new();
         for (step, model) in self.steps_with_models().rev() {
             if step.status == StepStatus::Active
@@ -331,6 +335,19 @@ impl State {
             }
         }
         outdated
+    }
+
+    /// A host that cannot start is excluded after a plan was chosen with its data. Returns the first step that has read
+    /// that host, as long as the session can go back to it.
+    pub(crate) fn step_to_repeat_without(&self, host: &HostName) -> Option<&StepId> {
+        if !self.cannot_start_on(host) {
+            return None;
+        }
+        let first = self
+            .all_steps()
+            .find(|step| step.is_done() && step.row(host).is_some())?;
+        let can_go_back = crate::why_cannot_go_back(self, &first.id).is_none();
+        can_go_back.then_some(&first.id)
     }
 
     /// Returns the steps whose answers or outputs send an open step to this host.

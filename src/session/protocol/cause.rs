@@ -33,6 +33,8 @@ pub enum Cause {
         hosts: Vec<HostName>,
         /// True if the cluster works without them.
         others_suffice: bool,
+        /// An answers file's override of this other step counts, too.
+        overridden_with: Option<runbook::model::StepId>,
     },
     LoginRefused,
     DiskFull,
@@ -71,6 +73,7 @@ impl Cause {
             Self::CannotStart {
                 hosts,
                 others_suffice: true,
+                ..
             } => hosts,
             _ => &[],
         }

@@ -54,6 +54,14 @@ fn a_changed_flags_file_only_warns_and_hides_its_secrets() {
         );
         assert!(!out.contains("hunter2"), "{out}");
     }
+    let out = rig.run(&["doctor", &inventory]).out;
+    assert!(
+        out.contains("read the warnings") && out.contains("  ! ready"),
+        "{out}"
+    );
+    add_flags(rig.cluster(), "-zk_use_curator=true");
+    let out = rig.run(&["doctor", &inventory]).expect(22).out;
+    assert!(!out.contains("a restore can run"), "{out}");
 }
 
 #[test]
@@ -83,7 +91,9 @@ fn a_quorum_goes_on_without_the_scheduler_that_cannot_start() {
         "{said}"
     );
     assert!(
-        said.contains("Continue without s1") && !said.contains("s1 is back"),
+        !said.contains("gone or damaged")
+            && said.contains("Continue without s1")
+            && !said.contains("s1 is back"),
         "{said}"
     );
 }

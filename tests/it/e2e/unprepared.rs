@@ -287,7 +287,10 @@ fn doctor_fails_if_the_scheduler_s_user_cannot_write_backups() {
         .run(&["doctor", &rig.inventory(), "--json"])
         .expect(22)
         .out;
-    assert!(said.contains("nobody cannot write backups"), "{said}");
+    assert!(
+        said.contains("backups belongs to root, not to nobody, who cannot write it"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -9,7 +9,7 @@ use aurora_kinds::{CanStart, StartOutputs};
 use runbook::{model::LOCAL, output::Output as _};
 
 const ADVICE: &str =
-    "repair this before the scheduler is stopped or restarted: it would not come back";
+    "repair this first. If the scheduler still runs, it would not come back after a stop";
 
 /// Adds the faults and the warnings of the hosts that answer. Other rows report an incomplete inventory.
 pub(super) async fn add_rows(doctor: &Doctor, rows: &mut Vec<CheckRow>) {
@@ -33,7 +33,7 @@ pub(super) async fn add_rows(doctor: &Doctor, rows: &mut Vec<CheckRow>) {
         }
         if let Some(why) = start.warning {
             let row = CheckKind::Ready.good(format!("warning: {why}"));
-            rows.push(row.with_reason(RowReason::Warning).on_host(host));
+            rows.push(row.with_remark(RowReason::Warning).on_host(host));
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::{leaders::roster::required_var, log::verdict::parse_quorum, scheduler
 use actions::{kinds::process::find_processes, prelude::*};
 use aurora::{releases::AuroraVersion, vars::Vars};
 use hosts::ProcessInfo;
+use runbook::model::StepId;
 
 fields! {
     /// Fails if a scheduler is known not to start: for a flag, for a directory that it cannot write, or for a port that
@@ -31,6 +32,8 @@ fields! {
         pub version: Text,
         /// The master address of an isolated scheduler. Flags with this address are Firstlight's own, and are not compared.
         pub isolated: Text,
+        /// The id of another step. An answers file that overrides its gates overrides this check, too.
+        pub overridden_with: Option<String> = default,
         /// True to pass in any case, with the same outputs.
         pub only_notes: bool = default,
     }
@@ -179,6 +182,7 @@ impl CanStart {
             Some(why) => Report::fails(why).with_cause(Cause::CannotStart {
                 hosts: unable,
                 others_suffice: others >= quorum,
+                overridden_with: self.overridden_with.as_deref().map(StepId::from),
             }),
         };
         let hosts = found.iter().map(|(host, found)| HostStart {
@@ -235,6 +239,7 @@ mod tests {
             user: Text::default(),
             version: Text::default(),
             isolated: Text::default(),
+            overridden_with: None,
             only_notes,
         };
         let found = ["s1", "s2", "s3"].map(|host| {
@@ -260,13 +265,9 @@ mod tests {
     fn a_fault_says_whether_the_others_are_a_quorum() {
         let one = report(&["s2"], false);
         assert_eq!(one.seen, "1 of 3 schedulers cannot start. On s2, a fault.");
-        let (hosts, others_suffice) = (vec!["s2".into()], true);
         assert_eq!(
-            one.cause,
-            Some(Cause::CannotStart {
-                hosts,
-                others_suffice
-            })
+            one.cause.unwrap().dispensable_hosts(),
+            [HostName::from("s2")]
         );
         let two = report(&["s1", "s2"], false);
         assert_eq!(
