@@ -105,6 +105,10 @@ pub async fn run(
         }
         while let Ok(entry) = events.try_recv() {
             let (_, _, event) = &*entry;
+            // The page may have other facts now.
+            if matches!(event, Event::WentBack { .. }) {
+                dialogue.printed_step = None;
+            }
             if is_printed(event)
                 && let Some(line) = event_line(&snapshot.state, event, "you")
             {

@@ -617,7 +617,9 @@ impl State {
             .values()
             .all(|by_host| !by_host.contains_key(host));
         let left = left.saturating_sub(1);
-        let cost = if self.step_to_repeat_without(host).is_some() {
+        let has_only_log =
+            (self.data_locations()).any(|found| found.best_on == std::slice::from_ref(host));
+        let cost = if self.step_to_repeat_without(host).is_some() && !has_only_log {
             "compares the plans again, without its log and backups".to_owned()
         } else if self.has_only_copy(host) {
             "loses the only good copy".to_owned()

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use crate::{
     Finding, RecordedAnswer, RenderContext, ServiceChange, State, StepState, StepStatus,
-    hosts::inventory_change::first_step_to_repeat, values::shared_outputs::EntryName,
+    asking::plans::DataLocations, hosts::inventory_change::first_step_to_repeat,
+    values::shared_outputs::EntryName,
 };
 use runbook::output::Output as _;
 use runbook::{
@@ -337,15 +338,17 @@ impl State {
         outdated
     }
 
-    /// A host that cannot start is excluded after a plan was chosen with its data. Returns the first step that has read
-    /// that host, as long as the session can go back to it.
+    /// A host that cannot start is excluded after a plan was chosen with its data. Returns the first step that has
+    /// compared the plans, as long as the session can go back to it.
     pub(crate) fn step_to_repeat_without(&self, host: &HostName) -> Option<&StepId> {
         if !self.cannot_start_on(host) {
             return None;
         }
-        let first = self
-            .all_steps()
-            .find(|step| step.is_done() && step.row(host).is_some())?;
+        let first = self.done_models().find(|model| {
+            let by_hosts = model.registers().filter_map(|name| self.outputs.get(name));
+            let mut outputs = by_hosts.flat_map(|by_host| by_host.values());
+            outputs.any(|outputs| DataLocations::of_plan(outputs).is_some())
+        })?;
         let can_go_back = crate::why_cannot_go_back(self, &first.id).is_none();
         can_go_back.then_some(&first.id)
     }

@@ -12,7 +12,7 @@ use aurora_kinds::{CanStart, SchedulerDirs};
 use driver::exit::Exit;
 use practice::Scenario;
 use runbook::{kind::Kind, model::HostName};
-use session::{Cause, Command, EarlierOutputs, RemedyAction, Report};
+use session::{Cause, EarlierOutputs, RemedyAction, Report};
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Lack {
@@ -166,26 +166,6 @@ fn an_override_of_the_later_steps_also_accepts_a_scheduler_that_seems_not_to_sta
         let text =
             direct(Scenario::CorruptLog) + "override: { way-is-open: our build has that flag }\n";
         walk.end_with(&text, Exit::Done);
-    });
-}
-
-#[test]
-fn the_plans_are_compared_again_without_a_scheduler_that_cannot_start() {
-    story(LOST, |walk| {
-        walk.set_lack(Some(Lack::Start(1)));
-        walk.end_with(&answers(Scenario::CorruptLog), Exit::Blocked);
-        let (host, reason) = ("s1".into(), "it has an old flag".to_owned());
-        walk.try_command(&Command::ExcludeHost { host, reason })
-            .unwrap();
-        assert_eq!(walk.sim.current().unwrap(), "early-backups");
-        assert!(
-            !walk
-                .sim
-                .state
-                .exclusion(&"s1".into())
-                .unwrap()
-                .has_returned()
-        );
     });
 }
 

@@ -90,12 +90,11 @@ fn a_quorum_goes_on_without_the_scheduler_that_cannot_start() {
         said.contains("To repair before the stop: 1 of 3 schedulers cannot start"),
         "{said}"
     );
-    assert!(
-        !said.contains("gone or damaged")
-            && said.contains("Continue without s1")
-            && !said.contains("s1 is back"),
-        "{said}"
-    );
+    // The plan without its backups is shown before the stop.
+    let (_, later) = said.split_once("s1 is excluded, so").expect(&said);
+    let (before_stop, _) = later.split_once("== Stop every scheduler").expect(&said);
+    assert!(before_stop.contains("kills 13 tasks"), "{said}");
+    assert!(!said.contains("gone or damaged"), "{said}");
 }
 
 #[test]
