@@ -11,7 +11,10 @@ const EARLIER_ERROR: &str = "Error: Could not find or load main class Earlier";
 
 /// Runs a recovery. On these hosts, a launcher first runs `line` once this step has begun. No earlier check sees that.
 fn recover(hosts: &[&str], step: &str, line: &str, answers: &str) -> (Rig, Ran) {
-    let rig = Rig::up(Scenario::WipedLog, 3);
+    recover_on(Rig::up(Scenario::WipedLog, 3), hosts, step, line, answers)
+}
+
+fn recover_on(rig: Rig, hosts: &[&str], step: &str, line: &str, answers: &str) -> (Rig, Ran) {
     let (state, program) = (rig.state().display(), crate::binary());
     let has_begun =
         format!(r#"grep -rqs --include=journal.jsonl '"step_started":{{"step":"{step}"' {state}"#);
@@ -77,6 +80,23 @@ fn the_direct_route_goes_on_with_a_quorum_and_shows_the_error() {
     assert_shows_error(&ran, "PARTS OF IT ARE DOWN");
     let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
     assert!(journal.contains("Not every scheduler runs. s3: "));
+}
+
+#[test]
+#[ignore = "long"]
+fn the_start_with_a_recovered_log_shows_the_error() {
+    let answers = answers_text(Scenario::LostQuorum).replace("retries: 2\nwait: 3min", "wait: 1h");
+    let rig = Rig::up(Scenario::LostQuorum, 3);
+    let (_rig, ran) = recover_on(rig, &["s2", "s3"], "start-normal", FAILS, &answers);
+    assert_shows_error(&ran, "step `start-normal`");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_restart_after_the_commit_shows_the_error() {
+    let hosts = ["s1", "s2", "s3"];
+    let (_rig, ran) = recover(&hosts, "restart-committed", FAILS, &patient("official"));
+    assert_shows_error(&ran, "step `restart-committed`");
 }
 
 #[test]
