@@ -81,6 +81,8 @@ impl AnswerProblems {
             let is_open = matches!(&step.confirm, Confirm::Phrase(phrase) if template::render(phrase, &context.certain()).is_err());
             let is_needed = match turn.need {
                 Need::Expected(_) if is_open && answers.phrases.contains_key(&step.id) => None,
+                // A file for a resume may take the session only as far as a step of its route.
+                Need::Yes if state.has_run_a_stop() && !step.route.is_empty() => None,
                 _ => turn.need.expectation(),
             };
             self.add(is_needed, problem);
