@@ -46,10 +46,8 @@ async fn unusable_paths(
     scheduler: &Scheduler<'_>,
     next: Option<&NextStart>,
 ) -> Option<Vec<String>> {
-    let (log, backups) = (
-        scheduler.var("log_dir").ok()?,
-        scheduler.var("backup_dir").ok()?,
-    );
+    let log = scheduler.var("log_dir").ok()?;
+    let backups = scheduler.var("backup_dir").ok()?;
     let user = scheduler.check.user.as_str();
     let mut argv = sh(SCRIPT, &["sh", "start", user, &log, &backups]);
     let named = FILE_FLAGS.iter().filter_map(|name| next?.flags.get(name));
@@ -64,7 +62,8 @@ async fn unusable_paths(
 }
 
 async fn describe_unwritable(scheduler: &Scheduler<'_>, path: &str) -> String {
-    let (user, word) = (scheduler.check.user.as_str(), quoted(path));
+    let user = scheduler.check.user.as_str();
+    let word = quoted(path);
     let stat = scheduler.context.stat_target(path).await.ok().flatten();
     match stat.filter(|stat| stat.owner != user) {
         Some(stat) => format!(

@@ -95,7 +95,8 @@ async fn names_at_last_start(scheduler: &Scheduler<'_>) -> Option<Vec<String>> {
     if scheduler.vars.is_some() {
         return None;
     }
-    let (context, log) = (scheduler.context, scheduler.var("log_file").ok()?);
+    let context = scheduler.context;
+    let log = scheduler.var("log_file").ok()?;
     names_of_newest_start(&*context.host, &log, context.time_left() / 4).await
 }
 

@@ -96,9 +96,10 @@ async fn unproven_ports(scheduler: &Scheduler<'_>, next: Option<&NextStart>) -> 
         vars.lifecycle()
             .is_ok_and(|state| state == SchedulerLifecycle::StoragePrepared || state.is_leading())
     });
-    let opened = vars
-        .filter(|_| has_replica)
-        .and_then(|vars| vars.environment(REPLICA_PORT));
+    let opened = match vars {
+        Some(vars) if has_replica => vars.environment(REPLICA_PORT),
+        _ => None,
+    };
     let port = match next.variable_in_file(REPLICA_PORT) {
         None if opened.is_none() => {
             next.variable_of_service(scheduler.context, REPLICA_PORT)

@@ -73,7 +73,8 @@ impl NextStart {
 /// Finds `NAME=value` in any form of file: after `export`, `env` or `Environment=`, and with or without quotes.
 fn assigned_value(text: &str, name: &str) -> Option<String> {
     let is_in_value = |char: char| char.is_ascii_alphanumeric() || ".:".contains(char);
-    let (assignment, default) = (format!("{name}="), format!("${{{name}:-"));
+    let assignment = format!("{name}=");
+    let default = format!("${{{name}:-");
     let mut values = BTreeSet::new();
     for (at, _) in text.match_indices(&assignment) {
         let (before, rest) = text.split_at(at);
