@@ -21,7 +21,7 @@ pub type PrecedingActions = Vec<(HostName, Kind)>;
 #[derive(Default)]
 pub struct EarlierActions {
     pub all: PrecedingActions,
-    /// Those that run whatever the open conditions turn out to be.
+    /// The actions that are certain to run.
     pub certain: PrecedingActions,
 }
 
