@@ -752,7 +752,7 @@ impl CurrentStep<'_> {
         let mut gates = row.gates.iter();
         let may_override =
             gates.any(|gate| self.answers.override_reason(&self.model.id, gate).is_some());
-        if self.state.waits_in_vain(&self.model.id, row) && !may_override {
+        if wait.is_none() && !may_override && self.state.waits_in_vain(&self.model.id, row) {
             return true;
         }
         if waited <= max {

@@ -33,10 +33,10 @@ fn recover_on(rig: Rig, hosts: &[&str], step: &str, line: &str, answers: &str) -
     (rig, ran)
 }
 
-/// Only an error can end the wait before the test's time is over.
+/// Without `wait`, only an error ends the run before the test's time is over.
 fn patient(route: &str) -> String {
     answers_text(Scenario::WipedLog)
-        .replace("retries: 2\nwait: 3min", "wait: 1h")
+        .replace("retries: 2\nwait: 3min", "")
         .replace("inputs:\n", &format!("inputs:\n  route: {route}\n"))
 }
 
@@ -85,7 +85,7 @@ fn the_direct_route_goes_on_with_a_quorum_and_shows_the_error() {
 #[test]
 #[ignore = "long"]
 fn the_start_with_a_recovered_log_shows_the_error() {
-    let answers = answers_text(Scenario::LostQuorum).replace("retries: 2\nwait: 3min", "wait: 1h");
+    let answers = answers_text(Scenario::LostQuorum).replace("retries: 2\nwait: 3min", "");
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let (_rig, ran) = recover_on(rig, &["s2", "s3"], "start-normal", FAILS, &answers);
     assert_shows_error(&ran, "step `start-normal`");
@@ -110,4 +110,16 @@ fn a_slow_start_is_not_repeated() {
     assert!(ran.err.contains("it is still starting") || ran.out.contains("it is still starting"));
     let log = fs::read_to_string(rig.cluster().layout().home("s3").log_file()).unwrap();
     assert_eq!(log.matches("warming up 1\n").count(), 1);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_wait_of_the_file_outlasts_a_scheduler_that_crashes_for_a_while() {
+    let crashes = format!(
+        r#"[ -e "$0.since" ] || date +%s >"$0.since"; if [ $(($(date +%s) - $(cat "$0.since"))) -lt 25 ]; then {FAILS}; fi"#
+    );
+    let answers = answers_text(Scenario::WipedLog).replace("retries: 2\n", "");
+    let (_rig, ran) = recover(&["s3"], "start-normal", &crashes, &answers);
+    let ran = ran.expect(0);
+    assert!(ran.out.contains(ERROR) || ran.err.contains(ERROR));
 }
