@@ -77,6 +77,8 @@ fn a_deleted_log_adds_its_changes_unless_the_answers_name_a_plan() {
         recover(&rig, &answers, 0);
         let before = outputs(&rig, "plans");
         assert_eq!(before["best"], "backup");
+        let diagnosis = outputs(&rig, "verdict")["diagnosis"].to_string();
+        assert!(diagnosis.contains("still open"), "{diagnosis}");
         assert!(before["warning"].to_string().contains("Deleted log files"));
         let after = outputs(&rig, "replayed");
         let awaits = |plans: &serde_json::Value| {

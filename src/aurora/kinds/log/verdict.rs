@@ -13,6 +13,7 @@ use crate::{
         Contrary, Decision, JudgedReplica, LogLinesOutputs, MasterOutputs, ReplicaOutputs,
         VerdictOutputs,
     },
+    plans::deleted_logs::open_files,
     tasks::frameworks::{ClusterFrameworks, Orphans},
 };
 use actions::prelude::*;
@@ -227,7 +228,7 @@ impl Probe for Verdict {
                 .and_then(|host| replica_path(context, &self.replicas, host))
                 .unwrap_or_default(),
             headline: judged.headline(),
-            diagnosis: describe_situation(&judged, elsewhere.is_some()),
+            diagnosis: self.diagnosis(context, &judged, elsewhere.is_some()).await,
             way_back: judged.describe_recovery() + &phrase(". ", &elsewhere, ""),
             elsewhere: phrase("", &elsewhere, "."),
             way: if is_survivor {
@@ -364,12 +365,24 @@ async fn judge(
     }
 }
 
-/// A log is not lost while a host that nobody has read may have it.
-fn describe_situation(judged: &verdict::LogVerdict, may_be_elsewhere: bool) -> String {
-    if judged.decision == LogDecision::Reinitialize && may_be_elsewhere {
-        return "The replicated log may be lost".to_owned();
+impl Verdict {
+    /// A log is not lost while its deleted files are open, or while a host that nobody has read may have it.
+    async fn diagnosis(
+        &self,
+        context: &Context<'_>,
+        judged: &verdict::LogVerdict,
+        may_be_elsewhere: bool,
+    ) -> String {
+        if judged.decision == LogDecision::Reinitialize {
+            if !self.stopped && open_files(context, &self.replicas).await.can_be_saved {
+                return "The replicated log was deleted, but its files are still open".to_owned();
+            }
+            if may_be_elsewhere {
+                return "The replicated log may be lost".to_owned();
+            }
+        }
+        judged.diagnosis()
     }
-    judged.diagnosis()
 }
 
 /// The excluded hosts that may have entries: all but those that an earlier verdict found empty.

@@ -28,14 +28,14 @@ fn places<'a>(context: &Context<'a>, replicas: &str) -> Vec<(Context<'a>, String
 
 /// The deleted files that are still open before the stop.
 #[derive(Default)]
-pub(super) struct OpenFiles {
+pub(crate) struct OpenFiles {
     /// True if some can be saved. The plans do not have them yet.
     pub can_be_saved: bool,
     /// Says so, or that the stop destroys some.
     pub warning: Option<String>,
 }
 
-pub(super) async fn open_files(context: &Context<'_>, replicas: &str) -> OpenFiles {
+pub(crate) async fn open_files(context: &Context<'_>, replicas: &str) -> OpenFiles {
     let places = places(context, replicas);
     let found = join_all(places.iter().map(|(there, path)| held_files(there, path))).await;
     let (mut hosts, mut warning) = (Vec::new(), None);

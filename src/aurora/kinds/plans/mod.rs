@@ -3,7 +3,7 @@
 mod chosen_plan;
 mod comparison;
 mod costs;
-mod deleted_logs;
+pub(crate) mod deleted_logs;
 mod file;
 mod moments;
 mod new_facts;
