@@ -4,6 +4,7 @@ use std::{
     fmt::Write as _,
     fs,
     io::{Read as _, Write as _},
+    os::unix::fs::PermissionsExt as _,
     path::Path,
     process::Command,
     sync::Arc,
@@ -12,9 +13,11 @@ use std::{
 use serde_json::{Value, json};
 
 use super::kinds::run_check;
+
 use actions::{Environment, Secrets};
 use logs::logscan::{StartOutput, StartStage};
 use session::{Cause, EarlierOutputs, Finding, Report};
+use testing::needs;
 
 fn recorded(name: &str) -> String {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/starts");
@@ -222,4 +225,59 @@ async fn a_minority_that_fails_is_named_but_ends_no_wait() {
         assert_eq!((report.finding, report.cause), (Finding::Fails, cause));
         assert!(report.seen.starts_with("s3: ") && report.seen.ends_with("is not writable."));
     }
+}
+
+const JOURNAL_REMOTE: &str = "/lib/systemd/systemd-journal-remote";
+const JOURNAL_DIR: &str = "FIRSTLIGHT_TEST_JOURNAL_DIR";
+
+/// Lets systemd add one entry of the scheduler's unit for each line.
+fn append_to_journal(dir: &Path, second: u64, text: &str) {
+    let mut entries = String::new();
+    for (at, line) in (second * 1_000_000..).zip(text.lines()) {
+        let time = 1_795_361_000_000_000 + at;
+        writeln!(entries, "__REALTIME_TIMESTAMP={time}\n__MONOTONIC_TIMESTAMP={at}\n_BOOT_ID={:032x}\n_SYSTEMD_UNIT=aurora.service\nMESSAGE={line}\n", 7).unwrap();
+    }
+    fs::write(dir.join("entries"), entries).unwrap();
+    let mut remote = Command::new(JOURNAL_REMOTE);
+    remote.arg("-o").arg(dir.join("system.journal"));
+    let made = remote.arg(dir.join("entries")).output().unwrap();
+    assert!(made.status.success(), "{made:?}");
+}
+
+/// It runs itself as a child, whose `journalctl` reads only the journal of this test.
+#[tokio::test]
+async fn only_the_journal_entries_since_this_start_are_shown() {
+    if !needs::programs(&[JOURNAL_REMOTE, "journalctl"]) {
+        return;
+    }
+    let Some(dir) = std::env::var_os(JOURNAL_DIR) else {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, program) = (dir.path().display(), dir.path().join("journalctl"));
+        let script = format!("#!/bin/sh\nexec /usr/bin/journalctl -D {path} \"$@\"\n");
+        fs::write(&program, script).unwrap();
+        fs::set_permissions(program, fs::Permissions::from_mode(0o755)).unwrap();
+        let child = Command::new("/proc/self/exe")
+            .arg("only_the_journal_entries_since_this_start_are_shown")
+            .env(JOURNAL_DIR, dir.path())
+            .env("PATH", format!("{path}:/usr/bin:/bin"))
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&child.stdout);
+        assert!(said.contains("1 passed"), "{said}");
+        return;
+    };
+    let dir = Path::new(&dir);
+    let world = world(dir);
+    append_to_journal(dir, 1, &recorded("unknown-flag"));
+    let mark = mark(&world, Path::new("journal:aurora")).await;
+    let known = [("mark".into(), [("s1".into(), mark)].into())].into();
+    let since = json!({ "start_log": { "since": "mark" } });
+    let before = run_check(&world, since.clone(), &known).await;
+    assert_eq!(before.finding, Finding::Holds, "{before:?}");
+    append_to_journal(dir, 2, &recorded("backup-dir"));
+    // Checks within one second share a look.
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    let after = run_check(&world, since, &known).await;
+    assert!(after.seen.ends_with("is not writable."), "{after:?}");
+    assert!(!after.seen.contains("deflate_snapshots"), "{after:?}");
 }
