@@ -22,6 +22,16 @@ impl StepRow {
 }
 
 impl State {
+    /// True if the last checks have found that a service ends at its start.
+    pub fn ends_with_failed_start(&self) -> bool {
+        let all = self.runbook().steps_with_phases().zip(&self.steps);
+        let last_checks = all.filter(|((phase, _), _)| phase.serves);
+        last_checks
+            .flat_map(|(_, step)| &step.rows)
+            .flat_map(|row| &row.gates)
+            .any(|gate| matches!(gate.cause(), Some(Cause::StartFailed { .. })))
+    }
+
     /// True if a gate waits for a start that has failed for good. The last checks only report that, and a check of earlier
     /// steps may still lead to another start.
     pub fn waits_in_vain(&self, step: &StepId, row: &StepRow) -> bool {

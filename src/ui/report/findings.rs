@@ -83,7 +83,7 @@ impl Subject {
             Self::OldData => "old data",
             Self::Saved => "saved",
             Self::Skipped => "skipped",
-            Self::Found => "found",
+            Self::Found => "at first",
             Self::Next => "next",
             Self::NotUndone => "NOT UNDONE",
             Self::Stopped => "stopped",

@@ -27,7 +27,10 @@ pub fn recommend(state: &State) -> Recommendation {
         return named;
     }
     if state.end_reason().is_none() && state.reports_losses() {
-        return after_a_restore(state);
+        return fix_and_check(state, "fix this");
+    }
+    if state.ends_with_failed_start() {
+        return fix_and_check(state, "fix the error of the start");
     }
     let restart = restart_command(state);
     let (advice, commands) =
@@ -52,17 +55,17 @@ pub fn recommend(state: &State) -> Recommendation {
     }
 }
 
-/// A completed restore needs no second one. A practice cluster ends with the wizard.
-fn after_a_restore(state: &State) -> Recommendation {
+/// For a fault that a restore does not repair. A practice cluster ends with the wizard.
+fn fix_and_check(state: &State, fix: &str) -> Recommendation {
     let opened = &state.session.opened;
     let (advice, commands) = if opened.inventory.practice {
-        ("fix this", Vec::new())
+        (fix.to_owned(), Vec::new())
     } else {
         let doctor = format!("firstlight doctor {}", shell_quote(&opened.inventory_name));
-        ("fix this, then check the cluster", vec![doctor])
+        (format!("{fix}, then check the cluster"), vec![doctor])
     };
     Recommendation {
-        advice: advice.to_owned(),
+        advice,
         commands,
         place: None,
     }

@@ -92,3 +92,39 @@ fn waiting_for_a_slow_start_stays_recommended_and_keeps_its_number() {
         assert_eq!(recommended(&problem), (number, &RemedyAction::Wait));
     }
 }
+
+#[test]
+fn a_start_that_fails_in_the_last_checks_is_the_next_thing_to_repair() {
+    const LAST_CHECKS: &str = r"
+format: 1
+id: small
+title: Start
+phases:
+  - title: One
+    steps:
+      - { id: look, title: Look, danger: reads, confirm: key, by_hand: look }
+  - title: End
+    serves: true
+    steps:
+      - id: up
+        title: Up
+        danger: reads
+        may_skip: true
+        gates: [{ command: { argv: [is-up], reads: true }, within: 3s }]
+        explain: { command: { argv: [why], reads: true } }
+";
+    for (cause, advice) in [
+        (Cause::StartFailed { is_final: true }, "fix the error"),
+        (Cause::NoResult, "start another session"),
+    ] {
+        let world = Down(Report::fails("bad flag"), cause);
+        let mut sim = Sim::new(LAST_CHECKS, Mode::Recovery, world);
+        sim.begin();
+        sim.run().unwrap();
+        sim.settle(20);
+        let next = ui::report::StatusReport::new(&sim.state, sim.now)
+            .summary
+            .next;
+        assert!(next.unwrap().advice.starts_with(advice));
+    }
+}
