@@ -16,7 +16,7 @@ impl AnswersFile {
             Cause::CannotStart {
                 overridden_with, ..
             } => {
-                return self.overrides.get(overridden_with.as_ref()?);
+                return (overridden_with.iter()).find_map(|step| self.overrides.get(step));
             }
             _ => return None,
         };

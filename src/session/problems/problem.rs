@@ -505,8 +505,9 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
     Some(match cause? {
         Cause::IgnoresStop => format!("The service{on} ignores its stop command"),
         Cause::MissingPrograms => format!("Programs that later steps need are missing{on}"),
-        Cause::CannotStart { hosts, .. } => {
-            format!("The service cannot start on {}", hosts.iter().joined(", "))
+        Cause::CannotStart { service, hosts, .. } => {
+            let hosts = hosts.iter().joined(", ");
+            format!("The {service} cannot start on {hosts}")
         }
         Cause::LoginRefused => format!("A login is refused{on}"),
         Cause::DiskFull => format!("A disk is full{on}"),

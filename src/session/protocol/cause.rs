@@ -30,11 +30,12 @@ pub enum Cause {
     },
     /// The service would not start on these hosts.
     CannotStart {
+        service: String,
         hosts: Vec<HostName>,
         /// True if the cluster works without them.
         others_suffice: bool,
-        /// An answers file's override of this other step counts, too.
-        overridden_with: Option<runbook::model::StepId>,
+        /// An answers file's override of one of these other steps counts, too.
+        overridden_with: Vec<runbook::model::StepId>,
     },
     LoginRefused,
     DiskFull,

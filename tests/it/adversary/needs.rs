@@ -70,9 +70,10 @@ pub fn can_start(cluster: &Cluster, check: &CanStart, known: &EarlierOutputs) ->
     }
     let others_suffice = count == 1;
     Report::fails(lack.finding()).with_cause(Cause::CannotStart {
+        service: check.service.to_string(),
         hosts,
         others_suffice,
-        overridden_with: check.overridden_with.as_deref().map(Into::into),
+        overridden_with: Vec::from_iter(check.overridden_with.as_deref().map(Into::into)),
     })
 }
 

@@ -44,9 +44,8 @@ pub(super) async fn check(scheduler: &Scheduler<'_>, findings: &mut Findings) ->
             findings.warnings.push(warning);
         } else {
             let or = text_if(is_unknown_name, ", or `version` in the inventory");
-            findings
-                .faults
-                .push(format!("{bad}. Correct its flags file{or}"));
+            let file = scheduler.var("flags_file").unwrap_or_default();
+            findings.faults.push(format!("{bad}. Correct {file}{or}"));
         }
     }
     if !findings.faults.is_empty() {

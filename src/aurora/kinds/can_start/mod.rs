@@ -34,6 +34,8 @@ fields! {
         pub isolated: Text,
         /// The id of another step. An answers file that overrides its gates overrides this check, too.
         pub overridden_with: Option<String> = default,
+        /// The id of the step that starts them. Its override counts, too, if a quorum can start.
+        pub started_by: Option<String> = default,
         /// True to pass in any case, with the same outputs.
         pub only_notes: bool = default,
     }
@@ -156,6 +158,14 @@ impl CanStart {
         findings
     }
 
+    fn overriding_steps(&self, quorum_can_start: bool) -> Vec<StepId> {
+        let mut steps = Vec::from_iter(self.overridden_with.as_deref());
+        if quorum_can_start {
+            steps.extend(self.started_by.as_deref());
+        }
+        steps.into_iter().map(StepId::from).collect()
+    }
+
     fn report(&self, found: &[(HostName, Findings)], quorum: usize) -> Report {
         let unable = found.iter().filter(|(_, found)| !found.faults.is_empty());
         let unable: Vec<HostName> = unable.map(|(host, _)| host.clone()).collect();
@@ -180,9 +190,10 @@ impl CanStart {
             None => Report::passes(describe_pass(found)),
             Some(why) if self.only_notes => Report::passes(why),
             Some(why) => Report::fails(why).with_cause(Cause::CannotStart {
+                service: self.service.to_string(),
                 hosts: unable,
                 others_suffice: others >= quorum,
-                overridden_with: self.overridden_with.as_deref().map(StepId::from),
+                overridden_with: self.overriding_steps(others >= quorum),
             }),
         };
         let hosts = found.iter().map(|(host, found)| HostStart {
@@ -239,7 +250,8 @@ mod tests {
             user: Text::default(),
             version: Text::default(),
             isolated: Text::default(),
-            overridden_with: None,
+            overridden_with: Some("checks".to_owned()),
+            started_by: Some("start".to_owned()),
             only_notes,
         };
         let found = ["s1", "s2", "s3"].map(|host| {
@@ -259,6 +271,23 @@ mod tests {
         assert_eq!(report.finding, Finding::Holds);
         let warning = StartOutputs::read(&report.outputs).warning;
         assert_eq!(warning.unwrap(), "On s1, s2, s3, a doubt.");
+    }
+
+    #[test]
+    fn an_override_of_the_start_only_counts_with_a_quorum() {
+        for (faulty, steps) in [
+            (&["s1"][..], &["checks", "start"][..]),
+            (&["s1", "s2"], &["checks"]),
+        ] {
+            let Some(Cause::CannotStart {
+                overridden_with, ..
+            }) = report(faulty, false).cause
+            else {
+                panic!("it has no cause");
+            };
+            let ids: Vec<_> = overridden_with.iter().map(StepId::as_str).collect();
+            assert_eq!(ids, steps);
+        }
     }
 
     #[test]
