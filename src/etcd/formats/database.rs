@@ -1,7 +1,7 @@
 //! Reads a snapshot, or the database of a member: its keys, its revision and its members.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     io::{self, ErrorKind, Read, Write},
 };
 
@@ -89,6 +89,13 @@ pub struct Database {
     /// Of the file as it is, also if it is compressed.
     pub sha256: String,
     pub has_checksum: bool,
+    #[serde(default)]
+    pub has_auth: bool,
+    /// It grows with each change of a user or a role.
+    #[serde(default)]
+    pub auth_revision: u64,
+    #[serde(default)]
+    pub has_alarm: bool,
 }
 
 impl Database {
@@ -170,31 +177,37 @@ pub fn key_name(key: &[u8]) -> String {
 }
 
 /// What is kept of a pair. Its bucket is not known yet.
-enum Pair {
+#[derive(Clone)]
+pub(crate) enum Pair {
     Change(Change),
     Member(Box<ListedMember>),
     AppliedIndex(u64),
     Compacted(u64),
     Version(String),
+    HasAuth(bool),
+    AuthRevision(u64),
     Other,
 }
 
-struct Change {
+#[derive(Clone)]
+pub(crate) struct Change {
     /// The revision, and the place within its transaction.
-    at: (u64, u64),
+    pub at: (u64, u64),
     key: String,
     /// `None` if it deletes the key.
-    value_crc: Option<u32>,
+    pub value_crc: Option<u32>,
     encryption_key: Option<Box<str>>,
     kubernetes_uid: Option<Box<str>>,
     mark: Option<Mark>,
 }
 
-fn summarize(key: &[u8], value: &[u8]) -> Pair {
+pub(crate) fn summarize(key: &[u8], value: &[u8]) -> Pair {
     let pair = match key {
         b"consistent_index" => big_endian(value).map(Pair::AppliedIndex),
         b"finishedCompactRev" | b"scheduledCompactRev" => big_endian(value).map(Pair::Compacted),
         b"clusterVersion" => Some(Pair::Version(key_name(value))),
+        b"authEnabled" => Some(Pair::HasAuth(value != [0])),
+        b"authRevision" => big_endian(value).map(Pair::AuthRevision),
         _ if value.starts_with(b"{") => serde_json::from_slice(value).ok().map(Pair::Member),
         _ => parse_change(key, value).map(Pair::Change),
     };
@@ -319,41 +332,48 @@ impl PlainReader {
         if let Some(error) = self.archive {
             return Err(error);
         }
-        let mut buckets = self.pages.finish()?;
+        let buckets = self.pages.finish()?;
         let has_checksum = !self.bytes.is_multiple_of(SECTOR_BYTES);
         if has_checksum && self.digest.hex() != hex(&self.tail) {
             return Err(ReadError::Checksum);
         }
         self.digest.update(&self.tail);
-        let mut database = Database {
+        Ok(Database {
             bytes: self.bytes,
             sha256: self.digest.hex(),
             has_checksum,
-            ..Database::default()
-        };
-        for name in ["meta", "members", "cluster"] {
-            for pair in buckets.remove(name.as_bytes()).unwrap_or_default() {
-                match pair {
-                    Pair::Member(member) => database.members.push(*member),
-                    Pair::AppliedIndex(index) => database.applied_index = Some(index),
-                    Pair::Compacted(revision) => {
-                        database.compacted = database.compacted.max(revision);
-                    }
-                    Pair::Version(version) => database.version = Some(version),
-                    Pair::Change(_) | Pair::Other => {}
-                }
-            }
-        }
-        database
-            .members
-            .sort_by(|one, other| one.name.cmp(&other.name));
-        // A member that never joined a cluster has no such bucket.
-        apply(
-            &mut database,
-            buckets.remove(&b"key"[..]).unwrap_or_default(),
-        )?;
-        Ok(database)
+            ..assemble(buckets)?
+        })
     }
+}
+
+/// Takes the pairs of each bucket, by its name.
+pub(crate) fn assemble(mut buckets: HashMap<Vec<u8>, Vec<Pair>>) -> Result<Database, ReadError> {
+    let mut take = |name: &str| buckets.remove(name.as_bytes()).unwrap_or_default();
+    let mut database = Database {
+        has_alarm: !take("alarm").is_empty(),
+        ..Database::default()
+    };
+    for pair in ["meta", "members", "cluster", "auth"]
+        .map(&mut take)
+        .concat()
+    {
+        match pair {
+            Pair::Member(member) => database.members.push(*member),
+            Pair::AppliedIndex(index) => database.applied_index = Some(index),
+            Pair::Compacted(revision) => database.compacted = database.compacted.max(revision),
+            Pair::Version(version) => database.version = Some(version),
+            Pair::HasAuth(has_auth) => database.has_auth = has_auth,
+            Pair::AuthRevision(revision) => database.auth_revision = revision,
+            Pair::Change(_) | Pair::Other => {}
+        }
+    }
+    database
+        .members
+        .sort_by(|one, other| one.name.cmp(&other.name));
+    // A member that never joined a cluster has no such bucket.
+    apply(&mut database, take("key"))?;
+    Ok(database)
 }
 
 fn apply(database: &mut Database, rows: Vec<Pair>) -> Result<(), ReadError> {

@@ -9,6 +9,7 @@ pub mod disagreement;
 pub mod kubernetes;
 pub mod last_error;
 pub mod limits;
+pub mod log_entry;
 pub mod member;
 pub mod origin;
 mod protobuf;

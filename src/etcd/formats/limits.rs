@@ -15,8 +15,6 @@ const LOG_MB: u64 = 130;
 pub const COPIES: u64 = 3;
 /// etcd's own value of `--quota-backend-bytes`.
 pub const DEFAULT_QUOTA: u64 = 2 << 30;
-/// From this release on, etcd ignores the file `.snap` that a replay begins with.
-const READS_NO_SNAP: (u64, u64) = (3, 7);
 /// From this release on, the database of a later one is unsupported. A member may still start with it.
 const CHECKS_ITS_DATA: (u64, u64) = (3, 5);
 
@@ -72,14 +70,6 @@ impl From<&Database> for FileNeeds {
 }
 
 impl HostLimits {
-    /// Why this host's etcd may be unable to replay a log on another database.
-    pub fn replay_risk(&self) -> Option<String> {
-        let (major, minor) = minor(self.release.as_deref()).filter(|own| *own >= READS_NO_SNAP)?;
-        Some(format!(
-            "With etcd {major}.{minor}, the replay MAY FAIL after the stop. The writes that only the log has would then be lost."
-        ))
-    }
-
     /// Takes newer facts. A stopped process no longer shows its flags, so what has become unknown stays.
     pub fn update(&mut self, newer: Self) {
         let older = std::mem::replace(self, newer);

@@ -10,9 +10,17 @@ pub struct Message<'a> {
 }
 
 impl<'a> Message<'a> {
-    pub fn parse(mut rest: &'a [u8]) -> Option<Self> {
+    pub fn parse(bytes: &'a [u8]) -> Option<Self> {
+        Self::parse_start(bytes, usize::MAX)
+    }
+
+    /// Ignores everything after this many fields.
+    pub fn parse_start(mut rest: &'a [u8], count: usize) -> Option<Self> {
         let mut message = Self::default();
-        while !rest.is_empty() {
+        for _ in 0..count {
+            if rest.is_empty() {
+                break;
+            }
             let (field, number, bytes) = next_field(&mut rest)?;
             if field < FIELDS {
                 *message.numbers.get_mut(field)? = number;
@@ -33,11 +41,16 @@ impl<'a> Message<'a> {
     }
 }
 
+/// Returns the number and the bytes of each field.
+pub fn fields(mut rest: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+    std::iter::from_fn(move || next_field(&mut rest)).map(|(field, _, bytes)| (field, bytes))
+}
+
 /// Returns each value of the fields with these numbers.
-pub fn repeated<'a>(mut rest: &'a [u8], wanted: &[usize]) -> impl Iterator<Item = &'a [u8]> {
-    std::iter::from_fn(move || next_field(&mut rest))
-        .filter(|(field, ..)| wanted.contains(field))
-        .map(|(.., bytes)| bytes)
+pub fn repeated<'a>(message: &'a [u8], wanted: &[usize]) -> impl Iterator<Item = &'a [u8]> {
+    fields(message)
+        .filter(|(field, _)| wanted.contains(field))
+        .map(|(_, bytes)| bytes)
 }
 
 fn next_field<'a>(rest: &mut &'a [u8]) -> Option<(usize, u64, &'a [u8])> {

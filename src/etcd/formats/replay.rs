@@ -11,65 +11,9 @@ use thiserror::Error;
 
 use crate::{
     database::{Database, key_name},
-    protobuf::{Message, repeated},
+    log_entry::{Fate, KeyWrite, fates, is_in_range},
     wal::{LogPart, RaftFiles},
 };
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum KeyWrite {
-    /// The log does not say which branch of a transaction ran.
-    Put {
-        key: Vec<u8>,
-        value_crc: u32,
-        is_certain: bool,
-    },
-    /// A deletion, or a lease that can expire. `end` is as in etcd's ranges.
-    MayRemove { key: Vec<u8>, end: Vec<u8> },
-}
-
-impl KeyWrite {
-    pub(crate) fn of_entry(entry: &Message<'_>) -> Vec<Self> {
-        // A put, a deletion and a transaction have consecutive fields, in a request and in a branch.
-        const IN_REQUEST: usize = 4;
-        const IN_BRANCH: usize = 2;
-        let (mut writes, mut requests) = (Vec::new(), vec![(entry.bytes(4), IN_REQUEST)]);
-        while let Some((request, first)) = requests.pop() {
-            let (request, is_certain) = (
-                Message::parse(request).unwrap_or_default(),
-                first == IN_REQUEST,
-            );
-            // A change of the members, or a request of the v2 API.
-            if entry.number(1) != 0 || is_certain && !request.bytes(2).is_empty() {
-                break;
-            }
-            let part = |field| {
-                Message::parse(request.bytes(field)).filter(|part| !part.bytes(1).is_empty())
-            };
-            if let Some(put) = part(first) {
-                let key = || put.bytes(1).to_vec();
-                let (keeps_value, has_lease) =
-                    (put.number(5) != 0, put.number(3) != 0 || put.number(6) != 0);
-                writes.extend((!keeps_value).then(|| Self::Put {
-                    key: key(),
-                    value_crc: crc32c::crc32c(put.bytes(2)),
-                    is_certain,
-                }));
-                writes.extend(has_lease.then(|| Self::MayRemove {
-                    key: key(),
-                    end: Vec::new(),
-                }));
-            }
-            writes.extend(part(first + 1).map(|range| Self::MayRemove {
-                key: range.bytes(1).to_vec(),
-                end: range.bytes(2).to_vec(),
-            }));
-            requests.extend(
-                repeated(request.bytes(first + 2), &[2, 3]).map(|branch| (branch, IN_BRANCH)),
-            );
-        }
-        writes
-    }
-}
 
 /// The reason why a log cannot be replayed. "It" in each message is the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
@@ -126,13 +70,7 @@ pub fn prove(files: &RaftFiles, base: Option<&Database>) -> Result<(), NoReplay>
     let Some(base) = base else {
         return began_empty.then_some(()).ok_or(NoReplay::Gap);
     };
-    compare(
-        writing()
-            .take_while(|(index, _)| *index <= applied)
-            .flat_map(|(_, entry)| &entry.writes),
-        base,
-        began_empty,
-    )
+    compare(&fates(&entries, applied, base), base, began_empty)
 }
 
 /// The possible states of a key, according to the log.
@@ -141,54 +79,62 @@ struct Expected {
     values: BTreeSet<u32>,
     is_certain: bool,
     may_be_gone: bool,
+    /// True if etcd may have refused one of its puts.
+    has_excuse: bool,
 }
 
-fn compare<'a>(
-    writes: impl Iterator<Item = &'a KeyWrite>,
-    snapshot: &Database,
-    began_empty: bool,
-) -> Result<(), NoReplay> {
+fn expected_keys<'a>(writes: &[(&'a KeyWrite, Fate)]) -> BTreeMap<&'a [u8], Expected> {
     let mut keys: BTreeMap<&[u8], Expected> = BTreeMap::new();
-    for write in writes {
+    for (write, fate) in writes {
         match write {
-            KeyWrite::Put {
-                key,
-                value_crc,
-                is_certain,
-            } => {
+            KeyWrite::Put { key, value_crc, .. } => {
                 let expected = keys.entry(key).or_default();
-                if *is_certain {
+                if *fate == Fate::Applied {
                     *expected = Expected {
                         is_certain: true,
                         ..Expected::default()
                     };
                 }
+                expected.has_excuse |= *fate == Fate::MayBeRefused;
                 expected.values.insert(*value_crc);
             }
-            KeyWrite::MayRemove { key, end } => {
-                let range = keys.range_mut(key.as_slice()..).take_while(|(one, _)| {
-                    **one == key.as_slice() || **one < end.as_slice() || *end == [0]
-                });
-                range.for_each(|(_, expected)| expected.may_be_gone = true);
+            KeyWrite::Delete { key, end } => {
+                let later = keys.range_mut(key.as_slice()..);
+                for (_, expected) in later.take_while(|(one, _)| is_in_range(one, key, end)) {
+                    expected.may_be_gone = true;
+                }
+            }
+            KeyWrite::MayExpire(key) => {
+                if let Some(expected) = keys.get_mut(key.as_slice()) {
+                    expected.may_be_gone = true;
+                }
             }
         }
     }
-    let (mut agreeing, mut differing, mut newest) = (0, 0, None);
-    for (key, expected) in keys {
+    keys
+}
+
+/// Proves that these writes are the last ones of a database.
+pub(crate) fn compare(
+    writes: &[(&KeyWrite, Fate)],
+    snapshot: &Database,
+    began_empty: bool,
+) -> Result<(), NoReplay> {
+    let (mut agreeing, mut differing, mut excused) = (Vec::new(), 0, Vec::new());
+    for (key, expected) in expected_keys(writes) {
+        let is_logged = |crc| expected.values.contains(&crc);
         match snapshot.keys.get(&key_name(key)) {
-            Some(found)
-                if found
-                    .value_crc
-                    .is_some_and(|crc| expected.values.contains(&crc)) =>
-            {
-                agreeing += 1;
-                newest = newest.max(Some(found.revision));
-            }
+            Some(found) if found.value_crc.is_some_and(is_logged) => agreeing.push(found.revision),
             None if expected.may_be_gone => {}
             _ if expected.is_certain => return Err(NoReplay::OtherHistory),
+            found if expected.has_excuse => excused.extend(found.map(|found| found.revision)),
             _ => differing += 1,
         }
     }
+    let (oldest, newest) = (agreeing.iter().min(), agreeing.iter().max().copied());
+    // A refused put leaves the value from before the log.
+    differing += excused.iter().filter(|at| Some(*at) > oldest).count();
+    let agreeing = agreeing.len();
     if differing > agreeing || began_empty && agreeing < snapshot.keys.len() {
         Err(NoReplay::OtherHistory)
     } else if newest.is_none() || newest < snapshot.keys.values().map(|key| key.revision).max() {

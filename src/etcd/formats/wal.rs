@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    log_entry::LogEntry,
     protobuf::Message,
     raft_state::{RaftChange, RaftState},
-    replay::KeyWrite,
 };
 
 const METADATA: u64 = 1;
@@ -35,12 +35,6 @@ impl LogEnd {
     pub fn is_overruled_by(self, other: Self) -> bool {
         self.cluster_id == other.cluster_id && other.term > self.term
     }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LogEntry {
-    pub term: u64,
-    pub writes: Vec<KeyWrite>,
 }
 
 /// What a file has before its end, its first zeros, or its first damaged record.
@@ -76,7 +70,7 @@ fn drop_from<T>(changes: &mut Vec<(u64, T)>, index: u64) {
 }
 
 impl WalFile {
-    fn add(&mut self, kind: u64, record: &Message<'_>) {
+    fn add(&mut self, kind: u64, record: &Message<'_>, keeps_values: bool) {
         match kind {
             METADATA => {
                 (self.member_id, self.cluster_id) = (record.number(1), Some(record.number(2)));
@@ -91,8 +85,7 @@ impl WalFile {
                 self.last_index = self.last_index.max(index);
                 self.first_entry = Some(self.first_entry.unwrap_or(index).min(index));
                 if let Some(entries) = &mut self.entries {
-                    let (term, writes) = (record.number(2), KeyWrite::of_entry(record));
-                    entries.push((index, LogEntry { term, writes }));
+                    entries.push((index, LogEntry::parse(record, keeps_values)));
                 }
                 drop_from(&mut self.changes, index);
                 self.changes
@@ -273,6 +266,7 @@ pub struct WalReader {
     file: WalFile,
     /// The position in the window after the last record, once it was read. Only zeros should follow.
     end: Option<usize>,
+    keeps_values: bool,
 }
 
 impl WalReader {
@@ -284,6 +278,14 @@ impl WalReader {
                 ..WalFile::default()
             },
             ..Self::default()
+        }
+    }
+
+    /// As for a replay, and keeps the values that a damaged database may have lost.
+    pub fn for_rescue() -> Self {
+        Self {
+            keeps_values: true,
+            ..Self::for_replay()
         }
     }
 
@@ -311,7 +313,7 @@ impl WalReader {
         let mut rest = self.window.as_slice();
         while let Some((frame, after)) = rest.split_first_chunk::<8>() {
             let frame = u64::from_le_bytes(*frame);
-            let (len, padding) = ((frame << 8 >> 8) as usize, (frame >> 56 & 7) as usize);
+            let (len, padding) = lengths(frame);
             // etcd fills a new file with zeros.
             if frame == 0 || len > RECORD_BYTES_MAX {
                 self.file.is_damaged = frame != 0;
@@ -326,7 +328,8 @@ impl WalReader {
                         == u64::from(crc32c::crc32c_append(self.crc, record.bytes(3)))
             });
             let Some(record) = record else {
-                self.file.is_damaged = !is_torn(padded, self.offset + 8);
+                self.file.is_damaged =
+                    !is_torn(padded, self.offset + 8) || has_intact_record(padded, self.crc);
                 return Some(self.window.len() - after.len());
             };
             self.crc = record.number(2) as u32;
@@ -334,7 +337,8 @@ impl WalReader {
                 self.file.earlier_crc = self.crc;
             }
             if let Some(contents) = Message::parse(record.bytes(3)) {
-                self.file.add(record.number(1), &contents);
+                self.file
+                    .add(record.number(1), &contents, self.keeps_values);
             }
             self.offset += 8 + padded.len();
             rest = after;
@@ -345,13 +349,44 @@ impl WalReader {
     }
 
     pub fn finish(self) -> WalFile {
+        let unfinished = self.window.get(8..).unwrap_or_default();
         WalFile {
             bytes: self.offset,
             crc: self.crc,
-            is_damaged: self.file.is_damaged || self.file.cluster_id.is_none(),
+            is_damaged: self.file.is_damaged
+                || self.file.cluster_id.is_none()
+                || has_intact_record(unfinished, self.crc),
             ..self.file
         }
     }
+}
+
+/// The length of a record, and that of its padding.
+fn lengths(frame: u64) -> (usize, usize) {
+    ((frame << 8 >> 8) as usize, (frame >> 56 & 7) as usize)
+}
+
+/// No checksum covers the length of a record, so a wrong one can make it look unfinished. It is not, if its own data fits the
+/// checksum so far, or if it contains two records of which one continues the other.
+fn has_intact_record(unfinished: &[u8], crc: u32) -> bool {
+    let continues = |record: &Message<'_>, crc: u32| {
+        let data = record.bytes(3);
+        !data.is_empty() && record.number(2) == u64::from(crc32c::crc32c_append(crc, data))
+    };
+    let record_at = |at: usize| {
+        let (frame, rest) = unfinished.get(at..)?.split_first_chunk::<8>()?;
+        let (len, padding) = lengths(u64::from_le_bytes(*frame));
+        let record = rest.get(..len).filter(|record| !record.is_empty())?;
+        Some((Message::parse_start(record, 3)?, at + 8 + len + padding))
+    };
+    let is_pair = |at| {
+        let (first, next) = record_at(at)?;
+        Some(continues(&record_at(next)?.0, first.number(2) as u32))
+    };
+    Message::parse_start(unfinished, 3).is_some_and(|own| continues(&own, crc))
+        || (0..unfinished.len())
+            .step_by(8)
+            .any(|at| is_pair(at) == Some(true))
 }
 
 /// True if a sector of the record was never written. etcd discards such a record when it starts.

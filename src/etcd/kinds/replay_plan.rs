@@ -39,8 +39,6 @@ outputs! {
         own_to: Option<String>,
         /// Where the replay ends, if the log is damaged.
         cut: Option<String>,
-        /// Why the replay may fail.
-        risk: Option<String>,
     }
 
     pub struct UnusedLog {
@@ -267,7 +265,6 @@ fn prove_log(
         own_to: Some(host.scratch_file(purpose)),
         own_copy: Some(String::new()),
         cut,
-        risk: member.limits.replay_risk(),
         ..ReplayPlan::default()
     };
     match (base, first) {

@@ -40,7 +40,7 @@ fields! {
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
     /// - `unsearched`: a warning, only if a search for snapshots has failed. With nothing else to restore, the result is unknown
-    /// - `without_logs`: a warning, only if a log that may have later writes is not used to its end, or if its replay may fail.
+    /// - `without_logs`: a warning, only if a log that may have later writes is not used to its end.
     ///   `unused_logs` lists them
     /// - `dead_end`: only if the list is empty, what is left and the way on
     /// - `later`: without `saved`, the `id` and `name` that the data of each member has after the stop

@@ -79,8 +79,7 @@ impl SourceSurvey {
                 format!("The log of {hosts} is not used: {why}.")
             })
         });
-        let risk = self.replay.as_ref().and_then(|plan| plan.risk.clone());
-        Some(clean::line(sentences.chain(risk).joined(" "))).filter(|text| !text.is_empty())
+        Some(clean::line(sentences.joined(" "))).filter(|text| !text.is_empty())
     }
 
     /// What is left if nothing can be restored, and the way on.

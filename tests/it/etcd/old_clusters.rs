@@ -136,7 +136,7 @@ fn an_old_log_gives_every_key_and_lease_and_a_damaged_one_its_beginning() {
 
 #[test]
 #[ignore = "long"]
-fn a_replay_that_may_fail_is_announced_and_its_failure_is_a_new_choice() {
+fn the_failure_of_a_replay_is_a_new_choice() {
     if !installed() {
         return;
     }
@@ -145,22 +145,20 @@ fn a_replay_that_may_fail_is_announced_and_its_failure_is_a_new_choice() {
     drill.shell(
         r#"mkdir bin; cat >bin/etcd <<END
 #!/bin/sh
-case "\$*" in --version) echo 'etcd Version: 3.7.0' ;; *--force-new-cluster*) exit 1 ;; *) exec $(command -v etcd) "\$@" ;; esac
+case "\$*" in *--force-new-cluster*) exit 1 ;; *) exec $(command -v etcd) "\$@" ;; esac
 END
         chmod +x bin/etcd"#,
     );
     let mut terminal = drill.open_wizard();
-    let choices = Cell::new((false, false));
+    let is_asked = Cell::new(false);
     terminal.follow_until(|text| {
-        let (is_warned, is_asked) = choices.get();
-        let has = |words| text.contains("What do you want to restore") && text.contains(words);
-        choices.set((
-            is_warned || has("With etcd 3.7"),
-            is_asked || has("The log was not replayed"),
-        ));
+        if text.contains("What do you want to restore") && text.contains("The log was not replayed")
+        {
+            is_asked.set(true);
+        }
         text.contains("type to confirm: start")
     });
-    assert_eq!(choices.get(), (true, true));
+    assert!(is_asked.get());
     let last = terminal.follow_until(|text| text.contains("The session is over"));
     assert!(last.contains("Old data"), "{last}");
 }

@@ -140,6 +140,57 @@ fn a_log_with_a_gap_or_of_another_history_is_refused() {
     assert_eq!(prove(&cut, Some(&last)), Err(NoReplay::NothingLater));
 }
 
+/// Runs these lines with `ctl` as etcdctl, and returns a snapshot and the log of m1 after one more write.
+fn history(drill: &Drill, lines: &str) -> (Database, RaftFiles) {
+    drill.recreate_with_flags("--quota-backend-bytes 600000");
+    drill.ctl("m1", &["put", "/first", "v"]);
+    drill.shell(&format!(
+        r#". m1/settings; ctl() {{ etcdctl --endpoints $CLIENT "$@"; }}; refused() {{ ! ctl "$@"; }}
+        for key in a b c; do ctl put /$key v; done
+        {lines}
+        ctl put /last v; ctl snapshot save nightly.db; ctl put /later v; ./member stop m1"#
+    ));
+    let file = |name: &str| fs::read(drill.cluster().join(name)).unwrap();
+    let log = read(&file(
+        "m1/data/member/wal/0000000000000000-0000000000000000.wal",
+    ));
+    let files = RaftFiles {
+        log: vec![(0, log)],
+        ..RaftFiles::default()
+    };
+    (Database::read(&file("nightly.db")[..]).unwrap(), files)
+}
+
+#[test]
+#[ignore = "long"]
+fn only_a_put_that_etcd_could_refuse_may_be_missing() {
+    const AUTH: &str = "ctl user add root:x; ctl user grant-role root root; ctl user add ada:x
+        ctl auth enable; export ETCDCTL_USER=root:x";
+    const LEASE: &str = "lease=$(ctl lease grant 600 | cut -d' ' -f2)";
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    for lines in [
+        "refused put /b other --lease=1234; refused put /new v --lease=1234".to_owned(),
+        format!("{LEASE}; ctl lease revoke $lease; refused put /b other --lease=$lease"),
+        format!("{AUTH}; (ETCDCTL_USER=ada:x; refused put /b other; refused put /new v)"),
+        r"head -c 700000 /dev/zero | tr '\0' x | refused put /large
+        for key in b 1 2 3 4 5 6 7; do refused put /$key other; done; ctl alarm disarm"
+            .to_owned(),
+    ] {
+        let (snapshot, log) = history(&drill, &lines);
+        assert_eq!(prove(&log, Some(&snapshot)), Ok(()), "{lines}");
+    }
+    // Two histories differ in one value, and agree before and after it.
+    for (before, flag) in [("true", ""), (LEASE, "--lease=$lease"), (AUTH, "")] {
+        let [(_, log), (fork, _)] = ["other", "v"]
+            .map(|value| history(&drill, &format!("{before}; ctl put /b {value} {flag}")));
+        let proof = prove(&log, Some(&fork));
+        assert_eq!(proof, Err(NoReplay::OtherHistory), "{before}");
+    }
+}
+
 #[test]
 fn a_replay_uses_the_files_between_two_faults() {
     // The file that began at 30 is missing.

@@ -229,6 +229,34 @@ fn a_torn_last_write_is_no_damage_of_the_log() {
 }
 
 #[test]
+fn intact_records_behind_a_wrong_length_are_damage() {
+    let mut log = fs::read("tests/fuzz/corpus/etcd_wal/small").unwrap();
+    log.resize(128 << 10, 0);
+    let (mut frames, mut at) = (Vec::new(), 0);
+    while let len @ 1.. = u16::from_le_bytes([log[at], log[at + 1]]) {
+        frames.push(at);
+        at += 8 + usize::from(len).next_multiple_of(8);
+    }
+    // Bit 16 reaches into the zeros, and bit 20 beyond the file.
+    for (frame, bit) in frames.iter().flat_map(|at| [(*at, 16), (*at, 20)]) {
+        for hides_own_data in [false, true] {
+            let mut bytes = log.clone();
+            bytes[frame + bit / 8] ^= 1 << (bit % 8);
+            if hides_own_data {
+                if frames[frames.len() - 2..].contains(&frame) {
+                    continue;
+                }
+                bytes[frame + 8] = 0xff;
+            }
+            for mut reader in [WalReader::default(), WalReader::for_replay()] {
+                let _ = bytes.chunks(4096).all(|piece| reader.feed(piece));
+                assert!(reader.finish().is_damaged, "{frame} {bit}");
+            }
+        }
+    }
+}
+
+#[test]
 fn an_archive_in_gzip_is_damaged_if_it_is_cut_off() {
     let mut tar = vec![b'a'; 512];
     tar[257..262].copy_from_slice(b"ustar");
