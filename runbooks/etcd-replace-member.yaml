@@ -1,4 +1,4 @@
-# Replaces one etcd member whose data is lost or corrupt, while the others still have a quorum. For etcd 3.4 to 3.6. If there is no
+# Replaces one etcd member whose data is lost or corrupt, while the others still have a quorum. For etcd 3.4 to 3.7. If there is no
 # quorum, use `etcd-restore`. It also adds a host of the inventory that a restore has left out.
 format: 1
 id: etcd-replace-member

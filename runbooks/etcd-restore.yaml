@@ -1,4 +1,4 @@
-# Restores an etcd cluster that lost its quorum, for etcd 3.4 to 3.6.
+# Restores an etcd cluster that lost its quorum, for etcd 3.4 to 3.7.
 #
 #   diagnosis ─▶ decide ─┬─ leave it ─▶ the last checks
 #                        ├─ replace ──▶ etcd-replace-member
@@ -226,7 +226,7 @@ phases:
         timeout: 20min
         warning: "{{ outputs.early.without_logs }}"
         do:
-          - etcd_sources: { among: members, members: seen, plans_replay: true, any_base: true }
+          - etcd_sources: { among: members, members: seen, plans_replay: true, any_base: true, rescues: true }
             register: early
 
       - id: unlisted
@@ -358,7 +358,9 @@ phases:
         danger: reads
         ends:
           when: has-only-v2-keys
-          outcome: "nothing was changed: there are only v2 keys, and a restore would lose them all"
+          outcome: >-
+            nothing was changed: there are only v2 keys, and a restore would lose them all. Follow “Keys of the v2 API” in
+            firstlight manual etcd
           refusal: true
 
       - id: none-runs
@@ -586,8 +588,8 @@ phases:
       - id: replay
         title: Replay the log of a damaged member
         why: >-
-          The member cannot start, but its write-ahead log continues a snapshot or a database without a gap. etcd replays it on a
-          copy. The original data is not changed.
+          The member cannot start, but its write-ahead log continues a snapshot, a database, or the intact pages of its own one.
+          etcd replays it on a copy. The original data is not changed.
         expect: A higher revision than that of the base. If you skip this step, you can restore the base alone.
         by_hand: follow “A damaged database, and its log” in firstlight manual etcd
         on: members
@@ -603,6 +605,7 @@ phases:
             say: etcd does not run
         undo:
           - files: { remove: { path: "{{ host.data_dir }}.base-{{ session.id }}.db" } }
+          - files: { remove: { path: "{{ host.data_dir }}.pages-{{ session.id }}.db" } }
           - files: { remove: { path: "{{ host.data_dir }}.replayed-{{ session.id }}.db" } }
         do:
           - files:
@@ -624,6 +627,7 @@ phases:
                 name: "{{ outputs.early.replay.name }}"
                 to: "{{ outputs.early.replay.own_to }}"
                 logs: log
+                rescue: "{{ outputs.early.replay.is_rescue }}"
             when: has-the-log
             register: replayed
         gates:

@@ -1,4 +1,4 @@
-//! Reads etcd's files, and judges members and snapshots. Nothing here does I/O, and nothing keeps the value of a key.
+//! Reads etcd's files, and judges members and snapshots. Nothing here does I/O, and only a rescue keeps values of keys.
 
 mod bolt;
 pub mod config_file;
@@ -16,6 +16,7 @@ mod protobuf;
 pub mod raft_state;
 pub mod replacement;
 pub mod replay;
+pub mod rescue;
 pub mod trouble;
 pub mod unlisted;
 pub mod wal;

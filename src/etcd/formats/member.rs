@@ -32,6 +32,15 @@ impl ListedMember {
         }
     }
 
+    /// For a member that only a log knows. Nothing listens at its address.
+    pub(crate) fn without_address(id: u64) -> Self {
+        Self {
+            id,
+            peers: vec!["http://127.0.0.1:1".to_owned()],
+            ..Self::default()
+        }
+    }
+
     /// Its part of `--initial-cluster`.
     pub fn entry(&self) -> String {
         let entries = self

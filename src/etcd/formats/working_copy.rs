@@ -13,9 +13,6 @@ use crate::{
     wal::{LogPart, SNAPSHOT, STATE},
 };
 
-/// For a member that the database no longer lists. Nothing listens there.
-const NO_ADDRESS: &str = "http://127.0.0.1:1";
-
 /// Records that replace everything after an offset in the last file of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogEnding {
@@ -139,11 +136,7 @@ pub fn members_before(
     let mut members = stored.to_vec();
     for id in later.iter().filter_map(RaftChange::member) {
         if members.iter().all(|member| member.id != id) {
-            members.push(ListedMember {
-                id,
-                peers: vec![NO_ADDRESS.to_owned()],
-                ..ListedMember::default()
-            });
+            members.push(ListedMember::without_address(id));
         }
     }
     members.retain(|member| match first_about(member.id) {

@@ -227,7 +227,7 @@ fn log_directory(host: &MemberHost<'_>) -> String {
 
 /// The id of the cluster that the member's log belongs to.
 pub async fn cluster_id(host: &MemberHost<'_>, facts: &Printed) -> Result<u64, String> {
-    let files = read_whole_log(host, facts).await?;
+    let files = read_whole_log(host, facts, WalReader::default).await?;
     let id = files.log.iter().find_map(|(_, file)| file.cluster_id);
     id.ok_or_else(|| format!("{} has no write-ahead log", log_directory(host)))
 }
@@ -261,13 +261,17 @@ async fn read_file(
     })
 }
 
-/// Reads every file of the log to its end, for a replay.
-pub async fn read_whole_log(host: &MemberHost<'_>, facts: &Printed) -> Result<RaftFiles, String> {
+/// Reads every file of the log, each with a new reader.
+pub async fn read_whole_log(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    reader: fn() -> WalReader,
+) -> Result<RaftFiles, String> {
     let mut files = snapshot_files(facts);
     for (first, file) in logs(facts, "wal") {
         files
             .log
-            .push((first, read_file(host, file, WalReader::for_replay()).await?));
+            .push((first, read_file(host, file, reader()).await?));
     }
     Ok(files)
 }

@@ -20,6 +20,7 @@ mod readiness;
 mod replace;
 mod replay;
 mod replay_plan;
+mod rescue;
 mod restore;
 mod sources;
 mod survey;

@@ -28,6 +28,8 @@ pub(crate) enum Extent<'a> {
     /// The writes after this revision were not read.
     UpToRevision(u64),
     Uncompared,
+    /// It lacks the changes on unreadable pages.
+    Gaps,
     /// It has every write in the log of its host.
     EndOfLog,
     /// It may be of another cluster, and no member has data.
@@ -113,6 +115,10 @@ impl JudgedSource<'_> {
                     format!(", also those in the log of {}", self.loss.unused_logs)
                 )
             ),
+            Extent::Gaps => {
+                "an unknown part: keys can be missing, outdated, or back after their deletion"
+                    .to_owned()
+            }
             Extent::PerhapsForeign => format!(
                 "every change after revision {revision}; and the snapshot may be of another cluster"
             ),

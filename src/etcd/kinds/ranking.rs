@@ -29,6 +29,8 @@ pub enum SourceKind {
     /// A base with the later changes in a member's log. Until it has run, its database is the newest one that the log continues.
     Replay,
     Snapshot,
+    /// The intact pages of a damaged database. Nobody knows what it lacks.
+    IncompleteRescue,
 }
 
 #[derive(Debug, Clone)]
@@ -50,7 +52,10 @@ impl RestoreSource {
     }
 
     pub fn is_replay(&self) -> bool {
-        matches!(self.kind, SourceKind::Replay | SourceKind::LeadingReplay)
+        matches!(
+            self.kind,
+            SourceKind::Replay | SourceKind::LeadingReplay | SourceKind::IncompleteRescue
+        )
     }
 
     /// True if it has the changes of the other one, or has replaced them. A higher revision alone may be of an earlier history.
@@ -109,6 +114,7 @@ pub struct SourceRanking<'a> {
 }
 
 /// What each source is compared with.
+#[derive(Default)]
 struct Baseline<'a> {
     /// The newest data of a member.
     current: Option<&'a RestoreSource>,
@@ -126,6 +132,31 @@ pub fn rank<'a>(
     members: &[EtcdMemberFacts],
     inventory: &[ListedMember],
 ) -> SourceRanking<'a> {
+    // Nothing is compared with an incomplete rescue, because each difference may be one of its gaps.
+    let (rescues, others): (Vec<_>, Vec<_>) = sources
+        .iter()
+        .partition(|source| source.kind == SourceKind::IncompleteRescue);
+    let seen = rescues.iter().map(|source| source.database.revision).max();
+    let mut ranking = rank_whole(&others, seen.unwrap_or(0), members, inventory);
+    for source in rescues {
+        let mut judged = Baseline::default().judge(source, Origin::Own, ranking.highest);
+        judged.loss.extent = Extent::Gaps;
+        judged.loss.has_v2_keys = members.iter().any(|member| member.has_v2_keys);
+        judged.warnings =
+            vec!["Keys can be missing, outdated, or back after their deletion".to_owned()];
+        (judged.soundness, judged.may_be_default) = (Soundness::Unknown, false);
+        ranking.sources.push(judged);
+    }
+    ranking
+}
+
+/// `also_seen` is a revision that clients have seen, besides those of the sources and the members.
+fn rank_whole<'a>(
+    sources: &[&'a RestoreSource],
+    also_seen: u64,
+    members: &[EtcdMemberFacts],
+    inventory: &[ListedMember],
+) -> SourceRanking<'a> {
     let cluster = ComparedMembers::new(members);
     let is_odd = |source: &RestoreSource| {
         !source.is_snapshot()
@@ -133,7 +164,7 @@ pub fn rank<'a>(
                 .iter()
                 .any(|member| member.host == source.host && cluster.is_odd(member))
     };
-    let of_members = || sources.iter().filter(|source| !source.is_snapshot());
+    let of_members = || sources.iter().copied().filter(|one| !one.is_snapshot());
     let current = of_members()
         .filter(|source| !is_odd(source))
         .min_by_key(|source| (Reverse(source.database.revision), source.kind));
@@ -148,7 +179,7 @@ pub fn rank<'a>(
     };
     let mut with_origin: Vec<_> = sources
         .iter()
-        .map(|source| (source, origin_of(source)))
+        .map(|source| (*source, origin_of(source)))
         .collect();
     if current.is_none() {
         mark_earlier_lives(&mut with_origin);
@@ -188,8 +219,7 @@ pub fn rank<'a>(
         .map(|(source, _)| source.database.revision);
     let highest = seen
         .chain(members.iter().filter_map(|member| member.revision))
-        .max()
-        .unwrap_or(0);
+        .fold(also_seen, u64::max);
     let is_undecided = cluster
         .disagreement
         .as_ref()

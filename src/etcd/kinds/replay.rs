@@ -2,6 +2,7 @@
 
 use crate::{
     SourceSurvey, disk,
+    files::ReadDatabase,
     log_end::{LogEnds, bytes_argument},
     member_host::MemberHost,
     observe::{Depth, host_facts},
@@ -13,7 +14,7 @@ use actions::prelude::*;
 use etcd_formats::{
     database::Database,
     replay::{NoReplay, part_for, prove},
-    wal::RaftFiles,
+    wal::{LogPart, RaftFiles, WalReader},
     working_copy::{LogEnding, StartingPoint},
 };
 
@@ -25,11 +26,14 @@ outputs! {
         problem: Option<String>,
         /// The SHA-256 of the base.
         made_from: Option<String>,
+        /// Why a rescue is incomplete.
+        doubts: Option<String>,
     }
 }
 
 pub(crate) async fn read_log(host: &MemberHost<'_>) -> Result<RaftFiles, String> {
-    disk::read_whole_log(host, &host_facts(host, Depth::Quick).await?).await
+    let facts = host_facts(host, Depth::Quick).await?;
+    disk::read_whole_log(host, &facts, WalReader::for_replay).await
 }
 
 impl SourceSurvey {
@@ -62,9 +66,18 @@ impl SourceSurvey {
                 .await
                 .map_err(|error| format!("{path} {error}. Go back, and replay the log again"))?;
             self.forget_snapshot(&host, &path);
+            self.unused_logs
+                .retain(|log| !(log.is_rescued && log.host == host.name()));
+            let mut kind = SourceKind::Replay;
+            if let Some(doubts) = replayed.doubts {
+                kind = SourceKind::IncompleteRescue;
+                self.unused_logs.retain(|log| log.host != host.name());
+                self.unused_logs
+                    .push(UnusedLog::rescued(host.name().to_owned(), doubts));
+            }
             self.sources.push(RestoreSource {
                 name,
-                ..source(&host, path, SourceKind::Replay, read)
+                ..source(&host, path, kind, read)
             });
         }
         if let Some(plan) = planned {
@@ -79,14 +92,12 @@ impl SourceSurvey {
     }
 }
 
-/// Proves the replay, and returns the arguments ENDING, LOGS and START of `save-data.sh`.
-fn prepare(
-    files: &RaftFiles,
+/// The arguments ENDING, LOGS and START of `save-data.sh`.
+pub(crate) fn log_arguments(
+    log: LogPart<'_>,
     base: Option<&Database>,
     ends: &LogEnds,
 ) -> Result<[String; 3], NoReplay> {
-    prove(files, base)?;
-    let log = part_for(files, base);
     let start = base
         .map(|base| StartingPoint::of(base, log).ok_or(NoReplay::Gap))
         .transpose()?;
@@ -99,6 +110,25 @@ fn prepare(
             .map(|start| bytes_argument(start.file_name(), &start.file()))
             .unwrap_or_default(),
     ])
+}
+
+/// Has etcd replay the log on a copy of `base`. The inner error is the reason why that has given nothing.
+pub(crate) async fn on_copy(
+    context: &Context<'_>,
+    host: &MemberHost<'_>,
+    base: &str,
+    to: &str,
+    [ending, logs, start]: &[String; 3],
+) -> Result<Result<ReadDatabase, String>, ActionError> {
+    let script = include_str!("scripts/save-data.sh");
+    let printed = host
+        .change(context, script, &[to, ending, "", base, logs, start])
+        .await?;
+    if let Some(why) = printed.get("without-log") {
+        return Ok(Err(why.to_owned()));
+    }
+    let read = host.read_database(to).await;
+    Ok(read.map_err(|error| format!("the result {error}")))
 }
 
 /// Proves the replay again, and has etcd do it. If either fails, the base alone can still be restored.
@@ -130,24 +160,16 @@ pub(crate) async fn run(
         }
     }
     let base = base.as_deref();
-    let [ending, logs, start] = match read_log(host)
-        .await
-        .and_then(|log| prepare(&log, base, ends).map_err(error_text))
-    {
+    let arguments = read_log(host).await.and_then(|log| {
+        prove(&log, base)
+            .and_then(|()| log_arguments(part_for(&log, base), base, ends))
+            .map_err(error_text)
+    });
+    let arguments = match arguments {
         Ok(arguments) => arguments,
         Err(why) => return without(&why),
     };
-    let printed = host
-        .change(
-            context,
-            include_str!("scripts/save-data.sh"),
-            &[&to, &ending, "", file, &logs, &start],
-        )
-        .await?;
-    if let Some(why) = printed.get("without-log") {
-        return without(why);
-    }
-    match host.read_database(&to).await {
+    match on_copy(context, host, file, &to, &arguments).await? {
         Ok(read) if read.database.revision == base.map_or(1, |base| base.revision) => {
             without("its replay has added nothing")
         }
@@ -162,9 +184,10 @@ pub(crate) async fn run(
                 path: Some(to),
                 problem: None,
                 made_from: base.map(|base| base.sha256.clone()),
+                doubts: None,
             },
         ),
         Ok(_) => without("the result does not continue its base"),
-        Err(error) => without(&format!("the result {error}")),
+        Err(why) => without(&why),
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     member_host::MemberHost,
     ranking::{RestoreSource, SourceKind},
     replay::read_log,
+    rescue::{self, describe_doubts},
     survey::source,
 };
 use actions::prelude::*;
@@ -16,7 +17,7 @@ use etcd_formats::{
     member::{EtcdMemberFacts, MemberData},
     origin::Origin,
     replay::{NoReplay, part_for, prove},
-    wal::{LogEnd, RaftFiles},
+    wal::{LogEnd, LogPart, RaftFiles},
 };
 
 /// An older snapshot needs more of the log, so it only helps if the newer ones are of another history.
@@ -39,6 +40,8 @@ outputs! {
         own_to: Option<String>,
         /// Where the replay ends, if the log is damaged.
         cut: Option<String>,
+        /// True if the base is the member's own damaged database.
+        is_rescue: bool,
     }
 
     pub struct UnusedLog {
@@ -46,6 +49,8 @@ outputs! {
         why: String,
         /// True if only the part after its damage is not used.
         is_cut: bool as Flag,
+        /// True if only an incomplete rescue has its writes. `why` then has the doubts.
+        is_rescued: bool as Flag,
     }
 }
 
@@ -54,7 +59,14 @@ impl UnusedLog {
         Self {
             host,
             why,
-            is_cut: false,
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn rescued(host: String, doubts: String) -> Self {
+        Self {
+            is_rescued: true,
+            ..Self::whole(host, doubts)
         }
     }
 }
@@ -71,9 +83,8 @@ impl ProvenLog {
         let (host, cut) = (self.plan.host.clone(), self.plan.cut.clone()?);
         Some(if is_used {
             UnusedLog {
-                host,
-                why: cut,
                 is_cut: true,
+                ..UnusedLog::whole(host, cut)
             }
         } else {
             UnusedLog::whole(host, adds_nothing(&cut))
@@ -87,7 +98,12 @@ fn adds_nothing(cut: &str) -> String {
 
 impl SourceSurvey {
     /// Adds the replay of the most up-to-date proven log. Nothing is written before the stop, so its keys are unknown.
-    pub(crate) async fn plan_replay(&mut self, context: &Context<'_>, any_base: bool) {
+    pub(crate) async fn plan_replay(
+        &mut self,
+        context: &Context<'_>,
+        any_base: bool,
+        rescues: bool,
+    ) {
         // `save_data` replays the log of a member that can start.
         let mut damaged = self.members.clone();
         damaged.retain(|member| {
@@ -96,7 +112,7 @@ impl SourceSurvey {
                 && if has_database {
                     any_base
                 } else {
-                    member.has_only_log
+                    member.has_only_log || rescues && has_unreadable_database(member)
                 }
         });
         if damaged.is_empty() || ComparedMembers::new(&self.members).has_quorum() {
@@ -108,7 +124,7 @@ impl SourceSurvey {
         }
         let may_begin_empty = any_base && self.sources.is_empty();
         let mut proven = Vec::new();
-        let mut refused = Vec::new();
+        let (mut refused, mut incomplete) = (Vec::new(), Vec::new());
         for member in &damaged {
             let name = HostName(member.host.clone());
             let mut end = None;
@@ -118,7 +134,23 @@ impl SourceSurvey {
                 end = log.whole().end().filter(|_| !log.whole().is_cut);
                 prove_log(&host, member, &log, &bases, may_begin_empty)
             };
-            match proof.await {
+            let mut proof = proof.await;
+            let needs_rescue = proof
+                .as_ref()
+                .map_or(true, |log| log.is_none() && bases.is_empty());
+            if rescues && needs_rescue && has_unreadable_database(member) {
+                match plan_rescue(context, &name).await {
+                    Ok(PlannedRescue::Complete(log)) => proof = Ok(Some(log)),
+                    Ok(PlannedRescue::Incomplete(rescue)) => incomplete.push(rescue),
+                    Err(why) => {
+                        let of_log = phrase("", proof.err(), "; and ");
+                        proof = Err(format!(
+                            "{of_log}its database cannot be rescued, because {why}"
+                        ));
+                    }
+                }
+            }
+            match proof {
                 Ok(found) => proven.extend(found),
                 Err(why) => refused.push((end, UnusedLog::whole(name.0, why))),
             }
@@ -144,6 +176,28 @@ impl SourceSurvey {
                 self.unused_logs.push(log);
             }
         }
+        if self.replay.is_none() {
+            self.offer_best_rescue(incomplete, &used);
+        }
+    }
+
+    /// `used` has the ends of the logs that other sources contain.
+    fn offer_best_rescue(&mut self, mut rescues: Vec<IncompleteRescue>, used: &[LogEnd]) {
+        let of_members = self.sources.iter().filter(|source| !source.is_snapshot());
+        let newest = of_members.map(|source| source.database.revision).max();
+        rescues.retain(|rescue| match rescue.end {
+            Some(end) => !used.iter().any(|other| other.covers(end)),
+            None => Some(rescue.source.database.revision) > newest,
+        });
+        let best = rescues.into_iter();
+        let Some(best) = best.max_by_key(|one| (one.end, one.source.database.keys.len())) else {
+            return;
+        };
+        self.unused_logs.retain(|log| log.host != best.plan.host);
+        self.unused_logs
+            .push(UnusedLog::rescued(best.plan.host.clone(), best.doubts));
+        self.replay = Some(best.plan);
+        self.sources.push(best.source);
     }
 
     fn own_snapshots(&self) -> Vec<RestoreSource> {
@@ -196,6 +250,66 @@ impl SourceSurvey {
         }
         ends
     }
+}
+
+fn has_unreadable_database(member: &EtcdMemberFacts) -> bool {
+    member.data == MemberData::Damaged && member.revision.is_none()
+}
+
+struct IncompleteRescue {
+    end: Option<LogEnd>,
+    plan: ReplayPlan,
+    source: RestoreSource,
+    doubts: String,
+}
+
+enum PlannedRescue {
+    Complete(ProvenLog),
+    Incomplete(IncompleteRescue),
+}
+
+async fn plan_rescue(context: &Context<'_>, name: &HostName) -> Result<PlannedRescue, String> {
+    let host = MemberHost::named(context, name)?;
+    let log = rescue::read_log(&host).await?;
+    let member = rescue::read_member(&host, &log).await?;
+    let rescue = (member.rewound()).map_or_else(|| member.gathered(), Ok);
+    let rescue = rescue.map_err(error_text)?;
+    let plan = ReplayPlan {
+        host: name.0.clone(),
+        name: rescue::name(host.name()),
+        to: host.saved_path(),
+        own_to: Some(host.scratch_file("survived")),
+        own_copy: Some(String::new()),
+        cut: member.log().and_then(LogPart::describe_cut),
+        is_rescue: true,
+        ..ReplayPlan::default()
+    };
+    let mut source = RestoreSource {
+        host: plan.host.clone(),
+        path: plan.to.clone(),
+        name: plan.name.clone(),
+        kind: SourceKind::Replay,
+        written_ms: None,
+        database: rescue.base.into(),
+        has_keys: false,
+    };
+    Ok(
+        match (
+            member.log().and_then(LogPart::end),
+            describe_doubts(&rescue.doubts),
+        ) {
+            (Some(end), None) => PlannedRescue::Complete(ProvenLog { end, plan, source }),
+            (end, doubts) => {
+                source.kind = SourceKind::IncompleteRescue;
+                PlannedRescue::Incomplete(IncompleteRescue {
+                    end,
+                    plan,
+                    source,
+                    doubts: doubts.unwrap_or_default(),
+                })
+            }
+        },
+    )
 }
 
 /// Each restore begins a cluster whose terms start again. The cluster that continues the newest base is the current one.

@@ -87,6 +87,9 @@ fields! {
             to: Option<Text> = default,
             /// As for `save_data`.
             logs: Option<String> = default,
+            /// With `yes`, the base is the intact pages of the member's own damaged database. It outputs `doubts` if something
+            /// may be missing. It also writes `DATA_DIR.base-SESSION.db`, and for a moment `DATA_DIR.pages-SESSION.db`.
+            rescue: Option<Text> = default,
         },
         /// Give the member's directories to the user that etcd runs as. Files in them keep their owner.
         Own {
@@ -246,6 +249,9 @@ impl Spec for EtcdRestore {
             Self::SaveData { .. } => {
                 "replay the write-ahead log on a copy of the data, with etcd --force-new-cluster"
                     .to_owned()
+            }
+            Self::Replay { rescue, .. } if is_yes(rescue.as_ref()) => {
+                "replay the write-ahead log on a copy of the database's intact pages, with etcd --force-new-cluster".to_owned()
             }
             Self::Replay { file, .. } => format!(
                 "replay the write-ahead log on a copy of {file}, with etcd --force-new-cluster"
@@ -461,11 +467,15 @@ impl ActionImpl for EtcdRestore {
                 name,
                 to,
                 logs,
+                rescue,
             } => {
                 let ends = log_end::LogEnds::recorded(context, logs.as_ref());
                 let to = to
                     .as_ref()
                     .map_or_else(|| host.saved_path(), |to| to.0.clone());
+                if is_yes(rescue.as_ref()) {
+                    return crate::rescue::run(context, &host, to, &ends).await;
+                }
                 crate::replay::run(context, &host, file.as_str(), name.as_str(), to, &ends).await
             }
             Self::Own { user } => {
@@ -487,6 +497,10 @@ impl ActionImpl for EtcdRestore {
             .change()
             .map(|_| feasible(format!("would do this: {}", self.describe()))))
     }
+}
+
+fn is_yes(text: Option<&Text>) -> bool {
+    text.is_some_and(|text| text.as_str() == "yes")
 }
 
 /// Where a script has moved the files that were in its way.

@@ -1,6 +1,6 @@
 //! `etcd_sources`: lists what can be restored, and what each restore loses.
 
-use crate::ranking::{RestoreSource, SourceRanking};
+use crate::ranking::{RestoreSource, SourceKind, SourceRanking};
 use crate::{
     SourceSurvey, limits,
     member_host::{MemberHost, VARS, visit_vars},
@@ -70,6 +70,9 @@ fields! {
         /// has an empty `sha256`. Its `own_copy` and `own_to` are for `file` and `to` of `etcd_restore: replay`. `copy` and
         /// `to` are the same without the session's id.
         pub any_base: bool = default,
+        /// With `plans_replay`: true if it also offers the rescue of a damaged database. `replay` then has `is_rescue`, for
+        /// `rescue` of `etcd_restore: replay`. A rescue that may lack something comes last, and has to be named.
+        pub rescues: bool = default,
         /// With `saved`: the register of this check before the stop, which knows the logs that are not used.
         pub earlier: Option<String> = default,
         /// With `saved`: the register of `etcd_restore: replay`.
@@ -256,7 +259,9 @@ impl Probe for EtcdSources {
             None => {
                 survey.add_current(context).await;
                 if self.plans_replay {
-                    survey.plan_replay(context, self.any_base).await;
+                    survey
+                        .plan_replay(context, self.any_base, self.rescues)
+                        .await;
                 }
                 later_entries(context, &survey)?
             }
@@ -312,7 +317,14 @@ pub(crate) fn source_id(source: &RestoreSource, ranking: &SourceRanking<'_>) -> 
         let (data_dir, rest) = id.rsplit_once(&format!(".{purpose}-"))?;
         (!rest.contains('/')).then(|| format!("{data_dir}.{purpose}.db"))
     });
-    short.unwrap_or(id)
+    let id = short.unwrap_or(id);
+    // A file that names the data of a member has not agreed to its gaps.
+    match id.strip_suffix(".survived.db") {
+        Some(data_dir) if source.kind == SourceKind::IncompleteRescue => {
+            format!("{data_dir}.rescued.db")
+        }
+        _ => id,
+    }
 }
 
 pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Choice>) -> Report {
@@ -501,6 +513,7 @@ fn entry(
         .map_or(0, |time| time.as_millis() as i64);
     SourceEntry {
         file: text_if(judged.origin == Origin::Foreign, "FOREIGN ")
+            + &text_if(source.kind == SourceKind::IncompleteRescue, "INCOMPLETE ")
             + &text_if(!is_fit, "UNFIT ")
             + &source.name,
         problems: [&judged.obstacles[..], &judged.warnings].concat(),
@@ -546,7 +559,7 @@ fn entry(
         name: source.name.clone(),
         rank,
         never_first: !judged.may_be_default,
-        last_resort: is_last_resort,
+        last_resort: is_last_resort && source.kind != SourceKind::IncompleteRescue,
         unlisted: false,
         restore: RestoreValues {
             bump: judged.bump,

@@ -70,8 +70,11 @@ impl SourceSurvey {
         let groups = self.unused_logs.chunk_by(|one, other| one.why == other.why);
         let sentences = groups.filter_map(|logs| {
             let hosts = logs.iter().map(|log| &log.host).joined(", ");
-            let UnusedLog { why, is_cut, .. } = logs.first()?;
-            Some(if *is_cut {
+            let log = logs.first()?;
+            let why = &log.why;
+            Some(if log.is_rescued {
+                format!("The rescue of {hosts} is INCOMPLETE: {why}.")
+            } else if log.is_cut {
                 format!(
                     "The log of {hosts} {why}. Its replay ends there, so later writes may be lost."
                 )

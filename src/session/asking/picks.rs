@@ -100,6 +100,7 @@ fn list_names(mut names: Vec<String>) -> String {
     if names.is_empty() {
         return String::new();
     }
+    names.dedup();
     if let more @ 1.. = names.len().saturating_sub(NAMES_SHOWN) {
         names.truncate(NAMES_SHOWN);
         names.push(format!("and {more} more"));

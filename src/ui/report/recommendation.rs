@@ -23,6 +23,15 @@ pub struct Recommendation {
 
 /// Returns the recommendation. Another session does not help if it would only recommend the same again.
 pub fn recommend(state: &State) -> Recommendation {
+    if was_refused(state) {
+        return Recommendation {
+            advice:
+                "do what the result says first: until then, this procedure ends in the same way"
+                    .to_owned(),
+            commands: Vec::new(),
+            place: None,
+        };
+    }
     if let Some(named) = named_by_a_step(state) {
         return named;
     }
@@ -80,7 +89,7 @@ pub fn named_by_a_step(state: &State) -> Option<Recommendation> {
             ..
         }
     );
-    if !is_early || state.has_changed_anything() {
+    if !is_early || state.has_changed_anything() || was_refused(state) {
         return None;
     }
     let (advice, first, next_runbook) = state
@@ -106,6 +115,17 @@ pub fn named_by_a_step(state: &State) -> Option<Recommendation> {
             .collect(),
         place: state.inventory().practice.then(|| practice_place(state)),
     })
+}
+
+/// True if a step has ended the session because the procedure cannot work here.
+fn was_refused(state: &State) -> bool {
+    let context = RenderContext::local(state);
+    let mut done = (state.runbook().all_steps()).filter(|model| is_done(state, &model.id));
+    matches!(state.end_reason(), Some(EndReason::Early { .. }))
+        && done.any(|model| {
+            (model.ends.iter())
+                .any(|end| end.refusal && context.evaluate(&end.when).unwrap_or(false))
+        })
 }
 
 /// The step that ended the session early, if that was by the recommended answer.

@@ -13,6 +13,7 @@ mod old_clusters;
 mod plans;
 mod readiness;
 mod replay;
+mod rescue;
 mod snapshots;
 mod unprepared;
 mod wrong_directory;

@@ -6,7 +6,7 @@
 #   ENDING  empty, or an offset in the last file of the log and the escaped bytes that replace the rest
 #   DATA    what the diagnosis said about the data
 #   BASE    takes the place of the database, and may be empty
-#   LOGS    the only files of the log that etcd may see
+#   LOGS    the only files of the log that etcd may see. With `none`, it starts as a new member with the data of BASE
 #   START   empty, or the name and the escaped bytes of the only file .snap that it may see
 to=$1 ending=$2 had=$3 base=${4:-} used=${5:-} start=${6:-}
 . ./settings.sh
@@ -28,7 +28,7 @@ mkdir -m 700 "$copy" && cd "$copy" || exit 1
 # Only the etcd that starts here is stopped. Other members can run on this host.
 trap '[ -z "$pid" ] || kill "$pid" 2>/dev/null; cd /; rm -rf "$copy"' EXIT
 
-replay() {
+prepare_log() {
   [ "$logs" = "$DATA_DIR/member/wal" ] || { rm -rf member/wal && cp -aL "$logs" member/wal; } || exit 1
   [ -z "$used" ] || for file in member/wal/*.wal; do
     case " $used " in *" ${file##*/} "*) ;; *) rm "$file" || exit 1 ;; esac
@@ -37,6 +37,15 @@ replay() {
     last=$(find member/wal -name '*.wal' -size +0 | LC_ALL=C sort | tail -n 1)
     truncate -s "${ending%% *}" "$last" && printf %b "${ending#* }" >>"$last" || exit 1
   fi
+}
+
+new_log() {
+  "$tool" snapshot restore member/snap/db --skip-hash-check=true --data-dir new --name "${MEMBER%%=*}" \
+    --initial-advertise-peer-urls "${MEMBER#*=}" --initial-cluster "$MEMBER" >log 2>&1 && rm -rf member && mv new/member member
+}
+
+replay() {
+  if [ "$used" = none ]; then new_log || return 1; else prepare_log; fi
   echo "replaying the write-ahead log …" >&2
   # This etcd has no certificates.
   unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
@@ -73,7 +82,7 @@ if [ -n "$base" ]; then
   size=$(stat -c %s member/snap/db) || exit 1
   truncate -s $((size - size % 512)) member/snap/db || exit 1
 fi
-if ! ls "$logs"/*.wal >/dev/null 2>&1; then problem="it is gone"
+if [ "$used" != none ] && ! ls "$logs"/*.wal >/dev/null 2>&1; then problem="it is gone"
 elif [ "$had" = damaged ]; then problem="etcd cannot use it"
 elif ! command -v etcd >/dev/null; then problem="this host has no etcd to read it"
 elif ! replay; then problem="etcd cannot read it"

@@ -1,0 +1,178 @@
+//! Plans the rescue of a damaged database: a patch for a copy of the file, on which etcd then replays the member's log.
+//!
+//! The keys are rows in the order of their revisions, so a lost page is a gap in the revisions. If the log reaches back to
+//! before the first gap, the copy ends there, and the replay writes everything again. Otherwise the copy keeps every row
+//! that can be read, and nobody can say what it lacks.
+
+mod additions;
+mod pages;
+mod patch;
+mod rewind;
+
+use std::collections::BTreeSet;
+
+use text::words::grouped;
+use thiserror::Error;
+
+pub use self::{pages::RescueReader, patch::Patch};
+use self::{
+    pages::{Contents, Gap, IntactPages},
+    rewind::Rewind,
+};
+use crate::{
+    database::{Database, key_name},
+    member::ListedMember,
+    wal::{LogPart, RaftFiles},
+};
+
+/// Each message completes "Its database cannot be rescued, because …".
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum NoRescue {
+    #[error("no page says what it contains, or whether authentication was on")]
+    NoRoot,
+    #[error("authentication was on, or may have been, and its users or roles are unreadable")]
+    NoUsers,
+    #[error("none of its keys can be read")]
+    NoKeys,
+}
+
+/// A reason why a rescue may lack something.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum Doubt {
+    #[error("the changes {} cannot be read", describe_gaps(*.first, *.count))]
+    Gaps { first: Gap, count: usize },
+    #[error("it begins at a page that may be outdated")]
+    OutdatedRoot,
+    #[error("leases are lost, and their keys will not expire")]
+    Leases,
+    #[error("users or roles are lost")]
+    Users,
+    #[error("its log cannot be used, so the last writes are unknown")]
+    NoLog,
+}
+
+fn describe_gaps(first: Gap, count: usize) -> String {
+    let after = grouped(first.after.0);
+    match (count, first.before) {
+        (1, Some(before)) => format!("between the revisions {after} and {}", grouped(before.0)),
+        (1, None) => format!("after revision {after}"),
+        _ => format!("in {count} places after revision {after}"),
+    }
+}
+
+pub struct Rescue {
+    pub patch: Patch,
+    /// The contents of the patched copy.
+    pub base: Database,
+    /// False if etcd has to start without the log.
+    pub uses_log: bool,
+    /// Empty if nothing is missing.
+    pub doubts: Vec<Doubt>,
+}
+
+/// A damaged database, and the log of its member.
+pub struct DamagedMember<'a> {
+    pages: IntactPages,
+    log: Option<LogPart<'a>>,
+}
+
+impl<'a> DamagedMember<'a> {
+    /// `files` has the whole log, from `WalReader::for_rescue`.
+    pub fn new(reader: RescueReader, files: &'a RaftFiles) -> Result<Self, NoRescue> {
+        let pages = reader.finish(files.whole().end().map(|end| end.index))?;
+        let stored = pages.settings();
+        let log = stored.applied_index.and_then(|applied| {
+            let log = files.part_at(applied);
+            let own = log.last()?.member_id;
+            let is_member =
+                stored.members.is_empty() || stored.members.iter().any(|one| one.id == own);
+            let has_entry = log.entries().iter().any(|(index, _)| *index == applied);
+            (is_member && has_entry).then_some(log)
+        });
+        // Only the log can show that nobody has changed the users since an outdated page.
+        let knows_auth = pages.is_current || log.is_some();
+        if !knows_auth || !pages.is_whole("auth") || stored.has_auth && !pages.has_all_users() {
+            return Err(NoRescue::NoUsers);
+        }
+        Ok(Self { pages, log })
+    }
+
+    /// The part of the log that continues the database.
+    pub fn log(&self) -> Option<LogPart<'a>> {
+        self.log
+    }
+
+    /// Ends the copy before its first gap. `None` if the log cannot be proven to continue it from there.
+    pub fn rewound(&self) -> Option<Rescue> {
+        let rewind = Rewind::find(&self.pages, self.log?)?;
+        self.rescue(rewind.contents(&self.pages), &[])
+    }
+
+    /// Keeps every row that can be read, and adds the writes that the log is certain about.
+    pub fn gathered(&self) -> Result<Rescue, NoRescue> {
+        let gaps = self.pages.gaps();
+        let mut contents = self.pages.with_freed_leaves(&gaps);
+        if let Some(log) = self.log.filter(|_| !gaps.is_empty()) {
+            additions::add(&mut contents, log, &self.pages.settings());
+        }
+        let rescue = self.rescue(contents, &gaps).ok_or(NoRescue::NoKeys)?;
+        if rescue.base.keys.is_empty() {
+            return Err(NoRescue::NoKeys);
+        }
+        Ok(rescue)
+    }
+
+    fn rescue(&self, contents: Contents<'_>, gaps: &[Gap]) -> Option<Rescue> {
+        let mut doubts = Vec::from_iter(gaps.first().map(|first| Doubt::Gaps {
+            first: *first,
+            count: gaps.len(),
+        }));
+        for (is_doubt, doubt) in [
+            (!self.pages.is_current, Doubt::OutdatedRoot),
+            (!self.pages.is_whole("lease"), Doubt::Leases),
+            (!self.pages.has_all_users(), Doubt::Users),
+            (self.log.is_none(), Doubt::NoLog),
+        ] {
+            if is_doubt {
+                doubts.push(doubt);
+            }
+        }
+        let mut base = contents.database()?;
+        // A restore writes the members anew, so a lost list only matters for the replay.
+        if let Some(file) = self.log.and_then(LogPart::last)
+            && base.members.is_empty()
+        {
+            base.members
+                .push(ListedMember::without_address(file.member_id));
+        }
+        Some(Rescue {
+            patch: Patch::new(&contents, self.pages.page_size, self.pages.count),
+            base,
+            uses_log: self.log.is_some(),
+            doubts,
+        })
+    }
+
+    /// True if the replay has given the same revisions as the rows that were intact. A wrong beginning would shift them.
+    pub fn agrees_with(&self, result: &Database) -> bool {
+        let (mut rows, mut last) = (BTreeSet::new(), 0);
+        for (key, change) in self.pages.rows() {
+            last = change.at.0;
+            rows.insert((key_name(key), last, change.value_crc));
+        }
+        let revisions: BTreeSet<_> = rows.iter().map(|row| row.1).collect();
+        // A gap can begin or end within a transaction.
+        let gaps = self.pages.gaps();
+        let is_whole = |revision: u64| {
+            let is_split = |gap: &Gap| {
+                gap.after.0 == revision || gap.before.is_some_and(|before| before.0 == revision)
+            };
+            revisions.contains(&revision) && !gaps.iter().any(is_split)
+        };
+        result.revision >= last
+            && result.keys.iter().all(|(key, version)| {
+                !is_whole(version.revision)
+                    || rows.contains(&(key.clone(), version.revision, version.value_crc))
+            })
+    }
+}
