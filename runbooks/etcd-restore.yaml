@@ -422,6 +422,7 @@ phases:
             show: [file, age, brings_back, removes, sets_back]
             # An answers file chooses with `source`.
             optional: true
+            ahead_of: source
             agreed: { answer: "{{ outputs.early.agreed }}" }
         do:
           - etcd_plan: { choose: { sources: early, file: "{{ inputs.planned }}" } }
@@ -498,7 +499,9 @@ phases:
         why: >-
           Members without data can elect a leader among themselves and serve an empty cluster. And the last writes of a member can only
           be read when it is stopped.
-        expect: No etcd process is left, and none starts again. If etcd runs in a container, its programs are copied to the host first.
+        expect: >-
+          No etcd process is left, and none starts again. A chosen snapshot is copied to the hosts first, and nothing stops if that
+          fails. If etcd runs in a container, its programs are copied, too.
         by_hand: "{{ service.etcd.stop }}"
         on: members
         decision:
@@ -517,6 +520,9 @@ phases:
         confirm: { type: "stop {{ cluster.name }}" }
         idempotent: true
         do:
+          - etcd_copy: { early: { sources: early, file: "{{ inputs.planned }}", to: "{{ host.data_dir }}.restore-{{ session.id }}.db" } }
+            when: { say: no member was stopped yet, text: "{{ session.stopped }}", is: "no" }
+            everywhere_first: { timeout: 1h }
           - etcd_restore: { keep_programs: { beside: "{{ host.data_dir }}" } }
             when: in-a-container
           - service: { stop: etcd }
@@ -702,14 +708,14 @@ phases:
         timeout: 1h
         holds_until: restore
         do:
-          - files:
-              copy:
+          - etcd_copy:
+              file:
                 from: "{{ inputs.source.path }}"
                 from_host: "{{ inputs.source.host }}"
                 to: "{{ host.data_dir }}.restore-{{ session.id }}.db"
                 sha256: "{{ inputs.source.sha256 }}"
         gates:
-          - files: { same: { path: "{{ host.data_dir }}.restore-{{ session.id }}.db", sha256: "{{ inputs.source.sha256 }}" } }
+          - etcd_copy: { intact: { path: "{{ host.data_dir }}.restore-{{ session.id }}.db", sha256: "{{ inputs.source.sha256 }}" } }
             say: the copy is identical
             may_override: false
             within: 5min

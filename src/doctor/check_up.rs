@@ -251,6 +251,9 @@ pub struct Readiness {
 /// A backup that is safe to restore.
 #[derive(Serialize, JsonSchema)]
 pub struct UsableBackup {
+    /// For the metrics, if the system's backups are not hourly.
+    #[serde(skip)]
+    pub age_limit_seconds: Option<u64>,
     /// The host that has it.
     pub host: String,
     /// Its path there.

@@ -58,6 +58,11 @@ fn text(check_up: &CheckUp, now: i64) -> String {
         "When the newest backup was made that is safe to restore.",
         backup.and_then(|backup| Some(backup.utc_ms? / 1000)),
     );
+    metrics.number(
+        "backup_age_limit_seconds",
+        "The age from which that backup is overdue, if it is not three hours.",
+        backup.and_then(|backup| backup.age_limit_seconds),
+    );
     let Some(Readiness {
         loss,
         unknown,
@@ -174,6 +179,7 @@ mod tests {
         let mut check_up = CheckUp::new("west", Vec::new());
         check_up.readiness = Some(Readiness {
             backup: Some(UsableBackup {
+                age_limit_seconds: None,
                 host: "s1".to_owned(),
                 path: "/backups/one".to_owned(),
                 utc_ms: Some(1_797_700_000_123),

@@ -1,20 +1,30 @@
 //! The row of `doctor` about the snapshots: could the cluster be restored tonight?
 
-use std::time::Duration;
+use std::{env, path::PathBuf, time::Duration};
 
 use crate::doctor::{
     Doctor,
     check_up::{CheckKind, CheckRow, UsableBackup},
 };
 use actions::context::Context;
+use engine::journal::sessions_root;
 use etcd_kinds::SnapshotReadiness;
 use runbook::model::{HostName, LOCAL};
-use text::{compose::phrase, words};
+use text::{compose::phrase, digest::sha256_hex, words};
 
 /// The group in the shipped runbooks.
 const GROUP: &str = "members";
 const READING_MAX: Duration = Duration::from_mins(20);
+/// Many sites take one snapshot a night. This leaves time for a slow one, and for the day on which the clocks go back.
+const AGE_LIMIT_SECONDS: u64 = 27 * 3_600;
 const TAKE_ONE: &str = "take one with `etcdctl snapshot save`, and repair the job that writes them";
+
+/// Next to the sessions.
+fn known_files(doctor: &Doctor) -> Option<PathBuf> {
+    let sessions = sessions_root(env::var_os("XDG_STATE_HOME"), env::var_os("HOME"))?;
+    let cluster = sha256_hex(&doctor.inventory().cluster);
+    Some(sessions.with_file_name("snapshots-read").join(cluster))
+}
 
 pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<UsableBackup>)> {
     doctor.inventory().services.get(super::NAME)?;
@@ -25,7 +35,7 @@ pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<Usabl
     let (name, outputs) = (HostName::from(LOCAL), session::EarlierOutputs::default());
     let here = doctor.env.host(&name).ok()?;
     let context = Context::new(&doctor.env, &name, here, &outputs, READING_MAX);
-    let row = match SnapshotReadiness::of_group(&context, GROUP).await {
+    let row = match SnapshotReadiness::of_group(&context, GROUP, known_files(doctor)).await {
         SnapshotReadiness::Usable { newest, unusable, unchecked } => {
             let row = CheckKind::Backups.good(format!(
                 "{} on {} can be restored{}{}{}",
@@ -39,6 +49,7 @@ pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<Usabl
                 host: newest.host,
                 path: newest.path,
                 utc_ms: newest.written_ms,
+                age_limit_seconds: Some(AGE_LIMIT_SECONDS),
             };
             return Some((row, Some(backup)));
         }

@@ -14,7 +14,7 @@ use super::{
     locate::{YamlNode, decode, parse_structure},
     model::{
         ChecklistItem, Condition, Confirm, Danger, Gate, Input, InputKind, Needs, Register,
-        Runbook, Step, UndoPolicy,
+        RowOrder, Runbook, Step, UndoPolicy,
     },
     names, pasted,
     problem::{DocPath, PathSegment, Problem, Problems, did_you_mean, one_of},
@@ -516,6 +516,18 @@ impl Checker<'_> {
             self.check_when(action.when.as_ref(), &path);
             if action.may_fail {
                 self.require_read_only(&action.kind, &path, "an action with `may_fail`");
+            }
+        }
+        for (path, action) in path.list("do", &mut step.actions) {
+            if let Some(first) = &mut action.everywhere_first {
+                let path = path.key("everywhere_first");
+                first.timeout_ms = self.read_duration_ms(&path.key("timeout"), 0);
+                if step.order == RowOrder::OneAtATime {
+                    self.error(
+                        &path,
+                        "with `order: one_at_a_time`, the first host would wait for ever",
+                    );
+                }
             }
         }
         for (path, gate) in path.list("gates", &mut step.gates) {

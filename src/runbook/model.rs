@@ -488,6 +488,18 @@ pub struct Action {
     /// reason. A host that does not answer still stops the step.
     #[serde(default)]
     pub may_fail: bool,
+    /// No host begins the later actions of the step until this one is done on all hosts.
+    pub everywhere_first: Option<EverywhereFirst>,
+}
+
+/// An action that prepares the rest of its step.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EverywhereFirst {
+    /// The longest time for this action. Without it, the `timeout` of the step.
+    #[serde(rename = "timeout", default, deserialize_with = "raw::time")]
+    #[schemars(with = "String")]
+    pub timeout_ms: u64,
 }
 
 /// One check right before an action: exactly one kind.
@@ -602,6 +614,9 @@ pub struct Input {
     pub default: Option<Text>,
     /// The answer that follows from an earlier decision.
     pub agreed: Option<AgreedAnswer>,
+    /// For an optional `pick`: the id of a later question with the same list. An answers file's answer to that one counts
+    /// here, too, if the list has the entry already.
+    pub ahead_of: Option<InputId>,
     /// True if the step can run without an answer.
     #[serde(default)]
     pub optional: bool,

@@ -17,6 +17,15 @@ pub enum CountsFor {
 }
 
 impl Step {
+    /// The longest time for the action at this place.
+    pub fn timeout_ms_of(&self, action: usize) -> u64 {
+        let first = (self.actions.get(action)).and_then(|action| action.everywhere_first.as_ref());
+        match first {
+            Some(first) if first.timeout_ms > 0 => first.timeout_ms,
+            _ => self.timeout_ms,
+        }
+    }
+
     pub fn counts_for(&self) -> CountsFor {
         if self.best_effort {
             CountsFor::Warning

@@ -708,8 +708,9 @@ impl State {
 
     /// The longest time for the next action of a row.
     pub fn time_limit_ms(&self, model: &Step, host: &HostName) -> u64 {
-        let time_outs = self.row(&model.id, host).map_or(0, |row| row.time_outs);
-        model.timeout_ms.saturating_mul(1 << time_outs.min(10))
+        let row = self.row(&model.id, host);
+        let (next, time_outs) = row.map_or((0, 0), |row| (row.next_action, row.time_outs));
+        (model.timeout_ms_of(next)).saturating_mul(1 << time_outs.min(10))
     }
 
     /// True if the runbook allows another run of this action.

@@ -72,7 +72,8 @@ fn command(dir: &Path, program: &str, args: &str) -> Command {
     command
 }
 
-fn write_snapshot(dir: &Path, bytes: usize) -> Result<()> {
+/// Writes `pods.db`, with values of this size.
+pub fn write_snapshot(dir: &Path, bytes: usize) -> Result<()> {
     let flags = "--listen-client-urls unix://client:0 --advertise-client-urls http://127.0.0.1:1 --listen-peer-urls unix://peer:0";
     let mut etcd = command(dir, "etcd", flags)
         .spawn()
@@ -93,10 +94,19 @@ fn write_snapshot(dir: &Path, bytes: usize) -> Result<()> {
             Err(format!("etcdctl {args} failed").into())
         }
     };
-    let value = "x".repeat(bytes);
+    // A fifth is random, so that gzip shrinks it about as much as real objects.
+    let value = || {
+        let random = std::iter::repeat_with(fastrand::alphanumeric).take(bytes / 5);
+        random.collect::<String>() + &"x".repeat(bytes - bytes / 5)
+    };
     let filled = (0..PODS / BATCH).try_for_each(|batch| {
         let puts: String = (0..BATCH)
-            .map(|pod| format!("put /registry/pods/team-{pod}/web-7c9f8d6b5-{batch} {value}\n"))
+            .map(|pod| {
+                format!(
+                    "put /registry/pods/team-{pod}/web-7c9f8d6b5-{batch} {}\n",
+                    value()
+                )
+            })
             .collect();
         call("txn", &format!("\n{puts}\n\n"))
     });

@@ -12,6 +12,7 @@ mod impact;
 mod journal;
 mod logscan;
 mod made;
+mod outage;
 mod picture;
 mod pty;
 mod recovery;
@@ -45,9 +46,9 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 13] = [
-    "backup", "copy", "etcd", "impact", "journal", "logscan", "recovery", "replay", "replog",
-    "ssh", "table", "verify", "wizard",
+const ALL: [&str; 14] = [
+    "backup", "copy", "etcd", "impact", "journal", "logscan", "outage", "recovery", "replay",
+    "replog", "ssh", "table", "verify", "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -76,6 +77,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
         "impact" => impact::run(rest),
         "journal" => journal::run(),
         "logscan" => logscan::run(),
+        "outage" => outage::run(rest),
         "picture" => picture::run(),
         "recovery" => recovery::run(rest),
         "replay" => replay::run(),

@@ -90,6 +90,16 @@ impl HostLimits {
         })
     }
 
+    /// True if the room for the restore of a file is known to be there.
+    pub fn has_proven_room(&self, bytes: u64) -> bool {
+        let file = FileNeeds {
+            bytes,
+            version: None,
+            encryption_keys: BTreeSet::new(),
+        };
+        self.free.iter().any(|free| free.place == Place::Above) && self.obstacles(&file).is_empty()
+    }
+
     fn obstacles(&self, file: &FileNeeds) -> Vec<String> {
         let size = file.bytes.div_ceil(1 << 20);
         let mut found = Vec::new();

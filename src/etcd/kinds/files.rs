@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::{io::AsyncReadExt as _, time::Instant};
 
-use crate::member_host::MemberHost;
+use crate::{known_files::KnownFiles, member_host::MemberHost};
 use actions::prelude::*;
 use etcd_formats::database::{Database, DatabaseReader, PIECE_BYTES, ReadError};
 use hosts::{DiscardOutput, PathKind, lock};
@@ -71,7 +71,14 @@ impl MemberHost<'_> {
         self.context
             .sink
             .note(&format!("{}: reading {path} …", self.name()));
-        let whole = match self.ask_helper(path).await {
+        let known_files = self.context.env.caches.of::<KnownFiles>();
+        let known = known_files.find(self, path).await;
+        let is_new = known.is_none();
+        let answer = match known {
+            Some(known) => Some(known),
+            None => self.ask_helper(path).await,
+        };
+        let whole = match answer {
             Some(answer) => answer.map(Some),
             None => {
                 self.stream_database(path, version.map_or(0, |(len, ..)| len))
@@ -80,6 +87,12 @@ impl MemberHost<'_> {
         };
         if self.version_of(path).await? != version {
             return Err(no_access("it is being written"));
+        }
+        if is_new
+            && known_files.is_kept()
+            && let Some(read) = whole.clone().transpose()
+        {
+            known_files.remember(self, path, read).await;
         }
         let read = match whole? {
             Some(database) => ReadDatabase {

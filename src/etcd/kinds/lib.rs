@@ -2,10 +2,12 @@
 //! `etcd_formats` judges the facts.
 
 mod causes;
+mod copy;
 mod diagnosis;
 mod disk;
 mod etcdctl;
 mod files;
+mod known_files;
 mod kubernetes_ready;
 mod limits;
 mod log_end;
@@ -45,6 +47,7 @@ actions::kinds! {
     "etcd_sources" = EtcdSources in sources: "List what can be restored to etcd, and what each restore loses.",
     "etcd_unlisted" = EtcdUnlisted in unlisted: "Ask the members of etcd that the inventory lacks.",
     "etcd_plan" = EtcdPlan in plan: "Record what to restore to etcd, and notice if newer data comes back.",
+    "etcd_copy" = EtcdCopy in copy: "Copy the file to restore to a member of etcd.",
     "etcd_restore" = EtcdRestore in restore: "Do one part of a restore of etcd.",
     "etcd_replace" = EtcdReplace in replace: "Do one part of replacing or adding a member of etcd.",
     "kubernetes_ready" = KubernetesReady in kubernetes_ready: "Ask the Kubernetes API server on a member's host whether it is ready.",

@@ -1,9 +1,14 @@
 //! Finds the newest snapshot that a restore could use, for `doctor`. It reads no more files than that needs.
 
+use std::path::PathBuf;
+
 use actions::prelude::*;
 use session::plans::Soundness;
 
-use crate::{SourceSurvey, limits, observe_all, ranking::RestoreSource, survey::SNAPSHOTS_MAX};
+use crate::{
+    SourceSurvey, known_files::KnownFiles, limits, observe_all, ranking::RestoreSource,
+    survey::SNAPSHOTS_MAX,
+};
 
 /// The snapshots of a cluster, as a restore would judge them. Each text says what is wrong.
 #[derive(Debug)]
@@ -23,7 +28,18 @@ pub enum SnapshotReadiness {
 }
 
 impl SnapshotReadiness {
-    pub async fn of_group(context: &Context<'_>, group: &str) -> Self {
+    /// `directory` keeps what was read until the next time.
+    pub async fn of_group(context: &Context<'_>, group: &str, directory: Option<PathBuf>) -> Self {
+        let known = context.env.caches.of::<KnownFiles>();
+        if let Some(directory) = directory {
+            known.keep_in(directory);
+        }
+        let readiness = Self::read(context, group).await;
+        known.forget_others();
+        readiness
+    }
+
+    async fn read(context: &Context<'_>, group: &str) -> Self {
         let mut members = observe_all(context, group).await;
         limits::refresh(context, &mut members).await;
         let newest = SourceSurvey::of_newest(context, group, members.clone(), 1).await;

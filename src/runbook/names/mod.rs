@@ -208,6 +208,13 @@ impl<'a> NameChecker<'a, '_> {
         for (path, input) in path.list("inputs", inputs) {
             self.check_texts(&input.help, &path.key("help"), &scope);
             self.check_texts(&input.default, &path.key("default"), &scope);
+            if let Some(later) = &input.ahead_of {
+                let mut all = self.steps.iter().flat_map(|step| &step.inputs);
+                if !input.optional || !all.any(|other| other.id == *later && other.id != input.id) {
+                    let why = "an `optional` question can be ahead of another question of a step";
+                    self.checker.error(&path.key("ahead_of"), why);
+                }
+            }
             if let Some(agreed) = &input.agreed {
                 let path = path.key("agreed");
                 self.check_texts([&agreed.answer], &path.key("answer"), &scope);

@@ -1,6 +1,6 @@
 //! Answers that were written down before the session. A run and its prediction read them in the same way.
 
-use crate::{Command, GivenAnswer, OpenInput, RenderContext, State};
+use crate::{Command, GivenAnswer, OpenInput, RecordedAnswer, RenderContext, State};
 use runbook::model::{Input, InputId, InputKind, StepId};
 
 /// An answers file.
@@ -25,6 +25,9 @@ impl State {
         if let Some(text) = file.text(id) {
             return Ok(Some(GivenAnswer::Text(text.to_owned())));
         }
+        if let Some(text) = self.answer_ahead(input, file) {
+            return Ok(Some(GivenAnswer::Text(text)));
+        }
         if self.is_agreed_unattended(input) {
             let Some(Command::Answer { given, .. }) = self.agreed_command(input) else {
                 return Err(format!(
@@ -40,6 +43,19 @@ impl State {
             // The session accepts a last resort as an answer, but not as a default. Otherwise it says why not.
             Some(default) => Ok(Some(GivenAnswer::Text(default))),
             None => Err(format!("input `{id}`{of_step} is not answered: {title}")),
+        }
+    }
+
+    /// The entry that the file's answer to a later question means in this list.
+    fn answer_ahead(&self, input: &Input, file: &dyn PreparedAnswers) -> Option<String> {
+        let InputKind::Pick { value, .. } = &input.kind else {
+            return None;
+        };
+        let text = file.text(input.ahead_of.as_ref()?)?.trim();
+        let entries = RenderContext::local(self).pick_entries(input);
+        match super::picks::choose(input, &entries, text).ok()? {
+            RecordedAnswer::Picked { entry, .. } => Some(entry.get(value)?.as_str()?.to_owned()),
+            RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
         }
     }
 

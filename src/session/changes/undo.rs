@@ -256,6 +256,7 @@ fn undo_step(id: &str) -> Step {
             kind: Kind::undo_everything(),
             register: None,
             may_fail: false,
+            everywhere_first: None,
             when: None,
         }],
         gates: Vec::new(),

@@ -32,6 +32,9 @@ impl DecisionDraft<'_> {
             return self.read_after_work_by_hand(model, host, read);
         }
         let next = row.map_or(0, |row| row.next_action);
+        if self.waits_for_other_hosts(model, next)? {
+            return Ok(());
+        }
         let Some(action) = model.actions.get(next) else {
             return self.begin_gates(id, model, host);
         };
@@ -73,6 +76,16 @@ impl DecisionDraft<'_> {
             };
         }
         self.start_attempt(model, host, next, action)
+    }
+
+    /// True if an action before this one has to be done everywhere first, and is not.
+    fn waits_for_other_hosts(&self, model: &Step, next: usize) -> Result<bool, Refusal> {
+        let mut before = model.actions.iter().take(next);
+        let Some(first) = before.rposition(|action| action.everywhere_first.is_some()) else {
+            return Ok(false);
+        };
+        let mut rows = self.step(&model.id)?.rows.iter();
+        Ok(rows.any(|row| row.next_action <= first && !row.status.has_ended_in(model)))
     }
 
     /// Finds the outputs that later steps use, if that is possible.

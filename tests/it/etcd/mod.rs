@@ -6,6 +6,7 @@ mod before_the_stop;
 mod clusters;
 mod confirmed_writes;
 mod contents;
+mod early_copy;
 mod identity;
 mod judgement;
 mod membership;

@@ -69,3 +69,27 @@ fn doctor_fails_only_if_there_are_snapshots_and_none_is_usable() {
     drill.shell("truncate -s -20 m1/snapshots/all.tgz");
     expect(22, "all.tgz is DAMAGED", false);
 }
+
+#[test]
+#[ignore = "long"]
+fn doctor_reads_a_snapshot_again_only_if_its_checksum_has_changed() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    assert_eq!(drill.doctor().0, Some(0));
+    // Only the kept result can say this.
+    let kept = drill.state().join("firstlight/snapshots-read");
+    drill.shell(&format!(
+        r#"sed -i 's/"read":.*/"read":{{"Err":"Checksum"}}}}/' '{}'/*/*.json"#,
+        kept.display()
+    ));
+    let (code, said) = drill.doctor();
+    assert!(code == Some(22) && said.contains("DAMAGED"), "{said}");
+    drill.ctl("m1", &["put", "/later", "x"]);
+    drill.snapshot();
+    assert_eq!(drill.doctor().0, Some(0));
+    drill.shell("rm m3/snapshots/*");
+    drill.doctor();
+    drill.shell(&format!("! ls '{}'/*/*", kept.display()));
+}

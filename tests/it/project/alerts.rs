@@ -11,6 +11,7 @@ const BACKUP: &str = "firstlight_usable_backup_timestamp_seconds{cluster='west'}
 const BAD: &str = "firstlight_checks{cluster='west',result='bad'}";
 const UNKNOWN: &str = "firstlight_checks{cluster='west',result='unknown'}";
 const GOOD: &str = "firstlight_checks{cluster='west',result='good'}";
+const LIMIT: &str = "firstlight_backup_age_limit_seconds{cluster='west'}";
 /// Four hours of samples, one a minute.
 const NOW: &str = "0+60x240";
 const ZERO: &str = "0+0x240";
@@ -41,6 +42,7 @@ fn the_alerts_fire_for_old_or_missing_backups_and_for_failed_checks() {
     }
     let (_, rules) = MANUAL.split_once("```yaml\n").unwrap();
     let (rules, _) = rules.split_once("```").unwrap();
+    let exported = |series: &str| series.replace("{cluster", "{cluster='other',exported_cluster");
     let tests = [
         case(
             &[
@@ -63,6 +65,24 @@ fn the_alerts_fire_for_old_or_missing_backups_and_for_failed_checks() {
         case(&[(CHECKED, NOW), (BACKUP, ZERO)], Some("NoRecentBackup")),
         case(&[(CHECKED, NOW)], Some("BackupsNotChecked")),
         case(&[(CHECKED, ZERO), (BACKUP, NOW)], Some("BackupsNotChecked")),
+        // In the end, the snapshot is 26 hours old, and then 28.
+        case(
+            &[
+                (CHECKED, NOW),
+                (BACKUP, "-79200+0x240"),
+                (LIMIT, "97200+0x240"),
+            ],
+            None,
+        ),
+        case(
+            &[
+                (CHECKED, NOW),
+                (BACKUP, "-86400+0x240"),
+                (LIMIT, "97200+0x240"),
+            ],
+            Some("NoRecentBackup"),
+        ),
+        case(&[(&exported(CHECKED), NOW), (&exported(BACKUP), NOW)], None),
         case(&[], Some("BackupsNotChecked")),
     ];
     let dir = tempfile::tempdir().unwrap();

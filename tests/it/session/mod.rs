@@ -2,6 +2,7 @@
 
 mod asks_first;
 mod cases;
+mod everywhere_first;
 mod failed_answers;
 mod ignores_stop;
 mod interference;

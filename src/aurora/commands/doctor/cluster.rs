@@ -318,7 +318,15 @@ async fn backups(
                     let (host, utc_ms) = (name.0.clone(), report.timestamp_ms);
                     let soundness =
                         backup_soundness(report.framework_id.as_deref(), report.counts.tasks, live);
-                    found.push((Some(UsableBackup { host, path, utc_ms }), report.age_ms));
+                    found.push((
+                        Some(UsableBackup {
+                            age_limit_seconds: None,
+                            host,
+                            path,
+                            utc_ms,
+                        }),
+                        report.age_ms,
+                    ));
                     judged.push((soundness, utc_ms));
                     limit = limit.or(size_warning(report.size, report.counts.tasks));
                     if soundness == Soundness::Sound {

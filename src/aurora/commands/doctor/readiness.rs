@@ -200,6 +200,7 @@ mod tests {
             ..BackupSide::default()
         };
         let backup = UsableBackup {
+            age_limit_seconds: None,
             host: "s1".to_owned(),
             path: "/backups/one".to_owned(),
             utc_ms: Some(1),

@@ -2,9 +2,10 @@
 # Part of facts.sh: prints what the host allows a restored member.
 # shellcheck disable=SC2154 # settings.sh sets $own.
 device() { stat -Lc %d "$1" 2>/dev/null; }
-free() { size=$(stat -fc %S "$2/" 2>/dev/null) && echo "free-$1 $(($(stat -fc %a "$2/") * size / 1048576)) $2"; }
+free() { size=$(stat -fc %S "$2/" 2>/dev/null) && echo "free-$1 $((($(stat -fc %a "$2/") * size + ${3:-0}) / 1048576)) $2"; }
 above=$(dirname "$DATA_DIR")
-free above "$above"
+# The session's copy of a snapshot is a part of what a restore needs, or is replaced.
+free above "$above" "$(stat -c %s "$DATA_DIR.restore-$SESSION.db" 2>/dev/null)"
 [ "$(device "$DATA_DIR")" = "$(device "$above")" ] || free data "$DATA_DIR"
 case $(device "$WAL_DIR") in '' | "$(device "$above")" | "$(device "$DATA_DIR")") ;; *) free log "$WAL_DIR" ;; esac
 [ -e "$DATA_DIR.survived-$SESSION.db" ] || [ -e "$DATA_DIR.survived.db" ] || echo "uncopied $(du -m "$DATA_DIR/member/snap/db" 2>/dev/null | cut -f1)"

@@ -1,0 +1,69 @@
+//! A chosen snapshot is copied before the stop, on a real etcd.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+use super::{Drill, IN_SNAPSHOT, KEYS, clusters::RESTORE, installed};
+use crate::screen::{Terminal, program};
+
+/// `lines` run before each `sha256sum` of a script on the hosts.
+fn cluster_with(lines: &str) -> Drill {
+    let drill = Drill::up("healthy");
+    drill.shell(&format!(
+        "mkdir bin; cat >bin/sha256sum <<END\n#!/bin/sh\n{lines}\nexec $(command -v sha256sum)\nEND\nchmod +x bin/sha256sum"
+    ));
+    drill
+}
+
+fn answers(inputs: &str) -> String {
+    RESTORE.replace("restore }", &format!("restore, {inputs} }}"))
+}
+
+#[test]
+#[ignore = "long"]
+fn the_copies_are_made_before_the_stop_and_read_once() {
+    if !installed() {
+        return;
+    }
+    let drill = cluster_with(r"readlink /proc/\$\$/fd/0 | grep /data.restore- >>$PWD/readings");
+    let said = drill.complete("etcd-restore", &answers("source: nightly.db"));
+    let (before, after) = said.split_once("stop service etcd").unwrap();
+    assert_eq!(before.matches("nightly.db from m3").count(), 3, "{said}");
+    assert!(!after.contains("nightly.db from m3"), "{said}");
+    drill.shell("[ $(wc -l <readings) = 3 ]");
+    drill.assert_keys(IN_SNAPSHOT);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_copies_of_another_choice_are_discarded() {
+    if !installed() {
+        return;
+    }
+    let drill = cluster_with("");
+    let inputs = "planned: nightly.db, source: data of m2";
+    let said = drill.complete("etcd-restore", &answers(inputs));
+    assert_eq!(said.matches("nightly.db from m3").count(), 3, "{said}");
+    drill.assert_keys(KEYS);
+}
+
+#[test]
+#[ignore = "long"]
+fn nothing_stops_if_one_copy_fails_and_an_abort_removes_the_others() {
+    if !installed() {
+        return;
+    }
+    let drill = cluster_with(r"case \$MEMBER in m2=*) echo 'a bad disk' >&2; exit 1 ;; esac");
+    let (code, said) = drill.run_runbook("etcd-restore", &answers("source: nightly.db"));
+    assert!(code != Some(0) && said.contains("m2: a bad disk"), "{said}");
+    assert!(drill.all_run(), "{said}");
+    drill.shell("ls m1/data.restore-*");
+    let mut terminal = Terminal::run(program(&["resume", "last"], &drill.state()), (24, 80));
+    terminal.wait("tries to undo");
+    terminal.press("A");
+    terminal.wait("Type “abort”");
+    terminal.press("abort\t");
+    terminal.confirm("the disk is bad");
+    terminal.follow_until(|text| text.contains("The session is over"));
+    assert!(drill.all_run());
+    drill.shell("! ls m?/data.restore-*");
+}
