@@ -410,6 +410,16 @@ impl<'a> ComparedMembers<'a> {
             }
             found.push((course, self.headline_or(headline), advice));
         }
+        for member in self.members {
+            if let Some(calls) = &member.failing_calls {
+                let host = &member.host;
+                found.push((
+                    Course::Repair,
+                    format!("{host} is up, but cannot call {}", calls.hosts),
+                    format!("{host} {calls}. A restore does not help: check its names, routes, firewall and peer certificates."),
+                ));
+            }
+        }
         if self.members.iter().any(|member| member.is_full) {
             let after_replacements =
                 found.partition_point(|(course, ..)| *course == Course::Replace);

@@ -93,6 +93,16 @@ impl LogFindings {
     }
 }
 
+/// The last warning that a call to the member with this id has failed.
+pub fn failed_call(lines: &[&str], peer: u64) -> Option<String> {
+    let id = format!("{peer:x}");
+    let about_peer = lines.iter().rev().filter(|line| line.contains(&id));
+    let (_, text) = about_peer
+        .map(|line| parse(line))
+        .find(|(kind, _)| *kind == LineKind::PeerWarning)?;
+    Some(text::truncate(&text::clean::line(text), CHARS_MAX, '…'))
+}
+
 /// Other lines can quote requests.
 fn is_id_mismatch(text: &str) -> bool {
     let text = text.strip_prefix("rafthttp: ").unwrap_or(text);

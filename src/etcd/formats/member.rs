@@ -170,6 +170,14 @@ pub struct DataHash {
     pub revision: u64,
 }
 
+/// Other members that serve, and that this one fails to call.
+#[derive(Debug, Clone, PartialEq, Eq, Error, Serialize, Deserialize)]
+#[error("cannot call {hosts}, so clients can lose their leases there. It logs: “{error}”")]
+pub struct FailingCalls {
+    pub hosts: String,
+    pub error: String,
+}
+
 /// Journals contain this, so a new field needs a default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -187,6 +195,8 @@ pub struct EtcdMemberFacts {
     pub hindrance: Option<String>,
     #[serde(flatten)]
     pub log: LogFindings,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failing_calls: Option<FailingCalls>,
     /// Its name and peer address in the inventory.
     #[serde(skip)]
     pub entry: Option<ListedMember>,

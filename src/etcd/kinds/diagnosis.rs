@@ -138,6 +138,7 @@ impl Probe for EtcdDiagnosis {
         let mut members = observe::recorded(context, &self.members, &self.among);
         if members.iter().all(|member| member.hash.is_none()) {
             observe::add_hashes(context, &mut members).await;
+            crate::failing_calls::add(context, &mut members).await;
         }
         let sources: SourcesOutputs = context
             .optional_result(self.sources.as_ref())

@@ -6,6 +6,7 @@ mod copy;
 mod diagnosis;
 mod disk;
 mod etcdctl;
+mod failing_calls;
 mod files;
 mod known_files;
 mod kubernetes_ready;

@@ -1,8 +1,8 @@
 //! `etcd_member`: checks one member.
 
 use crate::{
-    disk, limits,
-    member_host::{MemberHost, VARS, visit_vars},
+    disk, failing_calls, limits,
+    member_host::{MemberHost, Printed, VARS, visit_vars},
     observe::{self, Depth},
 };
 use actions::prelude::*;
@@ -33,7 +33,8 @@ fields! {
             revision: Option<Text> = default,
             /// True if it may have an alarm, although etcd then refuses writes.
             with_alarm: bool = default,
-            /// A group. Its members that answer must be in the same cluster, and have the same hash.
+            /// A group. Its members that answer must be in the same cluster, and have the same hash. Its log must not
+            /// go on saying that it cannot call one of them.
             among: Option<String> = default,
             /// The id that its cluster must have, in hexadecimal. Each restore makes a new one, so old data cannot have it.
             cluster_id: Option<Text> = default,
@@ -191,7 +192,7 @@ impl Probe for EtcdMember {
                     && member.revision >= lowest
                     && (*with_alarm || !member.has_alarm);
                 match among {
-                    Some(group) if is_up => compare(context, group, &member, &seen).await,
+                    Some(group) if is_up => compare(&host, &facts, group, &member, &seen).await,
                     _ => passes_if(is_up, &seen),
                 }
             }
@@ -223,7 +224,14 @@ impl Probe for EtcdMember {
     }
 }
 
-async fn compare(context: &Context<'_>, group: &str, own: &EtcdMemberFacts, seen: &str) -> Report {
+async fn compare(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    group: &str,
+    own: &EtcdMemberFacts,
+    seen: &str,
+) -> Report {
+    let context = &host.context;
     let mut others = context.hosts_of(group);
     others.retain(|host| host != context.host_name);
     let mut members = observe::glance(context, &others, Depth::Quick).await;
@@ -240,6 +248,9 @@ async fn compare(context: &Context<'_>, group: &str, own: &EtcdMemberFacts, seen
             "{}. Replace {} with etcd-replace-member",
             found.headline, own.host
         )),
+        _ if let Some(calls) = failing_calls::of_member(host, facts, &members).await => {
+            Report::fails(format!("it serves, but {calls}"))
+        }
         _ => {
             let hash =
                 |member: &EtcdMemberFacts| member.hash.map(|hash| (hash.hash, hash.compacted));

@@ -1,6 +1,7 @@
 #!/bin/sh
-# log.sh OUTPUTS [start|settings]: prints the end of the member's log. OUTPUTS are those of its configuration file.
+# log.sh OUTPUTS [start|settings|recent|coming]: prints the end of the member's log. OUTPUTS are those of its configuration file.
 # With `start`, it prints the data directory of the last start, if that has data. With `settings`, it prints that start's own line.
+# With `recent`, it prints the end only if the log is still growing. With `coming`, it waits, and prints what is written meanwhile.
 . ./settings.sh
 
 file=${LOG_FILE:-$(echo "${1:-$(in_text "$(named_file; usual_files)" log-outputs)}" | tr , '\n' | grep -m 1 ^/)}
@@ -21,6 +22,17 @@ if [ "${2:-}" = start ]; then
   # A locked database belongs to another etcd, whose path on the host equals this member's path in its container.
   if [ -f "$dir/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$dir/member/snap/db" true; then exit 0; fi
   case $dir in *.aside-*) ;; /*) [ ! -d "$dir/member" ] || echo "started-in $dir" ;; esac
+elif [ "${2:-}" = recent ] || [ "${2:-}" = coming ]; then
+  size=$(stat -Lc %s "$file" 2>/dev/null) since=$(date '+%F %T')
+  # A member logs a failing call every five seconds.
+  if [ "$2" = coming ]; then sleep 7; else since=-15s; fi
+  if [ -z "$file" ]; then
+    [ -z "$UNIT$(usual_files)" ] || timeout 5 journalctl --no-pager -q -o cat --since="$since" -u "${UNIT:-etcd}"
+  elif [ "$2" = coming ]; then
+    tail -c +$((${size:-0} + 1)) "$file"
+  elif [ $(($(date +%s) - $(stat -Lc %Y "$file" || echo 0))) -le 15 ]; then
+    tail -n 100 "$file"
+  fi 2>/dev/null | tail -n 1000 | cut -c1-4000 | sed 's/^/line /'
 elif [ "${2:-}" = settings ]; then
   last_lines 20000 5 | grep -aF 'starting an etcd server' | tail -n 1 | cut -c1-4000 | sed 's/^/start /'
 else

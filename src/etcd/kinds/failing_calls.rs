@@ -1,0 +1,57 @@
+//! Finds members that serve, but cannot call others that do. Such a member cannot pass the renewal of a lease to the leader.
+
+use futures_util::future::join_all;
+
+use crate::{
+    member_host::{MemberHost, Printed},
+    observe::{Depth, host_facts},
+};
+use actions::prelude::*;
+use etcd_formats::{
+    last_error::failed_call,
+    member::{EtcdMemberFacts, FailingCalls},
+};
+
+/// Only a line that is written while this waits counts. It waits only if a recent line is a reason to.
+pub async fn of_member(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    members: &[EtcdMemberFacts],
+) -> Option<FailingCalls> {
+    let others = members.iter().filter(|other| other.host != host.name());
+    let peers: Vec<_> = others
+        .filter(|other| other.has_leader())
+        .filter_map(|other| Some((other.host.as_str(), other.id?)))
+        .collect();
+    peers.first()?;
+    let outputs = facts.get("log-outputs").unwrap_or_default();
+    let read = async |lines| {
+        let script = include_str!("scripts/log.sh");
+        let log = host.ask(script, &[outputs, lines]).await.ok()?;
+        let lines: Vec<_> = log.all("line").collect();
+        let failed = peers
+            .iter()
+            .filter_map(|(name, id)| Some((*name, failed_call(&lines, *id)?)));
+        let (names, mut errors): (Vec<_>, Vec<_>) = failed.unzip();
+        Some(FailingCalls {
+            error: errors.pop()?,
+            hosts: names.join(", "),
+        })
+    };
+    read("recent").await?;
+    read("coming").await
+}
+
+pub async fn add(context: &Context<'_>, members: &mut [EtcdMemberFacts]) {
+    let all = members.to_vec();
+    let serving = members.iter_mut().filter(|member| member.has_leader());
+    join_all(serving.map(async |member| {
+        let name = HostName(member.host.clone());
+        if let Ok(host) = MemberHost::named(context, &name)
+            && let Ok(facts) = host_facts(&host, Depth::Quick).await
+        {
+            member.failing_calls = of_member(&host, &facts, &all).await;
+        }
+    }))
+    .await;
+}
