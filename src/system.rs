@@ -136,7 +136,7 @@ pub trait System: Sync {
     }
 
     /// Returns another inventory for the session that follows this one. It may ask the person.
-    fn next_inventory(&self, _: &session::State) -> Option<Inventory> {
+    fn next_inventory(&self, _: &session::State) -> Option<anyhow::Result<Inventory>> {
         None
     }
 

@@ -55,7 +55,7 @@ pub struct Hooks {
     /// Says how long earlier restores of this cluster took.
     pub outage_note: fn(&State) -> Option<String>,
     /// Returns another inventory for the session that follows this one.
-    pub next_inventory: fn(&State) -> Option<runbook::inventory::Inventory>,
+    pub next_inventory: fn(&State) -> Option<anyhow::Result<runbook::inventory::Inventory>>,
     /// Says what is still to be repaired on a host that was excluded.
     pub remaining_repairs: fn(&State, &HostName) -> Option<String>,
     /// Returns the observer of a person's activity in the session with this directory.

@@ -211,7 +211,14 @@ pub fn open_next(
     else {
         return Ok(None);
     };
-    let inventory = (hooks.next_inventory)(state).unwrap_or_else(|| state.inventory().clone());
+    let inventory = match (hooks.next_inventory)(state) {
+        None => state.inventory().clone(),
+        Some(Ok(inventory)) => inventory,
+        Some(Err(error)) => {
+            tell!("firstlight: {error:#}");
+            return Ok(None);
+        }
+    };
     tell!("That session is over. A new one runs {next}:");
     let mut source = locate::runbook_for(next, state.inventory())?;
     if let Some(team) = &state.runbook().team_steps {

@@ -6,6 +6,7 @@ use anyhow::{Context as _, Result};
 
 use super::{
     discover::{peer_host, read_hosts},
+    proposal::adapt,
     survey::{EtcdMember, draft_etcd_inventory},
 };
 use crate::discover::{DiscoverArgs, is_safe_host_name, write};
@@ -24,17 +25,17 @@ const TO_ADD: &str = "to_add";
 /// No search finds these, so a new host gets those of the first one.
 const COPIED_VARS: [&str; 4] = ["snapshots", "login_file", "api_cert_file", "api_key_file"];
 
-/// `None` if the session has not asked for it. After a failure, the next session has the old inventory.
-pub fn after(state: &State) -> Option<Inventory> {
+/// `None` if the session has not asked for it. After a failure, the same diagnosis would only advise this again.
+pub fn after(state: &State) -> Option<Result<Inventory>> {
     let found: UnlistedOutputs = state.results(TO_ADD).next()?;
-    match add(state, &found.unlisted.with(|_| true)) {
-        Ok(inventory) => Some(inventory),
-        Err(error) => {
-            tell!("firstlight: no member was added: {error:#}");
-            _ = prompt("Enter begins again with the old inventory: ");
-            None
-        }
-    }
+    let added = add(state, &found.unlisted.with(|_| true));
+    Some(added.map_err(|error| {
+        anyhow::anyhow!(
+            "no member was added: {error:#}. Copy a host's entry in {} for each of them, and correct its values: `firstlight manual etcd` \
+             explains them. Then start again",
+            state.session.opened.inventory_name
+        )
+    }))
 }
 
 fn add(state: &State, wanted: &[&ListedMember]) -> Result<Inventory> {
@@ -45,8 +46,7 @@ fn add(state: &State, wanted: &[&ListedMember]) -> Result<Inventory> {
     );
     let mut inventory = old.clone();
     for member in wanted {
-        if let Some(found) = find(&old, member)? {
-            let host = entry_for(&old, found)?;
+        if let Some(host) = find(&old, member)? {
             let group = inventory
                 .groups
                 .get_mut(&GROUP.into())
@@ -78,7 +78,7 @@ fn add(state: &State, wanted: &[&ListedMember]) -> Result<Inventory> {
 }
 
 /// Tries the host of its peer address, and then asks. `None` if the person leaves it out.
-fn find(inventory: &Inventory, wanted: &ListedMember) -> Result<Option<EtcdMember>> {
+fn find(inventory: &Inventory, wanted: &ListedMember) -> Result<Option<InventoryHost>> {
     let args = DiscoverArgs {
         ssh_config: inventory.ssh.config.as_ref().map(Into::into),
         user: inventory.all_hosts().find_map(|host| match &host.reach {
@@ -100,7 +100,13 @@ fn find(inventory: &Inventory, wanted: &ListedMember) -> Result<Option<EtcdMembe
                 .into_iter()
                 .find(|one| one.entry().shares_address(wanted))
             {
-                return Ok(Some(member));
+                return entry_for(inventory, member).map(Some);
+            }
+            let proposed = found.bare.first();
+            if let Some(host) = proposed.and_then(|host| propose(inventory, wanted, &host.reach))
+                && is_accepted(&host)?
+            {
+                return Ok(Some(host));
             }
             for note in found.notes {
                 tell!("  {}", clean::line(note));
@@ -114,6 +120,41 @@ fn find(inventory: &Inventory, wanted: &ListedMember) -> Result<Option<EtcdMembe
             return Ok(None);
         }
     }
+}
+
+/// The entry of the first host, as that member would have it.
+fn propose(inventory: &Inventory, wanted: &ListedMember, reach: &Reach) -> Option<InventoryHost> {
+    let model = inventory.groups.get(&GROUP.into())?.hosts.first()?;
+    let from = ListedMember::from_entry(&inventory.host_text(&model.name, "member")?);
+    if !is_safe_host_name(&wanted.name) {
+        return None;
+    }
+    let mut host = model.clone();
+    (host.name, host.reach) = (wanted.name.as_str().into(), reach.clone());
+    for value in host.vars.values_mut() {
+        if let Some(text) = value.as_str() {
+            *value = adapt(text, &from, wanted).into();
+        }
+    }
+    let member = format!("{}={}", wanted.name, wanted.peers.first()?);
+    host.vars.insert("member".to_owned(), member.into());
+    if let Some(client) = wanted.clients.first() {
+        host.vars
+            .insert("client".to_owned(), client.as_str().into());
+    }
+    Some(host)
+}
+
+fn is_accepted(host: &InventoryHost) -> Result<bool> {
+    tell!(
+        "That host shows no process, unit or manifest of it. These values are proposed from another member:"
+    );
+    for (name, value) in &host.vars {
+        let text = value.as_str().map_or(value.to_string(), str::to_owned);
+        tell!("  {name}: {}", clean::line(text));
+    }
+    let answer = prompt(&format!("Add {} with them? [yes] ", host.name))?;
+    Ok(matches!(answer.as_deref(), Some("" | "y" | "yes")))
 }
 
 fn entry_for(inventory: &Inventory, member: EtcdMember) -> Result<InventoryHost> {

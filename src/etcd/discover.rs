@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     membership,
     survey::{EtcdMember, SHOWN_VARIABLES, draft_etcd_inventory, script},
+    unsupported::Product,
 };
 use crate::discover::{
     DiscoverArgs,
@@ -30,16 +31,67 @@ pub(super) struct FoundMembers {
     pub members: Vec<EtcdMember>,
     pub notes: Vec<String>,
     sudo_problems: Vec<String>,
+    /// The hosts that answer, and show no member.
+    pub bare: Vec<BareHost>,
+    /// Why Firstlight cannot restore the etcd of one of them.
+    unsupported: Option<String>,
+}
+
+pub(super) struct BareHost {
+    pub reach: Reach,
+    /// Its name for ssh, and then those that it gives itself, with its addresses.
+    names: Vec<String>,
+}
+
+impl FoundMembers {
+    /// Adds each missing member whose host has answered, and names the other such hosts.
+    fn propose_missing(&mut self) {
+        let mut absent = membership::absent(&self.members);
+        // Members that share a machine have the same address, and the log of 3.6 has no names.
+        absent.retain(|one| {
+            !one.name.is_empty() && peer_host(one).is_some_and(|peer| !host::is_loopback(&peer))
+        });
+        let mut bare = std::mem::take(&mut self.bare);
+        for listed in absent {
+            let is_its =
+                |name: &String| *name == listed.name || peer_host(&listed).as_ref() == Some(name);
+            let is_its_host = |host: &BareHost| host.names.iter().any(is_its);
+            let by_ssh_name = |host: &BareHost| host.names.first().is_some_and(is_its);
+            let place =
+                (bare.iter().position(by_ssh_name)).or_else(|| bare.iter().position(is_its_host));
+            let Some((place, model)) = place.zip(self.members.first()) else {
+                continue;
+            };
+            let host = bare.remove(place);
+            self.notes.push(format!(
+                "the cluster lists {}, but its host shows no process, unit or manifest of it. Its values are proposed from those \
+                 of {}: check them",
+                listed.name,
+                model.name()
+            ));
+            self.members.push(model.proposed_as(&listed, &host.reach));
+        }
+        for name in bare.iter().filter_map(|host| host.names.first()) {
+            self.notes.push(format!(
+                "no etcd is running on {name}, and no file that starts one was found. Firstlight has looked for units etcd*.service, \
+                 /etc/default/etcd, /etc/etcd/etcd.conf, /etc/etcd.env, and for etcd.yaml in /etc/kubernetes, /root, /home and /tmp. \
+                 Run it as root, or write the inventory by hand: `firstlight manual etcd`"
+            ));
+        }
+    }
 }
 
 /// Finds the members and writes the inventory.
 pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
     let mut connections = Vec::new();
+    let mut found = read_members(args, &args.members, &mut connections)?;
+    found.propose_missing();
     let FoundMembers {
         members,
         notes,
         sudo_problems,
-    } = read_members(args, &args.members, &mut connections)?;
+        ..
+    } = found;
     for problem in sudo_problems {
         tell!("firstlight: {problem}");
     }
@@ -70,9 +122,8 @@ impl ColdStart for super::Etcd {
     }
 
     fn is_installed(&self, search: &mut SiteSearch) -> anyhow::Result<bool> {
-        let FoundMembers { members, .. } =
-            read_hosts(&search.args, &search.hosts, &mut search.connections)?;
-        Ok(members.iter().any(EtcdMember::is_configured))
+        let found = read_hosts(&search.args, &search.hosts, &mut search.connections)?;
+        Ok(found.unsupported.is_some() || found.members.iter().any(EtcdMember::is_configured))
     }
 
     fn search(&self, search: &mut SiteSearch) -> anyhow::Result<FoundSite> {
@@ -94,16 +145,18 @@ impl ColdStart for super::Etcd {
                 .extract_if(.., |one| !membership::belongs_to(&named, one))
             {
                 found.notes.push(format!(
-                    "{} at {} belongs to another cluster, and is left out",
+                    "{} at {} seems to belong to another cluster, and is left out. To include it, add its host to `hosts`",
                     other.name(),
                     other.client_url()
                 ));
             }
         }
+        found.propose_missing();
         let FoundMembers {
             members,
             mut notes,
             sudo_problems,
+            ..
         } = found;
         if members.is_empty() {
             return Ok(FoundSite {
@@ -159,6 +212,12 @@ fn read_members(
     connections: &mut Vec<Hosts>,
 ) -> anyhow::Result<FoundMembers> {
     let mut found = read_hosts(args, places, connections)?;
+    if let Some(why) = found.unsupported.take()
+        && found.members.is_empty()
+    {
+        connections.iter().try_for_each(connect::close)?;
+        return Err(not_found_error(why));
+    }
     membership::read(
         &mut found.members,
         &ssh_settings(args, SshConfig::default()),
@@ -221,7 +280,10 @@ async fn search(
         mut members,
         mut notes,
         mut sudo_problems,
+        mut bare,
+        mut unsupported,
     } = FoundMembers::default();
+    let mut unconfigured = Vec::new();
     let mut machines: Vec<(HostIdentity, &str)> = Vec::new();
     let sudo = args.sudo.as_deref().unwrap_or_default();
     for (name, ports) in ports_by_host {
@@ -270,12 +332,23 @@ async fn search(
                 .iter()
                 .any(|port| port.is_none_or(|port| member.has_client_port(port)))
         });
-        if on_host.is_empty() {
-            notes.push(format!(
-                "no etcd is running on {name}, and no file that starts one was found. Firstlight has looked for units etcd*.service, \
-                 /etc/default/etcd, /etc/etcd/etcd.conf, /etc/etcd.env, and for etcd.yaml in /etc/kubernetes, /root, /home and /tmp. \
-                 Run it as root, or write the inventory by hand: `firstlight manual etcd`"
-            ));
+        if let Some(product) = Product::on_host(&stdout) {
+            on_host.retain(|member| member.is_configured() && !member.is_of_product());
+            if on_host.is_empty() {
+                unsupported = Some(product.refusal(name));
+            }
+        }
+        if on_host.iter().all(EtcdMember::is_only_installed) {
+            let own_names = stdout
+                .lines()
+                .filter_map(|line| line.strip_prefix("KNOWN-AS "));
+            let names = [name]
+                .into_iter()
+                .chain(own_names)
+                .map(str::to_owned)
+                .collect();
+            bare.push(BareHost { reach, names });
+            unconfigured.append(&mut on_host);
         } else if let Some(other) = alias
             && on_host.iter().any(|member| is_among(member, &members))
         {
@@ -295,10 +368,17 @@ async fn search(
         }
         members.extend(on_host);
     }
+    // Without another member, a package that nobody has set up is one with etcd's defaults.
+    if members.is_empty() && !unconfigured.is_empty() {
+        bare.retain(|host| unconfigured.iter().all(|one| one.reach != host.reach));
+        members = unconfigured;
+    }
     FoundMembers {
         members,
         notes,
         sudo_problems,
+        bare,
+        unsupported,
     }
 }
 
@@ -325,4 +405,46 @@ fn describe_duplicate_names(members: &[EtcdMember]) -> Option<String> {
          as in --etcd HOST:2379",
         places.join(" and ")
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use etcd_formats::member::ListedMember;
+
+    #[test]
+    fn a_listed_member_on_a_host_without_any_trace_is_proposed() {
+        let stdout = "MEMBER running process 7\nARG etcd\nARG --name=e1\nARG --data-dir=/srv/e1/data\n\
+            ARG --initial-advertise-peer-urls=http://10.0.0.1:2380\nARG --listen-client-urls=http://10.0.0.1:2379\n";
+        let mut members = EtcdMember::parse_all(&Reach::Local, stdout);
+        let list =
+            [1, 2, 3].map(|n| ListedMember::from_entry(&format!("e{n}=http://10.0.0.{n}:2380")));
+        for member in &mut members {
+            member.list = list.to_vec();
+        }
+        let bare = [["web", "10.0.0.9"], ["second", "10.0.0.2"]].map(|names| BareHost {
+            reach: Reach::Local,
+            names: names.map(str::to_owned).into(),
+        });
+        let mut found = FoundMembers {
+            members,
+            bare: bare.into(),
+            ..FoundMembers::default()
+        };
+        found.propose_missing();
+        let yaml = draft_etcd_inventory("west", &found.members, &SshConfig::default(), None).yaml;
+        for value in [
+            "e2=http://10.0.0.2:2380",
+            "http://10.0.0.2:2379",
+            "/srv/e2/data",
+            "(assumed)",
+        ] {
+            assert!(yaml.contains(value), "{value}: {yaml}");
+        }
+        assert_eq!(
+            membership::describe(&membership::absent(&found.members)),
+            "e3=http://10.0.0.3:2380"
+        );
+        assert!(found.notes.concat().contains("no etcd is running on web"));
+    }
 }

@@ -71,6 +71,11 @@ from_unit() {
   for file in $files; do echo "FILE $file"; done
 }
 
+for product in rke2 k3s; do
+  if [ -d /var/lib/rancher/$product ] || [ -d /etc/rancher/$product ]; then echo "PRODUCT $product"; fi
+done
+{ uname -n; awk '/32 host LOCAL/ { print last } { last = $2 }' /proc/net/fib_trie; } 2>/dev/null | sed 's/^/KNOWN-AS /'
+
 found=no manifest=/etc/kubernetes/manifests/etcd.yaml
 for process in /proc/[0-9]*; do
   [ "$(cat "$process/comm" 2>/dev/null)" = etcd ] || continue

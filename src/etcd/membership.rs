@@ -87,18 +87,36 @@ fn not_among(
 }
 
 /// False for another etcd on a host that only the search has named, and for a former member that has joined other members.
-/// A host whose flags name ours stays, whatever its data says: the diagnosis has to see both.
+/// A member that is alone in its own list belongs to them: the diagnosis has to see the split.
 pub fn belongs_to(named: &[EtcdMember], found: &EtcdMember) -> bool {
+    let entry = found.entry();
     let own: Vec<_> = named.iter().map(EtcdMember::entry).collect();
-    let all = [own.clone(), to_search(named)].concat();
+    let of_named = named
+        .iter()
+        .map(|one| [one.list.clone(), one.first_members()]);
+    let all = [own.clone(), of_named.flatten().flatten().collect()].concat();
     let has = |list: &[ListedMember], one: &ListedMember| {
         list.iter().any(|other| other.shares_address(one))
     };
-    let known = [found.list.clone(), found.first_members()].concat();
-    let is_named = named.iter().any(|one| one.entry() == found.entry());
-    let knows_ours = known.iter().any(|one| has(&own, one));
-    let knows_no_others = found.list.iter().all(|one| has(&all, one));
-    is_named || found.entry().find_in(&all).is_some() && (knows_ours || knows_no_others)
+    // A restore without flags stores the member under a default name and address.
+    let is_itself = |one: &ListedMember| found.list.len() == 1 || one.name == entry.name;
+    // A list with one of ours can also have members that joined after the named hosts went down.
+    let has_strangers = |list: &[ListedMember], is_own_list: bool| {
+        let others = || list.iter().filter(|one| !(is_own_list && is_itself(one)));
+        others().any(|one| !has(&all, one)) && !others().any(|one| has(&own, one))
+    };
+    let is_known = all
+        .iter()
+        .any(|one| one.shares_address(&entry) && (one.name.is_empty() || one.name == entry.name));
+    // The flags keep members that were removed, so they only count if the list shows none of ours.
+    let lists_ours = found
+        .list
+        .iter()
+        .any(|one| !is_itself(one) && has(&own, one));
+    own.contains(&entry)
+        || is_known
+            && !has_strangers(&found.list, true)
+            && (lists_ours || !has_strangers(&found.first_members(), false))
 }
 
 /// The log of 3.6 has addresses, but no names.
@@ -140,5 +158,19 @@ mod tests {
         assert!(belongs_to(&named, &named[0]));
         assert!(belongs_to(&named, &alone("e2", &["e1", "e2", "e3"])));
         assert!(!belongs_to(&named, &alone("e3", &["e3", "x1"])));
+    }
+
+    #[test]
+    fn a_split_off_member_stays_unless_it_lists_strangers() {
+        // Under kubeadm, the flags name only the earlier members.
+        let named = [alone("e3", &["e1", "e2", "e3"])];
+        assert!(belongs_to(&named, &alone("e1", &["e1"])));
+        assert!(belongs_to(&named, &alone("e2", &["e1", "e2"])));
+        assert!(!belongs_to(&named, &alone("x1", &["x1"])));
+        let mut moved_on = alone("e2", &["e1", "e2", "e3"]);
+        (moved_on.list).push(ListedMember::from_entry("x1=http://x1:2380"));
+        assert!(!belongs_to(&named, &moved_on));
+        (moved_on.list).push(ListedMember::from_entry("e3=http://e3:2380"));
+        assert!(belongs_to(&named, &moved_on));
     }
 }

@@ -6,7 +6,9 @@ mod discover;
 mod doctor;
 mod membership;
 mod practice;
+mod proposal;
 pub mod survey;
+mod unsupported;
 mod watch;
 
 use std::{fs::File, path::Path};
@@ -66,7 +68,10 @@ impl System for Etcd {
         Some(&Self)
     }
 
-    fn next_inventory(&self, state: &session::State) -> Option<runbook::inventory::Inventory> {
+    fn next_inventory(
+        &self,
+        state: &session::State,
+    ) -> Option<anyhow::Result<runbook::inventory::Inventory>> {
         add_members::after(state)
     }
 

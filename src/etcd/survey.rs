@@ -4,6 +4,7 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use serde_json::json;
 
+use super::{proposal::adapt, unsupported::Product};
 use crate::discover::{
     draft::{COMMANDS, InventoryDraft, MANAGER, MANAGER_MEANING, MissingValue, VERBS, Variable},
     machine_facts::starts_other_programs,
@@ -68,6 +69,7 @@ const POD_COMMANDS: [&str; 3] = [
 ];
 
 /// How a member is started and stopped.
+#[derive(Clone)]
 enum StartMethod {
     /// By systemd.
     Unit(String),
@@ -76,6 +78,7 @@ enum StartMethod {
 }
 
 /// An etcd member with the settings that it is started with.
+#[derive(Clone)]
 pub struct EtcdMember {
     pub reach: Reach,
     source: String,
@@ -99,6 +102,8 @@ pub struct EtcdMember {
     pub config_problem: Option<String>,
     /// Where the host sees the files of its process. Empty if it is stopped.
     root: String,
+    /// True if its host shows nothing of it, so that its settings are those of another member.
+    is_proposed: bool,
 }
 
 impl EtcdMember {
@@ -123,6 +128,7 @@ impl EtcdMember {
                     config_text: None,
                     config_problem: None,
                     root: String::new(),
+                    is_proposed: false,
                 });
             } else if let Some(member) = members.last_mut() {
                 member.add_line(word, rest.to_owned());
@@ -132,8 +138,41 @@ impl EtcdMember {
         members
     }
 
+    /// Proposes the settings of a listed member from those of this one.
+    pub(super) fn proposed_as(&self, listed: &ListedMember, reach: &Reach) -> Self {
+        let adapted = |value: &String| adapt(value, &self.entry(), listed);
+        let known = [
+            ("name", Some(&listed.name)),
+            ("initial-advertise-peer-urls", listed.peers.first()),
+            ("advertise-client-urls", listed.clients.first()),
+        ];
+        // The first value of a setting counts.
+        let known = known
+            .into_iter()
+            .filter_map(|(name, value)| Some((name.to_owned(), value?.clone())));
+        let others = (self.settings.iter()).map(|(name, value)| (name.clone(), adapted(value)));
+        Self {
+            reach: reach.clone(),
+            source: format!("proposed from {}", self.name()),
+            settings: known.chain(others).collect(),
+            file: self.file.as_ref().map(adapted),
+            mounts: self.mounts.iter().map(adapted).collect(),
+            list: Vec::new(),
+            is_proposed: true,
+            ..self.clone()
+        }
+    }
+
+    /// True if k3s or RKE2 has started it.
+    pub(super) fn is_of_product(&self) -> bool {
+        let paths = [self.file.as_deref(), self.setting("data-dir")];
+        paths.into_iter().flatten().any(Product::owns)
+    }
+
     fn origin(&self) -> Origin {
-        if self.root.is_empty() || self.config_text.is_some() {
+        if self.is_proposed {
+            Origin::Assumed
+        } else if self.root.is_empty() || self.config_text.is_some() {
             Origin::Read
         } else {
             Origin::Seen
@@ -260,6 +299,11 @@ impl EtcdMember {
     /// False for a package that nobody has set up.
     pub fn is_configured(&self) -> bool {
         !self.settings.is_empty() || self.config_text.is_some()
+    }
+
+    /// True for such a package while it does not run.
+    pub(super) fn is_only_installed(&self) -> bool {
+        !self.is_configured() && self.root.is_empty()
     }
 
     /// Returns its name; `default` if it has none.

@@ -332,3 +332,72 @@ fn new_machines_take_the_old_snapshot_only_if_it_is_named() {
     );
     assert_eq!(drill.keys("m1"), 0);
 }
+
+#[test]
+fn k3s_and_rke2_are_sent_to_their_own_restore() {
+    if !needs::mounts() {
+        return;
+    }
+    // RKE2 runs etcd as a pod, with this configuration file.
+    let pod = "cp /bin/sh etcd; ./etcd -c 'sleep 20; :' --config-file=/var/lib/rancher/rke2/server/db/etcd/config &";
+    for (product, process) in [("k3s", ""), ("rke2", ""), ("rke2", pod)] {
+        let rig = Rig::bare();
+        let script = format!(
+            r#"{STAND_IN}; mkdir -p var/lib/rancher/{product}/server/db/etcd; mount --bind var /var; {process}
+            "$0" start --host localhost --plain"#
+        );
+        let ran = Command::new("unshare")
+            .args(["--mount", "--net", "--pid", "--fork", "--mount-proc"])
+            .args(["sh", "-ec", &script, crate::binary()])
+            .current_dir(rig.path(""))
+            .env("XDG_STATE_HOME", rig.state())
+            .env("XDG_CONFIG_HOME", rig.path("config"))
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        let restore = format!("{product} server --cluster-reset");
+        assert!(said.contains(&restore) && !said.contains("mv "), "{said}");
+        assert!(!rig.path("config").exists());
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn doctor_fails_only_while_a_member_logs_that_it_cannot_call_one_that_serves() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let list = drill.ctl("m1", &["member", "list"]);
+    let line = list.lines().find(|line| line.contains(" m2,")).unwrap();
+    let warning = format!(
+        r#"{{"level":"warn","msg":"prober detected unhealthy status","remote-peer-id":"{}","error":"lookup m2: no such host"}}"#,
+        line.split(',').next().unwrap()
+    );
+    drill.shell(&format!("echo '{warning}' | tee warning >>m3/log"));
+    let (code, said) = drill.doctor();
+    assert_eq!(code, Some(0), "{said}");
+    let repeat = "for _ in $(seq 200); do cat warning >>m3/log; sleep 1; done";
+    let mut writer = Command::new("sh");
+    let mut writer = writer
+        .args(["-c", repeat])
+        .current_dir(drill.cluster())
+        .spawn()
+        .unwrap();
+    let (code, said) = drill.doctor();
+    let diagnosis = drill.run_runbook("etcd-restore", "inputs: { course: leave it }\nwait: 1s\n");
+    writer.kill().unwrap();
+    writer.wait().unwrap();
+    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(code, Some(22), "{said}");
+    assert!(
+        said.contains("cannot call m2") && said.contains("no such host"),
+        "{said}"
+    );
+    assert!(
+        diagnosis.1.contains("m3 is up, but cannot call m2"),
+        "{}",
+        diagnosis.1
+    );
+}
