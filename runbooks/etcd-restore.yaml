@@ -568,7 +568,7 @@ phases:
           If a member was killed, its last writes are only in its write-ahead log, not in its database. Firstlight starts etcd on a copy
           of the data, isolated from the other members, so that etcd replays the log. The original data is not changed.
         expect: >-
-          One file for each member that has data. If etcd cannot read the log, Firstlight uses the database alone. It is complete only
+          One file for each member that has data; with a chosen snapshot, only for the most up-to-date one. If etcd cannot read the log, Firstlight uses the database alone. It is complete only
           after a clean shutdown.
         by_hand: >-
           cp -a {{ host.data_dir }} COPY; etcd --data-dir COPY --force-new-cluster until it answers; then use COPY/member/snap/db
@@ -585,7 +585,12 @@ phases:
           - files: { remove: { path: "{{ host.data_dir }}.survived-{{ session.id }}.db" } }
         do:
           - etcd_restore:
-              save_data: { had: "{{ outputs.member.data }}", logs: log, to: "{{ host.data_dir }}.survived-{{ session.id }}.db" }
+              save_data:
+                had: "{{ outputs.member.data }}"
+                logs: log
+                to: "{{ host.data_dir }}.survived-{{ session.id }}.db"
+                chosen: plan
+                members: seen
             register: survivor
         gates:
           - process: { absent: etcd }

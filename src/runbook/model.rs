@@ -614,8 +614,8 @@ pub struct Input {
     pub default: Option<Text>,
     /// The answer that follows from an earlier decision.
     pub agreed: Option<AgreedAnswer>,
-    /// For an optional `pick`: the id of a later question with the same list. An answers file's answer to that one counts
-    /// here, too, if the list has the entry already.
+    /// For an optional `pick`: the id of a later question with the same list. If an answers file answers that one, this
+    /// one gets the same entry, or none if the list does not have it yet.
     pub ahead_of: Option<InputId>,
     /// True if the step can run without an answer.
     #[serde(default)]

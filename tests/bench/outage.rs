@@ -14,9 +14,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::{etcd::write_snapshot, pty::Result, replog::middle, rig::Rig};
+use crate::{etcd::write_snapshot, pty::Result, rig::Rig};
 
-const RUNS: usize = 3;
+const RUNS: usize = 4;
 const MEMBERS: [(&str, &str); 3] = [("m1", "a"), ("m2", "b"), ("m3", "c")];
 const ANSWERS: &str = "{ format: 1, runbook: etcd-restore, mode: recovery, plan: practice, acknowledge: { all: true }, \
     run: { all: true }, tick: { all: true }, inputs: { course: restore, source: large.db }, \
@@ -49,20 +49,22 @@ pub fn run(other_builds: &[String]) -> Result<()> {
         .into_iter()
         .chain(other_builds.iter().map(String::as_str))
         .collect();
-    let mut ratios = Vec::new();
+    let (mut theirs, mut ours) = (f64::MAX, f64::MAX);
     for run in 1..=RUNS {
         let (by_hand, _) = cluster.measure(cluster.by_hand())?;
         println!("run {run}: by hand, down for {by_hand:.1} s");
+        theirs = theirs.min(by_hand);
         for build in &builds {
             let (outage, session) = cluster.measure(cluster.session(build))?;
             println!("run {run}: {build}, down for {outage:.1} s in a session of {session:.1} s");
             if *build == crate::binary() {
-                ratios.push(outage / by_hand);
+                ours = ours.min(outage);
             }
         }
     }
-    let ratio = middle(ratios);
-    println!("median of {RUNS}: {ratio:.2} times the outage by hand (aim at most 1.5)");
+    // In some runs of either, a stopping leader waits seven seconds for a successor.
+    let ratio = ours / theirs;
+    println!("shortest of {RUNS}: {ratio:.2} times the outage by hand (aim at most 1.5)");
     Ok(())
 }
 
@@ -92,8 +94,8 @@ impl Cluster {
         fs::write(cluster.dir.join("over-ssh.yaml"), inventory + &ssh)?;
         fs::write(cluster.dir.join("answers.yaml"), ANSWERS)?;
 
-        // The pages of the database need two fifths more than the values.
-        write_snapshot(cluster.rig.dir.path(), megabytes * 100 / 7)?;
+        // 50,000 values of this size fill that many pages.
+        write_snapshot(cluster.rig.dir.path(), megabytes * 18)?;
         let snapshot = cluster.dir.join("m3/snapshots/large.db");
         fs::remove_file(snapshot.with_file_name("nightly.db"))?;
         fs::rename(cluster.rig.dir.path().join("pods.db"), &snapshot)?;

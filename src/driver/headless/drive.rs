@@ -405,6 +405,10 @@ impl CurrentStep<'_> {
     /// Sends an answer that has changed in the file, if only checks have used the old one.
     fn correct_answer(&self) -> Option<DriverMove> {
         self.state.questions_of(self.model).find_map(|input| {
+            let mut later = input.ahead_of.iter();
+            if later.any(|later| self.answers.inputs.contains_key(later)) {
+                return None;
+            }
             let text = self.answers.inputs.get(&input.id)?;
             let given = recorded_answer(self.state, &input.id)?;
             let is_corrected = is_different(input, text, given)

@@ -3,6 +3,8 @@
 //! An election would do the same. The entries after the commit mark may be confirmed writes. But a deposed leader has entries
 //! there that nobody confirmed, and these would give its data the highest revision.
 
+use std::cmp::Reverse;
+
 use crate::{disk, member_host::MemberHost};
 use actions::prelude::*;
 use etcd_formats::{
@@ -63,6 +65,24 @@ impl LogEnds {
         let end = log.end().filter(|end| self.has_own && !is_overruled(*end));
         log.committed().max(end.map_or(0, |end| end.index))
     }
+}
+
+/// The host with the most up-to-date log, if that is another one and has every write of this host's log.
+pub(crate) fn covering_host(
+    context: &Context<'_>,
+    register: &str,
+    has_data: impl Fn(&HostName) -> bool,
+) -> Option<HostName> {
+    let own = context
+        .result_of::<FoundEnd>(register, context.host_name)?
+        .end?;
+    let ends = context.results::<FoundEnd>(register);
+    let (_, Reverse(best)) = ends
+        .filter(|(name, _)| !context.is_excluded(name) && has_data(name))
+        .filter_map(|(name, found)| Some((found.end?, Reverse(name))))
+        .filter(|(end, _)| end.covers(own))
+        .max()?;
+    (best != context.host_name).then(|| best.clone())
 }
 
 /// The argument ENDING of `save-data.sh` for a member's own database. It is empty if the log stays as it is.

@@ -9,6 +9,7 @@ use crate::{
     member_host::{MemberHost, Printed, VARS, visit_vars},
     observe,
     observe::MemberFacts,
+    plan::{Choice, Chosen},
 };
 use actions::{
     kinds::{Files, Process},
@@ -16,8 +17,9 @@ use actions::{
 };
 use etcd_formats::{
     database::ReadError,
+    disagreement::Disagreement,
     limits::{COPIES, FileNeeds, common_authority, obstacles, unknowns},
-    member::EtcdMemberFacts,
+    member::{EtcdMemberFacts, MemberData},
 };
 
 const WRITE_TRIES: usize = 6;
@@ -75,6 +77,11 @@ fields! {
             to: Option<Text> = default,
             /// The register of `log_end`. The log is then replayed past its commit mark, unless another one has a later term.
             logs: Option<String> = default,
+            /// The register of `etcd_plan: choose`. If that is a snapshot and the members agree, only the one with the most
+            /// up-to-date log is saved. This needs `logs` and `members`.
+            chosen: Option<String> = default,
+            /// The register of `etcd_diagnosis`.
+            members: Option<String> = default,
         },
         /// Write a snapshot with the later changes in the stopped member's log to `DATA_DIR.survived.db`. Outputs `name`, or
         /// `problem` if the log has a gap or another history, or if etcd cannot replay it. A damaged log is replayed up to its damage.
@@ -322,9 +329,18 @@ impl Spec for EtcdRestore {
             Self::CommonCa { members, .. } | Self::Fits { members, .. } => {
                 read_as::<MemberFacts>([members])
             }
-            Self::SaveData { logs, .. } | Self::Replay { logs, .. } => {
-                read_as::<log_end::FoundEnd>(logs)
-            }
+            Self::SaveData {
+                logs,
+                chosen,
+                members,
+                ..
+            } => [
+                read_as::<log_end::FoundEnd>(logs),
+                read_as::<MemberFacts>(members),
+                read_as::<Chosen>(chosen),
+            ]
+            .concat(),
+            Self::Replay { logs, .. } => read_as::<log_end::FoundEnd>(logs),
             _ => Vec::new(),
         }
     }
@@ -426,7 +442,18 @@ impl ActionImpl for EtcdRestore {
                     printed.all("copied").joined_or(", ", "nothing")
                 ))))
             }
-            Self::SaveData { had, to, logs } => {
+            Self::SaveData {
+                had,
+                to,
+                logs,
+                chosen,
+                members,
+            } => {
+                if let (Some(logs), Some(chosen), Some(members)) = (logs, chosen, members)
+                    && let Some(better) = better_host(context, logs, chosen, members)
+                {
+                    return leave_unsaved(&host, &better).await;
+                }
                 let commit = log_end::commit_argument(context, &host, logs.as_ref()).await?;
                 save_data(context, &host, had.as_str(), to.as_ref(), &commit).await
             }
@@ -639,6 +666,34 @@ async fn save_data(
         }
         .into(),
     ))
+}
+
+/// Another host whose data is enough to compare a chosen snapshot with.
+fn better_host(context: &Context<'_>, logs: &str, chosen: &str, members: &str) -> Option<HostName> {
+    Choice::recorded(context, chosen)?.snapshot?;
+    let members = context.first_result::<MemberFacts>(members)?.facts;
+    let has_data = |host: &HostName| {
+        (members.get(host.as_str())).is_some_and(|one| one.data == MemberData::Yes)
+    };
+    if Disagreement::find(&Vec::from_iter(members.values().cloned())).is_some() {
+        return None;
+    }
+    log_end::covering_host(context, logs, has_data)
+}
+
+/// Only finds out what the later steps have to rename.
+async fn leave_unsaved(host: &MemberHost<'_>, better: &HostName) -> ActionResult {
+    let script = ". ./settings.sh\n. ./old-data.sh\n";
+    let printed = host.ask(script, &[]).await.map_err(ActionError::Failed)?;
+    let outputs = SavedData {
+        found: "unread".to_owned(),
+        apart: printed.has("apart"),
+        old: printed.get("old").map(str::to_owned),
+        old_log: printed.has("old-log"),
+        ..SavedData::default()
+    };
+    let seen = format!("not read, because {better} has every write of its log");
+    Ok(Report::passes(seen).with_outputs(outputs.into()))
 }
 
 async fn write(host: &MemberHost<'_>) -> ActionResult {

@@ -22,11 +22,13 @@ impl State {
         if file.has_secret(id) {
             return Ok(Some(GivenAnswer::Secret));
         }
+        if let Some(text) = input.ahead_of.as_ref().and_then(|later| file.text(later)) {
+            return Ok(self
+                .entry_meant_by(input, text.trim())
+                .map(GivenAnswer::Text));
+        }
         if let Some(text) = file.text(id) {
             return Ok(Some(GivenAnswer::Text(text.to_owned())));
-        }
-        if let Some(text) = self.answer_ahead(input, file) {
-            return Ok(Some(GivenAnswer::Text(text)));
         }
         if self.is_agreed_unattended(input) {
             let Some(Command::Answer { given, .. }) = self.agreed_command(input) else {
@@ -46,12 +48,10 @@ impl State {
         }
     }
 
-    /// The entry that the file's answer to a later question means in this list.
-    fn answer_ahead(&self, input: &Input, file: &dyn PreparedAnswers) -> Option<String> {
+    fn entry_meant_by(&self, input: &Input, text: &str) -> Option<String> {
         let InputKind::Pick { value, .. } = &input.kind else {
             return None;
         };
-        let text = file.text(input.ahead_of.as_ref()?)?.trim();
         let entries = RenderContext::local(self).pick_entries(input);
         match super::picks::choose(input, &entries, text).ok()? {
             RecordedAnswer::Picked { entry, .. } => Some(entry.get(value)?.as_str()?.to_owned()),

@@ -29,6 +29,12 @@ fn the_copies_are_made_before_the_stop_and_read_once() {
     let (before, after) = said.split_once("stop service etcd").unwrap();
     assert_eq!(before.matches("nightly.db from m3").count(), 3, "{said}");
     assert!(!after.contains("nightly.db from m3"), "{said}");
+    assert_eq!(
+        said.matches("has every write of its log").count(),
+        2,
+        "{said}"
+    );
+    assert!(said.contains("lost: 24 keys"), "{said}");
     drill.shell("[ $(wc -l <readings) = 3 ]");
     drill.assert_keys(IN_SNAPSHOT);
 }
@@ -40,9 +46,18 @@ fn the_copies_of_another_choice_are_discarded() {
         return;
     }
     let drill = cluster_with("");
-    let inputs = "planned: nightly.db, source: data of m2";
-    let said = drill.complete("etcd-restore", &answers(inputs));
-    assert_eq!(said.matches("nightly.db from m3").count(), 3, "{said}");
+    let later = drill.cluster().join("m1/snapshots/later.db");
+    drill.ctl("m1", &["snapshot", "save", later.to_str().unwrap()]);
+    drill.restore_until(
+        "Find the most up-to-date log",
+        &answers("source: nightly.db"),
+    );
+    drill.shell("cmp m3/snapshots/nightly.db m1/data.restore-*");
+    drill.edit("answers.yaml", "nightly.db", "later.db");
+    let file = drill.cluster().join("answers.yaml");
+    let (code, said) = drill.run_program(&["resume", "last", "--answers", file.to_str().unwrap()]);
+    assert_eq!(code, Some(0), "{said}");
+    assert_eq!(said.matches("later.db from m1").count(), 3, "{said}");
     drill.assert_keys(KEYS);
 }
 

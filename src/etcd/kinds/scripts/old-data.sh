@@ -16,6 +16,7 @@ case $(real_place "$DATA_DIR") in
 esac
 echo "old $old"
 if [ -d "$WAL_DIR" ]; then
+  case $WAL_DIR in "$DATA_DIR"/*) ;; *) echo "apart yes" ;; esac
   # The log moves with the old data if either of its paths is inside.
   case $WAL_DIR:$(real_place "$WAL_DIR") in
     "$old"/* | *:"$(real_place "$old")"/*) ;;

@@ -16,7 +16,6 @@ to=$1 ending=$2 had=$3 base=${4:-} used=${5:-} start=${6:-}
 logs=${WAL_DIR:-$DATA_DIR/member/wal} pid=''
 copy=$(scratch replay) || exit 1
 umask 077
-case $logs in "$DATA_DIR"/*) ;; *) [ ! -d "$logs" ] || echo "apart yes" ;; esac
 if [ -z "$to" ]; then
   to=$DATA_DIR.survived.db
   keep_found "$(dirname "$DATA_DIR")" "$to" "$DATA_DIR.base.db" "$DATA_DIR.replayed.db" || exit 1
