@@ -420,6 +420,20 @@ impl ActionError {
         Self::Caused(Box::new(self), cause)
     }
 
+    /// Begins the message with what the error means.
+    #[must_use]
+    pub fn after(mut self, meaning: &str) -> Self {
+        match &mut self {
+            Self::Caused(error, _) => **error = error.as_ref().clone().after(meaning),
+            Self::Refused(why)
+            | Self::Failed(why)
+            | Self::InDoubt(why)
+            | Self::Cancelled(why)
+            | Self::Unreadable(why) => *why = format!("{meaning}: {why}"),
+        }
+        self
+    }
+
     /// Converts the error to a refusal, because nothing had been changed yet and nothing must be undone.
     #[must_use]
     pub fn into_refusal(self) -> Self {

@@ -68,6 +68,8 @@ fn etcd_database(bytes: &[u8]) {
     use etcd_formats::{
         database::Database,
         diff::{KeyChange, KeyDifferences},
+        rescue::{DamagedMember, RescueReader},
+        wal::RaftFiles,
     };
     // A mutant seldom has whole pages.
     let mut bytes = bytes.to_vec();
@@ -81,6 +83,9 @@ fn etcd_database(bytes: &[u8]) {
                 .contains(char::is_control)
         );
     }
+    let mut reader = RescueReader::default();
+    reader.feed(&bytes);
+    let _ = DamagedMember::new(reader, &RaftFiles::default()).and_then(|it| it.gathered());
 }
 
 fn etcd_wal(bytes: &[u8]) {

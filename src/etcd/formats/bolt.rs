@@ -233,6 +233,12 @@ impl<T> BoltReader<T> {
         if ![BRANCH, LEAF].contains(&kind) || (count + 1) * HEADER > page.len() {
             return None;
         }
+        // The first key follows the last element, which shows a wrong count. A rescue erases the element behind its cut.
+        let first_key = number::<4>(page, if kind == LEAF { 20 } else { 16 }).unwrap_or(0) as usize;
+        let is_cut = page.get((count + 1) * HEADER..(count + 2) * HEADER) == Some(&[0; HEADER]);
+        if first_key < count * HEADER || first_key > count * HEADER && !is_cut {
+            return None;
+        }
         self.budget = self.budget.checked_sub(count * HEADER)?;
         let elements = (1..=count).map(|index| page.get(index * HEADER..));
         if kind == BRANCH {

@@ -129,7 +129,12 @@ impl ActionImpl for EtcdCopy {
                     return not_copied("its room is not proven, so it is copied after the stop");
                 }
                 let source = [&entry.path, &entry.host, &entry.sha256].map(String::as_str);
-                copy(context, &host, source, to).await
+                let copied = copy(context, &host, source, to).await;
+                copied.map_err(|error| {
+                    error.after(&format!(
+                        "no member was stopped, because the copy to {to} failed"
+                    ))
+                })
             }
             Self::File {
                 from,

@@ -261,11 +261,18 @@ fn diagnose(cluster: &ComparedMembers<'_>, sources: &SourcesOutputs) -> Diagnosi
         .as_ref()
         .filter(|_| diagnosis.course == Course::Restore)
     {
-        let state = match replay.cut {
-            Some(_) => "can be replayed up to its damage",
-            None => "is intact, and can be replayed",
+        let (part, state) = match replay.cut {
+            _ if replay.is_rescue => (
+                "database",
+                "is damaged, and its intact pages can be rescued",
+            ),
+            Some(_) => ("log", "can be replayed up to its damage"),
+            None => ("log", "is intact, and can be replayed"),
         };
-        diagnosis.advice = format!("{} The log of {} {state}.", diagnosis.advice, replay.host);
+        diagnosis.advice = format!(
+            "{} The {part} of {} {state}.",
+            diagnosis.advice, replay.host
+        );
     }
     diagnosis.mind_v2_keys(cluster.members);
     diagnosis

@@ -289,7 +289,12 @@ impl Probe for EtcdSources {
 
 /// The entries that the members' data adds once it is saved. A name that the list already has is not repeated.
 fn later_entries(context: &Context<'_>, survey: &SourceSurvey) -> Result<Vec<LaterEntry>, String> {
-    let hosts = survey.hosts_with_data().map(|host| {
+    // An incomplete rescue keeps its own id.
+    let is_whole = |host: &&str| {
+        let mut sources = survey.sources.iter();
+        !sources.any(|source| source.host == *host && source.kind == SourceKind::IncompleteRescue)
+    };
+    let hosts = survey.hosts_with_data().filter(is_whole).map(|host| {
         let path = MemberHost::named(context, &host.into())?.saved_path();
         let name = data_name(host);
         let is_listed = survey.sources.iter().any(|source| source.name == name);

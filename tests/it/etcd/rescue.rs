@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::{Drill, clusters::RESTORE, installed, snapshots::data};
 use etcd_formats::{
-    database::Database,
+    database::{Database, ReadError},
     rescue::{DamagedMember, Doubt, NoRescue, Patch, Rescue, RescueReader},
     wal::RaftFiles,
 };
@@ -142,6 +142,22 @@ fn a_page_with_the_rows_of_another_one_is_a_gap() {
     assert!(matches!(rescue.doubts[0], Doubt::Gaps { count: 1, .. }));
 }
 
+#[test]
+fn a_page_that_counts_too_few_rows_is_damaged() {
+    let mut bytes = data("hourly-3.db");
+    bytes.truncate(bytes.len() - 32);
+    let pages = Pages(bytes);
+    for page in [pages.keys()[3], pages.bucket("key")] {
+        let mut bytes = pages.0.clone();
+        bytes[page * PAGE + 10] -= 1;
+        assert_eq!(
+            Database::read(&bytes[..]),
+            Err(ReadError::Page(page as u64))
+        );
+        assert!(!without_log(&bytes).unwrap().doubts.is_empty());
+    }
+}
+
 impl Drill {
     fn ctl_script(&self, lines: &str) {
         self.shell(&format!(
@@ -199,6 +215,7 @@ impl Drill {
             "{said}"
         );
         assert!(!said.contains("stop service etcd"), "{said}");
+        assert!(!said.contains("survived.db"), "{said}");
         let named = RESTORE.replace("restore }", "restore, source: rescue of m1 }");
         let said = self.complete("etcd-restore", &named);
         for text in ["missing, outdated, or back after their deletion", says] {

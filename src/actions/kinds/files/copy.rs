@@ -96,7 +96,7 @@ impl<'a> Transfer<'a> {
             expected.filter(|expected| !expected.0.eq_ignore_ascii_case(&digest))
         {
             return refused(format!(
-                "{from} on {from_host} has SHA-256 {digest}, not {expected}: it was not copied"
+                "{from} on {from_host} is not the expected file, so it was not copied. It has SHA-256 {digest}, not {expected}"
             ))
             .map_err(|error: ActionError| error.with_cause(session::Cause::UnusableFile));
         }

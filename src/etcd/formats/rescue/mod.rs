@@ -55,6 +55,7 @@ fn describe_gaps(first: Gap, count: usize) -> String {
     let after = grouped(first.after.0);
     match (count, first.before) {
         (1, Some(before)) => format!("between the revisions {after} and {}", grouped(before.0)),
+        (1, None) if first.after.0 == 0 => "of an unknown range of revisions".to_owned(),
         (1, None) => format!("after revision {after}"),
         _ => format!("in {count} places after revision {after}"),
     }

@@ -38,12 +38,20 @@ impl Patch {
         };
         let (mut replaced, mut leaves) = (Vec::new(), Vec::new());
         for leaf in &contents.leaves {
-            let inline = contents.inline_page.get(HEADER..).unwrap_or_default();
-            let page = (leaf.page).unwrap_or_else(|| writer.page(LEAF, leaf.rows.len(), inline));
-            if leaf.is_cut && leaf.page.is_some() {
-                let count = (leaf.rows.len() as u16).to_le_bytes();
-                replaced.push((page * page_size as u64 + 10, count.into()));
+            let (count, mut inline) = (leaf.rows.len(), contents.inline_page.to_vec());
+            let behind_cut = (count + 1) * HEADER;
+            match leaf.page.map(|page| page * page_size as u64) {
+                _ if !leaf.is_cut => {}
+                Some(start) => replaced.extend([
+                    (start + 10, (count as u16).to_le_bytes().into()),
+                    (start + behind_cut as u64, vec![0; HEADER]),
+                ]),
+                None => {
+                    (inline.iter_mut().skip(behind_cut).take(HEADER)).for_each(|byte| *byte = 0)
+                }
             }
+            let inline = inline.get(HEADER..).unwrap_or_default();
+            let page = (leaf.page).unwrap_or_else(|| writer.page(LEAF, count, inline));
             leaves.push((leaf.separator(), page));
         }
         leaves.extend(writer.leaves(&contents.added, false));

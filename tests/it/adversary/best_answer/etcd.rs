@@ -25,7 +25,7 @@ use etcd_formats::{
     unlisted::UnlistedSign,
 };
 use etcd_kinds::{
-    Choice, EtcdDiagnosis, EtcdMember, EtcdPlan, EtcdRestore, EtcdSources, EtcdUnlisted,
+    Choice, EtcdCopy, EtcdDiagnosis, EtcdMember, EtcdPlan, EtcdRestore, EtcdSources, EtcdUnlisted,
     SourceSurvey, compare_sources, facts_output,
     ranking::{RestoreSource, SourceKind},
     recorded_members,
@@ -278,9 +278,9 @@ impl World for Members {
                 return refused;
             }
         }
-        if let Some(Files::Copy {
+        if let Some(EtcdCopy::File {
             from,
-            from_host: Some(holder),
+            from_host: holder,
             ..
         }) = kind.get()
         {
@@ -472,7 +472,7 @@ impl Member {
             (Some(EtcdMember::Up { .. }), ..) => is(self.runs && self.restored.is_some())
                 .with_outputs(json!({ "leader": "yes", "revision": "1" })),
             (_, Some(Process::Absent(_)), _) => is(!self.runs),
-            (.., Some(Files::Same { sha256, .. })) => is(self
+            (.., Some(EtcdCopy::Intact { sha256, .. })) => is(self
                 .copy
                 .is_some_and(|data| sha256.0 == format!("{data:?}"))),
             _ if matches!(kind.get(), Some(EtcdRestore::ClusterId {})) => {
