@@ -11,7 +11,7 @@ pub use crate::{
     },
     declare::is_default,
     fields,
-    program::{describe_exit, describe_exit_and_output, last_line_suffix, output_lines, quoted},
+    program::{describe_exit, describe_exit_and_output, message_suffix, output_lines, quoted},
     wording::{error_text, parse_number, time_text, yes_no},
 };
 pub use hosts::clean;

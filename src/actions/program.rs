@@ -8,6 +8,23 @@ use text::compose::{JoinExt, phrase, text_if};
 
 /// Maximum number of lines of each stream in a report's details.
 const DETAIL_LINES: usize = 20;
+/// The description of a failure has this many lines from the end of its output.
+const LAST_LINES: usize = 6;
+/// It also has the first earlier line with one of these words.
+const CAUSE_WORDS: [&str; 12] = [
+    "error",
+    "fatal",
+    "failed",
+    "cannot",
+    "denied",
+    "refused",
+    "invalid",
+    "unknown",
+    "unrecognized",
+    "illegal",
+    "not found",
+    "no such",
+];
 
 /// Returns the command that runs a shell script. The first argument is the script's `$0`.
 pub fn sh(script: &str, args: &[&str]) -> Vec<String> {
@@ -44,9 +61,9 @@ pub fn describe_exit(ran: &RunResult, run: &Run) -> String {
         )
 }
 
-/// Describes how a program ended, with the last line that it printed.
+/// Describes how a program ended, with the lines that explain it.
 pub fn describe_exit_and_output(ran: &RunResult, run: &Run) -> String {
-    describe_exit(ran, run) + &last_line_suffix(ran)
+    describe_exit(ran, run) + &message_suffix(ran)
 }
 
 /// Returns the lines of standard error, or else those of standard output.
@@ -55,15 +72,23 @@ pub fn message_lines(ran: &RunResult) -> Vec<String> {
     clean::lines(if is_blank { &ran.stdout } else { &ran.stderr }, usize::MAX)
 }
 
-/// Returns the last line that a program printed, after a colon.
-pub fn last_line_suffix(ran: &RunResult) -> String {
-    phrase(
-        ": ",
-        message_lines(ran)
-            .iter()
-            .rfind(|line| !line.trim().is_empty()),
-        "",
-    )
+/// Returns what a program says about its end, after a colon. After a success, that is its last line.
+///
+/// The last line of a failure is often only a hint, and its cause may stand above a whole page of usage.
+pub fn message_suffix(ran: &RunResult) -> String {
+    let all = message_lines(ran);
+    let lines: Vec<_> = (all.iter().map(|line| line.trim()))
+        .filter(|line| !line.is_empty())
+        .collect();
+    let has_failed = ran.end != ProgramEnd::Exited(0);
+    let shown = if has_failed { LAST_LINES } else { 1 };
+    let (earlier, last) = lines.split_at(lines.len().saturating_sub(shown));
+    let cause = earlier.iter().find(|line| {
+        let line = line.to_lowercase();
+        has_failed && CAUSE_WORDS.iter().any(|word| line.contains(word))
+    });
+    let message = phrase("", cause, " … ") + &last.iter().joined(" ");
+    text_if(!message.is_empty(), format!(": {message}"))
 }
 
 /// Returns the beginning of a program's output, for a report's details.

@@ -125,7 +125,7 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
         })
     })?;
     let yaml = format!(
-        "# A person does each step. Firstlight shows `instructions`, and never runs them.\n{}",
+        "# A person does each step. Firstlight shows `instructions`, and runs a block of them only if the person asks.\n{}",
         imported.yaml
     );
     load_runbook("the new runbook", yaml.as_bytes()).map_err(|problems| {
@@ -154,12 +154,22 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
             text::clean::line(name)
         )
     });
+    let questions = imported.questions.iter().map(|question| {
+        format!(
+            "ASKED FIRST, with the default no: {}\n",
+            text::clean::line(question)
+        )
+    });
     let advice = format!(
         "The wizard shows these sections and steps in order:\n{}\
          Every numbered list has become steps. Remove those that are no procedure, such as a list of causes.\n\
-         Is one an alternative or a rollback? In the wizard, S skips it.\n\
+         Is one an alternative? In the wizard, S skips it.\n\
          `--section HEADING` imports a single one.\n  firstlight plan {name}\n  firstlight start {name}",
-        sections.chain(left_out).chain(includes).collect::<String>()
+        sections
+            .chain(questions)
+            .chain(left_out)
+            .chain(includes)
+            .collect::<String>()
     );
     Ok((yaml, advice))
 }

@@ -99,6 +99,8 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
     let (runbook, answers) = (state.runbook(), &*answers.for_session(state));
     gaps.certain = invalid_entries(runbook, answers);
     gaps.certain.extend(exclusion_refusal(state, answers));
+    gaps.certain
+        .extend(answers_of_excluded_hosts(state, answers));
     let mut walk = Walk::new(state, Basis::Answers, Later::File(answers));
     let is_opening = state.lifecycle == SessionLifecycle::Opening;
     for item in &runbook.consequences {
@@ -192,6 +194,24 @@ fn exclusion_refusal(state: &State, answers: &AnswersFile) -> Option<String> {
         }
     }
     None
+}
+
+/// The questions for a host that the file answers with one of its dead hosts, although a step has to run there.
+fn answers_of_excluded_hosts(state: &State, answers: &AnswersFile) -> Vec<String> {
+    let inputs = state.runbook().all_inputs().map(|(_, input)| input);
+    let for_hosts = inputs.filter(|input| matches!(input.kind, InputKind::Host(_)));
+    let problems = for_hosts.filter_map(|input| {
+        let host = answers.inputs.get(&input.id)?.trim();
+        answers.leave_out.get(&host.into())?;
+        let step = state.step_on_answer(input).filter(|step| {
+            !answers.skip.contains_key(&step.id) && !state.answers.contains_key(&input.id)
+        })?;
+        Some(format!(
+            "input `{}`: {host} is in `leave_out`, and step `{}` would have to run there",
+            input.id, step.id
+        ))
+    });
+    problems.collect()
 }
 
 /// Answers that come too late, because the session has already used others.

@@ -11,6 +11,7 @@ use std::{
 
 use anyhow::{Context as _, Result, bail, ensure};
 
+use super::outside::Outside;
 use driver::{
     cluster_identity,
     exit::{Exit, ExitError, bad_input},
@@ -20,7 +21,10 @@ use driver::{
 };
 use engine::journal::sessions_root;
 use practice::default_dir;
-use runbook::inventory::{Inventory, Reach, load_inventory};
+use runbook::{
+    inventory::{Inventory, Reach, load_inventory},
+    model::Runbook,
+};
 
 /// The inventory, in which Firstlight fills in the directory and the ports.
 pub const INVENTORY: &str = "practice.yaml";
@@ -289,10 +293,22 @@ impl PracticeSystem {
             .try_for_each(|name| make_executable(&to.join(name)))
     }
 
+    /// The runbook as a session has it, with the team's steps, and where it reaches beyond the system.
+    pub(super) fn load(&self, source: &RunbookSource) -> Result<(Runbook, Outside)> {
+        let (dir, name) = (Path::new("/practice"), self.display_path(INVENTORY));
+        let (inventory, _) = self.inventory(dir, &mut BTreeMap::new())?;
+        let source = driver::team_steps::add(source.clone(), &name, &inventory)?;
+        let runbook = locate::parse_runbook_for(&source, &name, &inventory)?;
+        let outside = Outside::of(&runbook, &inventory, dir);
+        Ok((runbook, outside))
+    }
+
     /// Checks the files before anything starts.
     pub fn check(&self, source: &RunbookSource) -> Result<()> {
-        let (inventory, _) = self.inventory(Path::new("/practice"), &mut BTreeMap::new())?;
-        let runbook = locate::parse_runbook_for(source, &self.display_path(INVENTORY), &inventory)?;
+        let (runbook, outside) = self.load(source)?;
+        if matches!(self, Self::Own(_)) {
+            outside.notes().for_each(driver::runbook_notes::note);
+        }
         for name in SCRIPTS {
             if !self.read_file(name)?.unwrap_or_default().starts_with("#!") {
                 return Err(bad_input(format!(

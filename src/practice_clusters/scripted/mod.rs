@@ -1,6 +1,7 @@
 //! `practice etcd` and `practice DIR`: start a damaged system on this machine, and a session on it.
 
 mod definition;
+mod outside;
 mod ports;
 mod running;
 mod scripts;

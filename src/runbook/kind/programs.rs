@@ -99,12 +99,17 @@ pub fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Returns the first word of each command in a shell line, if it is written out.
+/// Returns the programs that a shell line certainly needs.
 fn shell_programs(line: &str) -> Vec<&str> {
-    let mut programs = Vec::new();
     if FALLBACK_MARKERS.iter().any(|marker| line.contains(marker)) {
-        return programs;
+        return Vec::new();
     }
+    without_redefined(first_words(line))
+}
+
+/// Returns the first word of each command in a shell line, if it is written out.
+pub fn first_words(line: &str) -> Vec<&str> {
+    let mut programs = Vec::new();
     let (mut quote, mut start, mut at_command_start) = (None, 0, true);
     let (mut is_escaped, mut is_comment) = (false, false);
     for (at, char) in line.char_indices() {
@@ -134,7 +139,7 @@ fn shell_programs(line: &str) -> Vec<&str> {
     }
     let word = line.get(start..).unwrap_or_default();
     programs.extend(command_word(word, &mut at_command_start));
-    without_redefined(programs)
+    programs
 }
 
 /// Removes the programs that an earlier command of the line may provide, or that it makes the shell look for elsewhere.

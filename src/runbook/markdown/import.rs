@@ -1,6 +1,7 @@
 //! Turns a Markdown page into a checklist: each section becomes a phase, with its text as `instructions`.
 //!
-//! A person does every step, so no command of the page ever runs. Only the page's structure counts, not its words.
+//! A person does every step, so no command of the page runs unasked. Apart from the heading of a rollback, only the page's
+//! structure counts, not its words.
 
 use std::sync::LazyLock;
 
@@ -27,6 +28,8 @@ pub struct ImportedPage {
     pub left_out: Vec<String>,
     /// The lines that a site generator replaces with another file.
     pub includes: Vec<String>,
+    /// The questions whether to follow a rollback.
+    pub questions: Vec<String>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -50,6 +53,7 @@ pub fn runbook_from_page(
     let paths = paths(&sections);
     let chosen = only.map(|name| find(&paths, name)).transpose()?;
     let (mut phases, mut listed, mut left_out) = (Vec::new(), Vec::new(), Vec::new());
+    let mut places = Vec::new();
     for (index, (mut section, path)) in sections.into_iter().zip(&paths).enumerate() {
         match chosen.filter(|chosen| !path.starts_with(chosen)) {
             Some(chosen) if chosen.starts_with(path) => {
@@ -78,6 +82,7 @@ pub fn runbook_from_page(
         {
             continue;
         }
+        let place = &path[..];
         let path = if path.is_empty() {
             std::slice::from_ref(&title)
         } else {
@@ -103,11 +108,13 @@ pub fn runbook_from_page(
                 .map(|(title, part)| step(title, part));
             phases.push(json!({ "title": name, "steps": steps.collect::<Vec<_>>() }));
             listed.push((name, titles));
+            places.push(place);
         }
     }
     if phases.is_empty() {
         return Err(ImportError::Empty);
     }
+    let questions = ask_before_rollbacks(&mut phases, &places, chosen.unwrap_or_default());
     let title = chosen
         .and_then(<[String]>::last)
         .map_or(title.clone(), |section| format!("{title}: {section}"));
@@ -115,11 +122,52 @@ pub fn runbook_from_page(
         yaml: to_yaml(&json!({ "format": FORMAT, "id": id, "title": title, "phases": phases })),
         sections: listed,
         left_out,
+        questions,
         includes: regex(r"--8<--.*|\{(%-?|\{[<%#]) *include\b.*")
             .find_iter(body)
             .map(|found| found.as_str().to_owned())
             .collect(),
     })
+}
+
+/// Makes each rollback depend on a question, and returns the questions. `places` has the headings above each phase.
+fn ask_before_rollbacks(
+    phases: &mut [Value],
+    places: &[&[String]],
+    chosen: &[String],
+) -> Vec<String> {
+    static ROLLBACK: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)^[^a-z]*roll[ -]?back"));
+    let (mut questions, mut asked) = (Vec::new(), None);
+    for (phase, place) in phases.iter_mut().zip(places) {
+        let Some(depth) = place.iter().position(|heading| ROLLBACK.is_match(heading)) else {
+            continue;
+        };
+        let (section, _) = place.split_at(depth + 1);
+        let is_all = (places.iter()).all(|other| other.is_empty() || other.starts_with(section));
+        let (Some(Value::Array(steps)), Some(heading)) = (phase.get_mut("steps"), section.last())
+        else {
+            continue;
+        };
+        if chosen.starts_with(section) || is_all {
+            continue;
+        }
+        let is_new = asked.replace(section) != Some(section);
+        questions.extend(is_new.then(|| format!("Follow “{heading}”?")));
+        let id = format!("rollback-{}", questions.len());
+        let when = json!({ "text": format!("{{{{ inputs.{id} }}}}"), "is": "yes" });
+        for step in steps.iter_mut().filter_map(Value::as_object_mut) {
+            step.insert("when".to_owned(), when.clone());
+        }
+        if is_new {
+            let title = questions.last();
+            let input = json!({ "id": id, "title": title, "type": "choice", "choices": ["no", "yes"], "default": "no" });
+            steps.insert(
+                0,
+                json!({ "title": title, "inputs": [input], "may_skip": true }),
+            );
+        }
+    }
+    questions
 }
 
 /// Returns the title in the front matter, and the page without that block.

@@ -101,6 +101,11 @@ impl State {
             {
                 return Err(format!("there is no host {text} in group {group}"));
             }
+            InputKind::Host(_)
+                if let Some(why) = self.why_host_cannot_answer(input, &text.as_str().into()) =>
+            {
+                return Err(why);
+            }
             InputKind::Pick { .. } => {
                 let entries = RenderContext::local(self).nameable_entries(input);
                 return picks::choose(input, &entries, &text).map(Some);

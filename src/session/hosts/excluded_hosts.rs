@@ -7,7 +7,7 @@ use crate::{
     UndoStatus, why_cannot_go_back,
 };
 use runbook::{
-    model::{Danger, GroupName, HostName, Step, Target},
+    model::{Danger, GroupName, HostName, Input, Step, Target},
     plan::describe_on,
 };
 
@@ -73,6 +73,29 @@ impl State {
         let mut hosts = self.inventory().hosts_of(group);
         hosts.retain(|host| self.exclusion(host).is_none());
         hosts
+    }
+
+    /// The first open step that has to run on the host that this question names.
+    pub fn step_on_answer(&self, input: &Input) -> Option<&Step> {
+        let open = self
+            .steps_with_models()
+            .filter(|(step, _)| !step.is_closed());
+        open.map(|(_, model)| model).find(|model| {
+            let Target::Host(text) = &model.on else {
+                return false;
+            };
+            let names = runbook::template::names(text.as_str()).unwrap_or_default();
+            (names.iter()).any(|name| name.parts() == ["inputs", input.id.as_str()])
+                && self.will_run(model) == Some(true)
+        })
+    }
+
+    pub(crate) fn why_host_cannot_answer(&self, input: &Input, host: &HostName) -> Option<String> {
+        self.exclusion(host)?;
+        Some(format!(
+            "{host} is excluded, and “{}” would have to run there: choose another host",
+            self.step_on_answer(input)?.title
+        ))
     }
 
     /// Why a host cannot be excluded now; `None` if it can.

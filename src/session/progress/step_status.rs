@@ -274,6 +274,12 @@ pub(crate) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -
         if is_asked && !input.optional && context.answer(input).is_none() {
             missing.push(format!("“{}” is not answered", input.title));
         }
+        // The default can be an excluded host.
+        if let (runbook::model::InputKind::Host(_), Some(crate::RecordedAnswer::Text(host))) =
+            (&input.kind, context.answer(input).filter(|_| is_asked))
+        {
+            missing.extend(state.why_host_cannot_answer(input, &HostName(host)));
+        }
     }
     missing.extend(lost_secrets.into_iter().map(lost_secret_message));
     if missing.is_empty()

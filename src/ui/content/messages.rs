@@ -47,7 +47,12 @@ pub fn mode_label(mode: Mode, practice: bool) -> &'static str {
 
 /// The mode, for the plan.
 pub fn mode_sentence(state: &State) -> &'static str {
+    // A team's steps can reach any service.
+    let is_shipped = runbook::shipped::by_file(&state.session.opened.runbook_name).is_some()
+        && state.runbook().team_steps.is_none();
     match (state.inventory().practice, state.session.opened.mode) {
+        (true, Mode::Recovery) if !is_shipped => "PRACTICE on this machine.",
+        (true, Mode::Training) if !is_shipped => "TRAINING on a practice cluster on this machine.",
         (true, Mode::Recovery) => "PRACTICE on this machine. No real cluster is touched.",
         (true, Mode::Training) => {
             "TRAINING on a practice cluster on this machine. No real cluster is touched."

@@ -378,7 +378,12 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
     values
         .into_iter()
         .map(|value| Offer {
-            label: value.clone(),
+            label: match &input.kind {
+                InputKind::Host(_) if state.exclusion(&value.as_str().into()).is_some() => {
+                    format!("{value} (excluded)")
+                }
+                _ => value.clone(),
+            },
             value,
             meaning: None,
             cells: Vec::new(),

@@ -32,13 +32,10 @@ const OPEN_CHECKS_MAX: usize = 12;
 /// The whole report, with its title.
 pub fn build_page(report: &SessionReport) -> (String, ReportPage) {
     let (mode, meaning) = match (report.practice, report.mode) {
-        (true, Mode::Recovery) => (
-            "PRACTICE",
-            " A practice cluster on the operator's machine. No real cluster was touched.",
-        ),
+        (true, Mode::Recovery) => ("PRACTICE", " A practice cluster on the operator's machine."),
         (true, Mode::Training) => (
             "PRACTICE, TRAINING",
-            " A training exercise on a practice cluster. No real cluster was touched.",
+            " A training exercise on a practice cluster.",
         ),
         (false, Mode::Training) => (
             "TRAINING",

@@ -38,6 +38,10 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
             &format!("{} is up again: users can work", state.inventory().cluster),
         );
     }
+    if state.awaits_forecast(model) {
+        write_spinner(scene, doc, "Predicting what the steps would do");
+        return doc.fact("  ", &format!("“{}” has not begun.", model.title));
+    }
     write_spinner(scene, doc, &model.title);
     for row in step
         .rows

@@ -17,14 +17,14 @@ use tokio::time::{sleep, sleep_until};
 use super::{
     ENTRIES_MAX, check_path,
     copy::{StoppableReader, Transfer, followed},
-    describe_size, file_lines, regular_files, with_mode,
+    describe_size, file_lines, is_set_aside, regular_files, with_mode,
 };
 use crate::{
     needs::{self, Need},
     prelude::*,
 };
 use hosts::{
-    Host, HostError, PathKind, Stat, TreeEntry, parent_dir,
+    Host, HostError, PathKind, RenameSurvey, Stat, TreeEntry, parent_dir,
     shell::{LOST_AND_FOUND, STAGING_DIR, ShellHost, Tar, staged_path},
     total_file_size,
     transport::ScriptReader,
@@ -66,11 +66,7 @@ impl<'a> DirectoryCopy<'a> {
         check_path(to, None)?;
         let source = context.host_named(from_host).or_else(not_copied)?;
         let mut excluded = vec![LOST_AND_FOUND, STAGING_DIR];
-        let target = context
-            .host
-            .survey(to, parent_dir(to), ENTRIES_MAX, u64::MAX)
-            .await
-            .map_err(nothing_changed)?;
+        let target = survey_target(context, to).await?;
         let existing = without(target.entries, &excluded);
         let below = to
             .strip_prefix(from)
@@ -513,6 +509,26 @@ impl<'a> DirectoryCopy<'a> {
             describe_size(&self.entries)
         ))
     }
+}
+
+/// A mount point keeps the data that `move_aside` has renamed inside it. That is not among its contents, and is not read.
+async fn survey_target(context: &Context<'_>, to: &str) -> Result<RenameSurvey, ActionError> {
+    let survey = async |digest_limit| {
+        let found = context
+            .host
+            .survey(to, parent_dir(to), ENTRIES_MAX, digest_limit);
+        let mut found = found.await.map_err(nothing_changed)?;
+        let is_mount_point = found.is_mount_point;
+        found
+            .entries
+            .retain(|entry| !(is_mount_point && is_set_aside(entry)));
+        Ok::<_, ActionError>(found)
+    };
+    let found = survey(0).await?;
+    if regular_files(&found.entries).next().is_none() {
+        return Ok(found);
+    }
+    survey(u64::MAX).await
 }
 
 fn not_copied<T>(why: String) -> Result<T, ActionError> {

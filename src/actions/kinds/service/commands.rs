@@ -1,15 +1,9 @@
 //! Runs the commands of a service, and describes their failures.
 
 use super::stopping;
-use crate::{
-    prelude::*,
-    program::{command_line, message_lines},
-};
+use crate::{prelude::*, program::command_line};
 use hosts::{DetachedId, DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 use runbook::inventory::{ManagedService, ServiceTemplates};
-
-/// Maximum number of shown lines of a failed command. systemd explains a refused start in four.
-const MESSAGE_LINES_MAX: usize = 6;
 
 /// Runs a command of a service in the C locale, so that its messages can be parsed.
 pub async fn run_command(
@@ -77,17 +71,6 @@ pub(super) async fn run_rendered_change(
         ProgramEnd::Exited(_) => Ok(Err(description)),
         _ => in_doubt(description),
     }
-}
-
-/// Returns the last lines that a command printed, after a colon. The reason is often in the first of them.
-fn message_suffix(ran: &RunResult) -> String {
-    let mut lines = message_lines(ran);
-    lines.retain(|line| !line.trim().is_empty());
-    let last = lines
-        .iter()
-        .skip(lines.len().saturating_sub(MESSAGE_LINES_MAX));
-    let message = last.map(|line| line.trim()).joined(" ");
-    text_if(!message.is_empty(), format!(": {message}"))
 }
 
 /// Clears systemd's count of starts, because a crash loop uses up the start limit. This comes before every start: a

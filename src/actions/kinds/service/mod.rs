@@ -472,7 +472,7 @@ impl ActionImpl for Service {
             )),
             ServiceState::Unknown(description) => Report::unknown(format!(
                 "the status command of {name} does not say whether it runs: {description}{}",
-                last_line_suffix(&ran)
+                message_suffix(&ran)
             )),
         };
         Ok(report.with_details(output_lines(&ran)))

@@ -258,7 +258,7 @@ impl LogPath {
                 if found.is_empty() && ran.end != hosts::ProgramEnd::Exited(0) {
                     let seen = format!(
                         "{path} has no log. It is unknown whether one is near it{}",
-                        last_line_suffix(&ran)
+                        message_suffix(&ran)
                     );
                     return Ok(Report::passes(seen).with_outputs(LogPathOutputs::default().into()));
                 }
