@@ -97,3 +97,31 @@ pub fn output_lines(ran: &RunResult) -> Vec<String> {
         .map(|bytes| clean::lines(bytes, DETAIL_LINES))
         .concat()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_keeps_its_cause_above_a_hint_or_a_page_of_usage() {
+        let suffix = |code, stderr: &str| {
+            message_suffix(&RunResult {
+                end: ProgramEnd::Exited(code),
+                stdout: Vec::new(),
+                stderr: stderr.into(),
+                stdout_truncated: false,
+                output_left_open: false,
+            })
+        };
+        assert_eq!(
+            suffix(2, "sort: bad option\n\nTry --help.\n"),
+            ": sort: bad option Try --help."
+        );
+        assert_eq!(suffix(0, "working\ndone\n"), ": done");
+        let usage = format!("starting\nError: no such node\n{}", "-x\n".repeat(40));
+        assert_eq!(
+            suffix(1, &usage),
+            ": Error: no such node … -x -x -x -x -x -x"
+        );
+    }
+}

@@ -116,7 +116,11 @@ async fn check_guards(
     stop: &StopSignal,
 ) -> Result<Arc<dyn Host>, Box<Outcome>> {
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
-    let timeout = guard_time(Duration::from_millis(request.timeout_ms));
+    let timeout = match request.kind.get::<runbook::kind::Command>() {
+        // A block has no time limit, but its guards have.
+        Some(command) if command.in_terminal => GUARD_MAX,
+        _ => guard_time(Duration::from_millis(request.timeout_ms)),
+    };
     let mut preconditions = Vec::new();
     for guard in &request.guards {
         let mut context = Context::new(

@@ -65,6 +65,7 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
             if !wrong.is_empty() {
                 tell!("firstlight: NO SESSION STARTS with {name} until you fix this");
             }
+            let runbook = runbook.unrolled(&source.bytes, &inventory);
             (source, runbook, Some(inventory))
         }
         (None, _) => {

@@ -32,7 +32,9 @@ pub const OWN_SYSTEM_HELP: &str = "\
 Your own procedure:
   firstlight new --practice DIR    create a practice system in a directory
   firstlight practice DIR --list   list its damages
-  firstlight practice DIR          start it, and recover it";
+  firstlight practice DIR          start it, and recover it
+  firstlight practice DIR --abort-everywhere
+                                   test the abort after each changing step";
 
 #[derive(clap::Subcommand)]
 pub enum PracticeCommand {

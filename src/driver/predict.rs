@@ -281,7 +281,7 @@ fn step_hosts(state: &State, step: &Step) -> Result<Vec<HostName>, HostName> {
     let local = HostName::from(LOCAL);
     match &step.on {
         Target::Local => Ok(vec![local]),
-        Target::Group(group) => Ok(state.included_hosts(group)),
+        Target::Group(group) => Ok(state.hosts_for(step, group)),
         Target::Host(text) => {
             let context = RenderContext::local(state);
             context

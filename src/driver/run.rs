@@ -722,8 +722,11 @@ pub async fn wait_for_signal() -> &'static str {
             std::future::pending().await
         }
     };
+    // Ctrl-C is for the program that has the terminal.
+    let interrupted =
+        async { while int.recv().await.is_some() && engine::TerminalLoan::is_open() {} };
     tokio::select! {
-        _ = int.recv() => "SIGINT",
+        () = interrupted => "SIGINT",
         _ = term.recv() => "SIGTERM",
         _ = hangup_received => "SIGHUP",
     }

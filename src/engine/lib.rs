@@ -18,6 +18,7 @@ mod leader;
 mod mirror;
 mod observe;
 mod run;
+mod terminal;
 
 pub use clock::{ClockFn, system_clock};
 pub use executor::Executor;
@@ -28,3 +29,4 @@ pub use leader::{
 pub use mirror::Mirror;
 pub use observe::{Observer, RereadState};
 pub use run::Engine;
+pub use terminal::TerminalLoan;

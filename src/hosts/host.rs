@@ -220,6 +220,11 @@ pub trait Host: Debug + Send + Sync {
         None
     }
 
+    /// Returns the program on this machine that runs a script on the host, in this process's terminal.
+    async fn terminal_program(&self, _script: &str) -> Result<Vec<String>> {
+        Err(crate::transport::no_terminal())
+    }
+
     /// Runs a program without a terminal in its own session, and passes its output to `output` while it runs.
     async fn exec(
         &self,

@@ -116,6 +116,10 @@ impl Host for LocalHost {
             .await
     }
 
+    async fn terminal_program(&self, script: &str) -> Result<Vec<String>> {
+        Ok(["/bin/sh", "-c", script].map(str::to_owned).into())
+    }
+
     fn archiver(&self) -> Option<&ShellHost> {
         self.check_space("").and_then(|()| self.shell()).ok()
     }

@@ -39,6 +39,15 @@ pub trait Transport: Debug + Send + Sync {
     async fn start_without_input(&self, script: &str) -> Result<RunningScript> {
         self.start(script).await
     }
+
+    /// See [`crate::Host::terminal_program`].
+    async fn terminal_program(&self, _script: &str) -> Result<Vec<String>> {
+        Err(no_terminal())
+    }
+}
+
+pub(crate) fn no_terminal() -> HostError {
+    HostError::refused("", "this host cannot use the terminal")
 }
 
 /// A running script.

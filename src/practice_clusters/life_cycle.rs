@@ -138,7 +138,7 @@ pub const fn mode_for(is_healthy: bool) -> Mode {
 }
 
 /// Opens a session on a running practice cluster.
-fn open_session(
+pub(super) fn open_session(
     sessions: &SessionStore,
     runbook: &RunbookSource,
     inventory: &Path,

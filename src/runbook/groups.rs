@@ -1,8 +1,9 @@
 //! Dissolves groups of steps: entries of `steps` that have `steps` themselves.
 //!
-//! Each step gets the group's `route`, `when` and `unless`, and the group's named parts join those of the runbook. This
+//! Each step gets the group's `on`, `route`, `when` and `unless`, and the group's named parts join those of the runbook. This
 //! happens before every check, so the model and the digest are the same as if the author had written that out. An
-//! `include` with a condition is a group once the files are joined.
+//! `include` with a condition is a group once the files are joined. The steps of a group that goes host by host get its
+//! number, by which `host_by_host` finds them again.
 
 use serde_json::{Value, json};
 
@@ -11,7 +12,16 @@ use crate::{
     problem::{DocPath, FilePosition, Problem, Problems, did_you_mean, one_of},
 };
 
-const KEYS: [&str; 6] = ["route", "when", "unless", "conditions", "checks", "steps"];
+const KEYS: [&str; 8] = [
+    "on",
+    "order",
+    "route",
+    "when",
+    "unless",
+    "conditions",
+    "checks",
+    "steps",
+];
 
 /// Returns the structure and the values of a runbook without groups.
 pub(crate) fn dissolve(
@@ -23,6 +33,7 @@ pub(crate) fn dissolve(
         file,
         runbook: Part { node, value },
         problems: Problems::default(),
+        by_host_count: 0,
     };
     if let Some(phases) = groups.runbook.take("phases") {
         let phases = phases.replace_items(|mut phase| {
@@ -44,6 +55,7 @@ struct Groups<'a> {
     file: &'a str,
     runbook: Part,
     problems: Problems,
+    by_host_count: u64,
 }
 
 impl Groups<'_> {
@@ -100,7 +112,38 @@ impl Groups<'_> {
                 self.put_on_route(step, &route);
             }
         }
+        self.put_on_hosts(&mut steps, entry.take("on"), entry.take("order"));
         steps
+    }
+
+    fn put_on_hosts(&mut self, steps: &mut [Part], on: Option<Part>, order: Option<Part>) {
+        let mut number = order.filter(|order| order.value != "parallel");
+        if let Some(order) = &mut number {
+            let is_on_group = on.as_ref().is_some_and(|on| on.value.is_string());
+            if order.value != "one_at_a_time" || !is_on_group {
+                return self.refuse(
+                    order.node.position,
+                    "this group of steps cannot go host by host".to_owned(),
+                    "write `on: GROUP` and `order: one_at_a_time` next to its `steps`",
+                );
+            }
+            self.by_host_count += 1;
+            order.value = self.by_host_count.into();
+        }
+        let Some(on) = on else { return };
+        for step in steps {
+            if let Some(own) = step.take("on") {
+                self.refuse(
+                    own.node.position,
+                    "the group around this step already says where it runs".to_owned(),
+                    "remove this `on`. The step can still reach another machine, with `http` or a command",
+                );
+            }
+            step.add("on", on.clone());
+            if let Some(number) = &number {
+                step.add(crate::host_by_host::KEY, number.clone());
+            }
+        }
     }
 
     /// A step can keep to some of its group's routes.

@@ -5,12 +5,14 @@
 //! rules. `plan` describes a runbook. There is no I/O here. The engine does not know Aurora's procedure, which is data
 //! in `runbooks/`.
 
+pub mod blocks;
 pub mod checker;
 pub mod compare;
 mod decision;
 pub mod describe;
 mod groups;
 mod hidden_failure;
+mod host_by_host;
 mod ids;
 pub mod includes;
 pub mod inventory;

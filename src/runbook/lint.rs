@@ -28,7 +28,7 @@ const REEVALUATING_WORDS: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", 
 
 /// Loads a runbook and checks the safety rules. Returns every problem with its place.
 pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
-    let (runbook, shape, mut problems) = match load_repaired(name, bytes, |_| {}) {
+    let (runbook, shape, mut problems) = match load_repaired(name, bytes, &|_| {}) {
         Ok(loaded) => loaded,
         Err(problems) => return problems,
     };

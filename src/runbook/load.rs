@@ -158,7 +158,7 @@ pub(crate) fn load_edited(
     bytes: &[u8],
     edit: fn(&mut Value),
 ) -> Result<Runbook, Problems> {
-    let (runbook, shape, problems) = load_repaired(name, bytes, edit)?;
+    let (runbook, shape, problems) = load_repaired(name, bytes, &edit)?;
     let problems = merge_problems(shape, problems);
     runbook.filter(|_| problems.0.is_empty()).ok_or(problems)
 }
@@ -168,7 +168,7 @@ pub(crate) fn load_edited(
 pub(crate) fn load_repaired(
     name: &str,
     bytes: &[u8],
-    edit: fn(&mut Value),
+    edit: &dyn Fn(&mut Value),
 ) -> Result<(Option<Runbook>, ShapeReport, Problems), Problems> {
     let what = "a runbook";
     let Document {
@@ -312,6 +312,7 @@ impl Checker<'_> {
         self.check_unique_ids(runbook);
         self.check_team_rules(runbook);
         self.check_routes(runbook);
+        self.check_host_by_host(runbook);
         self.check_overview(runbook);
     }
 

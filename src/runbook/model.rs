@@ -198,7 +198,8 @@ pub struct Phase {
     #[serde(default)]
     pub serves: bool,
     /// Its steps, in order. An entry `include: FILE` stands for the steps in that file, and an entry with `steps` for
-    /// those. Both can have a `route`, a `when` and an `unless` for all their steps.
+    /// those. Both can have `on`, a `route`, a `when` and an `unless` for all their steps. With `on` and
+    /// `order: one_at_a_time`, all of their steps finish on one host before the next host begins.
     pub steps: Vec<Step>,
 }
 
@@ -245,12 +246,12 @@ pub struct Step {
     /// The result to expect, and what can go wrong.
     #[serde(default)]
     pub expect: Text,
-    /// The instructions for a person. Firstlight shows them, and never runs them. `{{ service.NAME.start }}` is the
+    /// The instructions for a person. In a step without `do`, the person can ask Firstlight to run them. `{{ service.NAME.start }}` is the
     /// command that starts a service on the host; also `stop`, `hold` and `release`.
     #[serde(default)]
     pub by_hand: Text,
     /// Instead of `by_hand`: instructions in Markdown, with prose, code, lists, tables and admonitions. Each block of
-    /// code can be copied by itself.
+    /// code can be copied by itself, and one for a shell can be run like `by_hand`.
     pub instructions: Option<Text>,
     /// Replaces `by_hand` in the printed plan, whose reader has no session.
     pub on_paper: Option<Text>,
@@ -262,6 +263,8 @@ pub struct Step {
     /// The order of its rows. Without it, `parallel`.
     #[serde(default)]
     pub order: RowOrder,
+    /// Firstlight writes this for the steps of a group with `order: one_at_a_time`: the number of that group.
+    pub host_by_host: Option<u64>,
     /// The id of the route that has this step, or a list of them. Without it, every route has it.
     #[serde(default, deserialize_with = "raw::routes")]
     #[schemars(with = "raw::OnRoutes")]

@@ -353,7 +353,7 @@ impl<'a> Planner<'a> {
                 .iter()
                 .map(|input| step_context.describe_input(input)),
         );
-        let rows = step_context.rows(&step.on);
+        let rows = step_context.rows_of(step);
         self.push_for_each_row("offers", &rows, Block::List, &|row| {
             step.offer
                 .iter()
@@ -659,11 +659,13 @@ impl<'a> RowContext<'a> {
 
     fn describe_target(&self, step: &Step) -> String {
         let order = match step.order {
+            _ if step.host_by_host.is_some() => "host by host with the other steps of its group",
             RowOrder::Parallel => "at once",
             RowOrder::OneAtATime => "one at a time",
         };
         match &step.on {
             Target::Local => "this machine".to_owned(),
+            _ if let Some(host) = step.id.host_of_turn() => format!("host {host}"),
             Target::Group(group) => {
                 let names: Vec<&str> = self.hosts_of(group).map(HostName::as_str).collect();
                 let colon = if names.is_empty() { "" } else { ": " };
@@ -675,6 +677,12 @@ impl<'a> RowContext<'a> {
 
     /// Returns the rows of a step, each with the end of its labels. If the hosts are not known yet, there is one row
     /// without a host.
+    pub(crate) fn rows_of(self, step: &Step) -> Vec<(Self, String)> {
+        let mut rows = self.rows(&step.on);
+        rows.retain(|(row, _)| row.host.is_none_or(|host| step.may_run_on(host)));
+        rows
+    }
+
     pub(crate) fn rows(self, target: &Target) -> Vec<(Self, String)> {
         static OWN_MACHINE: LazyLock<HostName> = LazyLock::new(|| LOCAL.into());
         let on = |host| Self { host, ..self };

@@ -67,7 +67,7 @@ pub fn short(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValu
 }
 
 fn place(context: RowContext<'_>, step: &Step) -> String {
-    let rows = context.rows(&step.on);
+    let rows = context.rows_of(step);
     match &rows[..] {
         [(_, only)] => only.clone(),
         _ => format!(
@@ -86,7 +86,7 @@ fn possible_rows<'a>(
     context: RowContext<'a>,
     step: &Step,
 ) -> Vec<(RowContext<'a>, String)> {
-    let mut rows = context.rows(&step.on);
+    let mut rows = context.rows_of(step);
     if let ([(RowContext { host: None, .. }, _)], [group]) = (
         &rows[..],
         &runbook.needs.groups.keys().collect::<Vec<_>>()[..],

@@ -152,7 +152,8 @@ fn parse_name(inside: &str) -> Result<PlaceholderName, TemplateError> {
 
 fn split_name(name: &str) -> Option<Vec<&str>> {
     let parts: Vec<&str> = name.split('.').collect();
-    let is_name = parts.len() >= 2 && parts.iter().all(|part| is_made_of(part, "_-"));
+    // The last three signs are for the questions of a group that goes host by host.
+    let is_name = parts.len() >= 2 && parts.iter().all(|part| is_made_of(part, "_-@+:"));
     is_name.then_some(parts)
 }
 
@@ -371,6 +372,12 @@ fn open_quote(mut open: Option<char>, literal: &str) -> Option<char> {
     open
 }
 
+/// True if every shell reads it as one word, also without quotes.
+pub(crate) fn is_plain_word(value: &str) -> bool {
+    let is_plain = |char: char| char.is_alphanumeric() || "_-./:,@%+=".contains(char);
+    !value.is_empty() && value.chars().all(is_plain)
+}
+
 fn quote_in_context(value: &str, open: Option<char>) -> String {
     // The text after a path may belong to its name, as in `PATH.old`.
     let bare = value.trim_end_matches('/');
@@ -379,10 +386,7 @@ fn quote_in_context(value: &str, open: Option<char>) -> String {
     } else {
         value
     };
-    let is_plain = value
-        .chars()
-        .all(|char| char.is_alphanumeric() || "_-./:,@%+=".contains(char));
-    if !value.is_empty() && is_plain {
+    if is_plain_word(value) {
         return value.to_owned();
     }
     let quoted = shell_quote(value);

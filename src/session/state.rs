@@ -89,6 +89,8 @@ pub struct State {
     pub recovered_results: Vec<RecoveredResult>,
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
+    pub halts_after: Option<StepId>,
+    pub block_runs: Vec<crate::BlockRun>,
     /// From leaving the session until its resume.
     pub pause: Option<crate::PauseRun>,
     /// Where actions have saved data that would have been lost.
@@ -671,6 +673,7 @@ impl State {
     /// True while an action is running.
     pub fn is_busy(&self) -> bool {
         self.runs_side_action()
+            || self.running_block().is_some()
             || self
                 .attempts
                 .values()

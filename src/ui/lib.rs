@@ -22,6 +22,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
+pub use content::block::{BlockChoice, RECORDED, describe_place};
 pub use content::checklist::checklist_text;
 pub use content::messages::{NO_REASON_NEEDED, mode_sentence};
 pub use content::pending_decision::{Offer, decision_question, offers, proposed_answer};
@@ -42,6 +43,7 @@ pub use runtime::app::{
     LONG_WAIT, OpenTableFn, PreviewFn, ReloadInventoryFn, RemainingRepairsFn, TuiExit, TuiOptions,
     run,
 };
+pub use runtime::hand_over::{edit_block, run_block};
 pub use runtime::scripted::{ScriptedSession, ScriptedWizard};
 pub use runtime::terminal::restore_terminal;
 pub use runtime::wakeup::{UiWaker, Wakeups, wakeup_channel};

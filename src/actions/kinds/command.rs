@@ -51,6 +51,9 @@ impl ActionImpl for Command {
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
+        if let Some(text) = self.shell.as_ref().filter(|_| self.in_terminal) {
+            return super::block::run(context, text.as_str()).await;
+        }
         let mut run = build_run(context, self).map_err(ActionError::Failed)?;
         run.detached = context.next_detached_id();
         context.sink.note(&self.describe());

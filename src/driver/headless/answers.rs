@@ -1,6 +1,6 @@
 //! Reads and checks the answers file.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, de::DeserializeOwned};
@@ -40,6 +40,7 @@ The format:
   override: { step: the reason why its failed checks count as passed }
   leave_out: { host: the reason }  dead hosts to exclude
   kill: { host: the reason }       hosts where SIGKILL may end a service that ignores its stop command
+  abort_after: step               abort once this step is over, to test the undo
   retries: 1                      how often a failed action runs again
   wait: 10min                     longest wait for the checks of one step, even if a check allows more";
 
@@ -105,6 +106,13 @@ pub struct AnswersFile {
     #[serde(default)]
     #[schemars(with = "Texts")]
     pub kill: BTreeMap<HostName, String>,
+    /// The id of a step. Once it is over, the session is aborted, and its changes are undone.
+    #[serde(default)]
+    #[schemars(with = "Option<String>")]
+    pub abort_after: Option<StepId>,
+    /// Runs right before that abort, while the session does nothing. No file can have it.
+    #[serde(skip)]
+    pub before_abort: Option<BeforeAbort>,
     /// How often a failed action runs again. The default is 0.
     #[serde(default)]
     pub retries: u32,
@@ -116,7 +124,20 @@ pub struct AnswersFile {
     pub wait: Option<Duration>,
 }
 
+#[derive(Clone)]
+pub struct BeforeAbort(pub Arc<dyn Fn() + Send + Sync>);
+
+impl std::fmt::Debug for BeforeAbort {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("BeforeAbort")
+    }
+}
+
 impl PreparedAnswers for AnswersFile {
+    fn aborts_after(&self, step: &StepId) -> bool {
+        self.abort_after.as_ref() == Some(step)
+    }
+
     fn text(&self, input: &InputId) -> Option<&str> {
         self.inputs.get(input).map(String::as_str)
     }

@@ -117,6 +117,8 @@ impl<'a> AnswersDriver<'a> {
         let answers = &*self.answers;
         if let SessionLifecycle::Ended { outcome, .. } = &state.lifecycle {
             DriverMove::End(final_exit(state), outcome.clone())
+        } else if let Some(next) = answers.planned_abort(state) {
+            next
         } else if let Some(next) = exclude_dead(state, answers) {
             next
         } else if let Some(Question::Begin {
@@ -175,6 +177,9 @@ pub async fn drive(
             }
             DriverMove::Send(command) => {
                 let what = command_name(&command);
+                if let (Command::Abandon { .. }, Some(hook)) = (&command, &answers.before_abort) {
+                    hook.0();
+                }
                 // If the journal has failed, the next round says so.
                 if let Err(refusal) = handle.send(command).await
                     && handle.snapshots.borrow().access == WriteAccess::Writable

@@ -4,6 +4,7 @@
 //! with a specific exit code and says which answer is missing; Firstlight never guesses. Most missing answers are found
 //! before the start. A phrase counts only for the plan for which it was written.
 
+mod abort_after;
 mod answers;
 mod answers_template;
 mod counts;
@@ -16,10 +17,12 @@ mod phrases;
 mod printer;
 pub mod run;
 pub mod trial;
+mod turns;
 mod validate;
 
 pub use answers::{
-    ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, PRACTICE_PLAN, SecretSource, load_answers, load_yaml,
+    ANSWERS_HELP, ANSWERS_SCHEMA, AnswersFile, BeforeAbort, PRACTICE_PLAN, SecretSource,
+    load_answers, load_yaml,
 };
 pub use answers_template::answers_template;
 pub use drive::{AnswersDriver, DriverMove, drive, final_exit};

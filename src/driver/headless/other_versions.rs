@@ -32,8 +32,11 @@ type Ids = BTreeSet<(IdOf, String)>;
 impl AnswersFile {
     /// Returns the answers as they count for a session.
     pub fn for_session(&self, state: &State) -> Cow<'_, Self> {
-        let mut fitted = Cow::Borrowed(self);
+        let mut fitted = (self.for_turns(state.runbook())).map_or(Cow::Borrowed(self), Cow::Owned);
         for step in state.runbook().all_steps() {
+            if self.abort_after.is_some() && step.with.contains(&ConfirmedWith::Abandon) {
+                fitted.to_mut().run.only.push(step.id.0.clone());
+            }
             for usual in step
                 .stands_for
                 .iter()

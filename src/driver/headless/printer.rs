@@ -14,6 +14,8 @@ pub enum EventFormat {
     Trace,
     /// Every event, as a line of JSON.
     Json,
+    /// Only warnings, and why a session has not ended.
+    Quiet,
 }
 
 impl EventFormat {
@@ -64,6 +66,7 @@ impl EventPrinter {
         }
         drop(match self.format {
             EventFormat::Story => print(&self.story_text(*seq, *at, event, latest)),
+            EventFormat::Quiet => Ok(()),
             EventFormat::Trace => print(&trace_text(latest, event)),
             EventFormat::Json => {
                 let line = serde_json::json!({ "seq": seq, "utc_ms": at.utc_ms, "event": event });
@@ -75,7 +78,7 @@ impl EventPrinter {
     /// Prints a line that a long action has written.
     pub fn print_output(&self, line: &str) {
         match self.format {
-            EventFormat::Story => {}
+            EventFormat::Story | EventFormat::Quiet => {}
             EventFormat::Trace => drop(print(&format!("{line}\n"))),
             EventFormat::Json => tell!("{line}"),
         }

@@ -88,7 +88,7 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
     let state = running.state();
     // The story's last page has said all this.
-    if format != EventFormat::Story || !state.is_over() {
+    if !matches!(format, EventFormat::Story | EventFormat::Quiet) || !state.is_over() {
         let account = StatusReport::new(&state, engine::system_clock());
         if state.is_over() {
             print_notices(account.position());

@@ -289,6 +289,12 @@ fn invalid_entries(runbook: &Runbook, answers: &AnswersFile) -> Vec<String> {
         unknown_ids("inputs", "input", answered, inputs.collect()),
         unknown_ids("run", "step", answers.run.listed_ids(), steps.clone()),
         unknown_ids("type", "step", answers.phrases.keys(), steps.clone()),
+        unknown_ids(
+            "abort_after",
+            "step",
+            answers.abort_after.iter(),
+            steps.clone(),
+        ),
         unknown_ids("skip", "step", answers.skip.keys(), steps.clone()),
         unknown_ids("override", "step", answers.overrides.keys(), steps),
     ]

@@ -23,6 +23,7 @@ const HELP: &str = "\
 :B               a short status, for the incident channel
 :L               the checklist;  :O  a message for each owner
 :P               run the action that a waiting step offers
+:run [N] [HOST]  run a block of your own step in this terminal; asks first
 :C               in a practice: ask a colleague to switch a dead host on
 :hand WHY        you did it by hand; Firstlight still runs the checks
 :retry [HOST]    run again what failed
@@ -64,6 +65,8 @@ pub enum ParsedInput {
     Help(Activity, String),
     /// Print this. It ends with the text to type.
     Prompt(String),
+    /// Show this block, and ask whether to run it.
+    AskAboutBlock(ui::BlockChoice),
     /// The engineer does not confirm; the question stays open.
     Declined,
     Leave,
@@ -257,6 +260,9 @@ fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
         )),
         "abort" | "abandon" | "A" => send(Command::Abandon { reason }),
         "answer" => change_answer(state, &reason),
+        "run" | "!" => {
+            super::block::choose(state, &reason).map_or_else(print, ParsedInput::AskAboutBlock)
+        }
         _ => parse_step_command(state, word, reason, now).unwrap_or_else(|| {
             print(format!(
                 "there is no `:{word}` at this moment; :help lists all commands"

@@ -3,14 +3,16 @@
 //! a session can switch between both.
 
 mod answer;
+mod block;
 mod question;
 pub mod terminal;
 
 use std::{
-    io::BufRead as _,
+    io::IsTerminal as _,
     time::{Duration, Instant},
 };
 
+use rustix::event::{PollFd, PollFlags, poll};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::{
@@ -19,7 +21,7 @@ use crate::{
     live_output::LiveOutput,
 };
 use actions::Secrets;
-use engine::{EngineHandle, system_clock};
+use engine::{EngineHandle, TerminalLoan, system_clock};
 use question::{ExpectedAnswer, LineQuestion, secret_question};
 use runbook::model::{InputId, StepId};
 use session::{
@@ -35,6 +37,9 @@ pub use question::{WIDTH, current_question};
 /// How often the state is read if nothing changes, because checks can run out of time.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+/// How often the reader of lines looks whether it has the terminal.
+const LOAN_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The answer to a "no".
 const DECLINED_HINT: &str = "Nothing was done. To decide otherwise: :back returns to the last question, :leave stops here for now, \
      :abort shows how to end the session. :help lists all commands.";
@@ -48,14 +53,30 @@ fn spawn_line_reader() -> std::io::Result<TypedLines> {
     std::thread::Builder::new()
         .name("lines".to_owned())
         .spawn(move || {
-            for line in std::io::stdin().lock().lines() {
-                let Ok(line) = line else { return };
+            let mut lines = std::io::stdin().lines();
+            while let Some(Ok(line)) = wait_for_own_input().and_then(|()| lines.next()) {
                 if sender.send((line, Instant::now())).is_err() {
                     return;
                 }
             }
         })?;
     Ok(lines)
+}
+
+/// Waits until a terminal has a line that is not for a block. A terminal gives one line at a time, so no buffer has another.
+fn wait_for_own_input() -> Option<()> {
+    let stdin = std::io::stdin();
+    while stdin.is_terminal() {
+        match poll(
+            &mut [PollFd::new(&stdin, PollFlags::IN)],
+            Some(&LOAN_INTERVAL.try_into().ok()?),
+        ) {
+            _ if TerminalLoan::is_open() => std::thread::sleep(LOAN_INTERVAL),
+            Ok(0) | Err(rustix::io::Errno::INTR) => {}
+            _ => break,
+        }
+    }
+    Some(())
 }
 
 /// The output functions of a terminal.
@@ -91,6 +112,7 @@ pub async fn run(
         reported_wait: None,
         decided_step: None,
         pending_secrets: None,
+        pending_block: None,
         cluster_status: None,
         printed_problem: None,
     };
@@ -163,6 +185,8 @@ struct Dialogue {
     decided_step: Option<StepId>,
     /// Secrets that are entered between two questions, and the commands that follow.
     pending_secrets: Option<(Vec<InputId>, Vec<Command>)>,
+    /// The block that the next line decides on, and when it was printed.
+    pending_block: Option<(ui::BlockChoice, Instant)>,
     /// The last printed status of the cluster.
     cluster_status: Option<String>,
     /// The headline and the answers of the problem that was printed last.
@@ -192,6 +216,9 @@ impl Dialogue {
 
     /// Runs the next confirmed step, or prints the question; true if a step was started.
     async fn advance(&mut self, state: &State) -> bool {
+        if self.pending_block.is_some() {
+            return false;
+        }
         let now = system_clock();
         let entering = self
             .pending_secrets
@@ -264,6 +291,9 @@ impl Dialogue {
                 for warning in state.watch_warnings() {
                     self.print(&format!("! {warning}"));
                 }
+                if state.offers_block() && std::io::stdin().is_terminal() {
+                    self.print(block::HINT);
+                }
                 self.printed_step = Some(step.clone());
             }
             since = Instant::now();
@@ -328,6 +358,11 @@ impl Dialogue {
             return None;
         }
         let state = self.handle.snapshots.borrow().state.clone();
+        if let Some((choice, since)) = self.pending_block.take() {
+            let line = if read_at < since { "" } else { line };
+            self.answer_about_block(&state, choice, line).await;
+            return None;
+        }
         let question = self.last_question.as_ref().map(|(question, _)| question);
         // This line was visible, so it is no secret.
         let question = question.filter(|question| !prompted || !question.is_secret());
@@ -363,6 +398,7 @@ impl Dialogue {
                     &wrap_hanging("", "", DECLINED_HINT, usize::from(question::WIDTH)).join("\n"),
                 );
             }
+            ParsedInput::AskAboutBlock(choice) => self.ask_about_block(&state, choice),
             ParsedInput::Leave => return Some("the engineer left"),
             ParsedInput::SecureAndLeave => {
                 crate::absence::secure(&self.handle).await;

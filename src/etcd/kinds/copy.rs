@@ -128,6 +128,16 @@ impl ActionImpl for EtcdCopy {
                 if !has_room(&host, entry.bytes).await {
                     return not_copied("its room is not proven, so it is copied after the stop");
                 }
+                let holder = context.host_named(&entry.host.as_str().into());
+                if let Ok(holder) = holder
+                    && let Ok(None) = holder.stat(&entry.path).await
+                {
+                    let why = format!(
+                        "{} is gone from {}. No member was stopped",
+                        entry.path, entry.host
+                    );
+                    return Err(ActionError::Refused(why).with_cause(Cause::UnusableFile));
+                }
                 let source = [&entry.path, &entry.host, &entry.sha256].map(String::as_str);
                 let copied = copy(context, &host, source, to).await;
                 copied.map_err(|error| {

@@ -280,6 +280,10 @@ impl Host for ShellHost {
         self.cached_identity().await.cloned()
     }
 
+    async fn terminal_program(&self, script: &str) -> Result<Vec<String>> {
+        self.transport.terminal_program(script).await
+    }
+
     fn archiver(&self) -> Option<&ShellHost> {
         Some(self)
     }

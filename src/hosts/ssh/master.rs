@@ -676,6 +676,13 @@ impl SshMaster {
         self.shared.ssh(&self.argv(options), time_limit).await
     }
 
+    /// Returns a call of ssh that gives its command a terminal, over the open connection.
+    pub(super) async fn terminal_argv(&self) -> Result<Vec<String>> {
+        let socket = self.link().await?.socket.display().to_string();
+        let argv = self.argv(&["-t", "-oLogLevel=ERROR", "-S", &socket]);
+        Ok(argv.into_iter().map(str::to_owned).collect())
+    }
+
     /// Returns a call of ssh. The first value of an option counts, so the destination's own options come last.
     fn argv<'a>(&'a self, options: &[&'a str]) -> Vec<&'a str> {
         let mut argv = vec!["ssh"];

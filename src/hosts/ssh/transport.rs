@@ -144,6 +144,12 @@ impl Transport for SshTransport {
         Ok(self.follow(session, &markers, None, permit, start_permit))
     }
 
+    async fn terminal_program(&self, script: &str) -> Result<Vec<String>> {
+        let mut argv = self.master.terminal_argv().await?;
+        argv.push(self.command(script)?);
+        Ok(argv)
+    }
+
     async fn start_without_input(&self, script: &str) -> Result<RunningScript> {
         let markers = Markers::new(fastrand::u128(..));
         let permit = self.acquire_session_permit().await?;

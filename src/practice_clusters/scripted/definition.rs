@@ -34,6 +34,8 @@ const RUNBOOK_VAR: &str = "runbook";
 pub const UP: &str = "up";
 pub const DAMAGE: &str = "damage";
 pub const DOWN: &str = "down";
+/// An optional script that prints the state of the system.
+pub const STATE: &str = "state";
 const SCRIPTS: [&str; 3] = [UP, DAMAGE, DOWN];
 /// The name under which every system runs without damage.
 pub const HEALTHY: &str = "healthy";
@@ -56,6 +58,7 @@ const TEMPLATE_FILES: &[(&str, &str)] = files![
     "up",
     "damage",
     "down",
+    "state",
     "clock",
     "answers.yaml"
 ];
@@ -145,7 +148,7 @@ impl PracticeSystem {
     }
 
     /// The text of a file, if there is one.
-    fn read_file(&self, name: &str) -> Result<Option<String>> {
+    pub(super) fn read_file(&self, name: &str) -> Result<Option<String>> {
         match self {
             Self::Shipped(shipped) => {
                 let file = shipped.files.iter().find(|(known, _)| *known == name);
@@ -164,7 +167,7 @@ impl PracticeSystem {
     }
 
     /// The name of a file in messages.
-    fn display_path(&self, name: &str) -> String {
+    pub(super) fn display_path(&self, name: &str) -> String {
         match self {
             Self::Shipped(shipped) => format!("{}/{name}", shipped.name),
             Self::Own(dir) => dir.join(name).display().to_string(),
@@ -288,8 +291,10 @@ impl PracticeSystem {
                 copy_dir(dir, to)?;
             }
         }
+        let optional = to.join(STATE).is_file().then_some(&STATE);
         SCRIPTS
             .iter()
+            .chain(optional)
             .try_for_each(|name| make_executable(&to.join(name)))
     }
 
@@ -300,7 +305,7 @@ impl PracticeSystem {
         let source = driver::team_steps::add(source.clone(), &name, &inventory)?;
         let runbook = locate::parse_runbook_for(&source, &name, &inventory)?;
         let outside = Outside::of(&runbook, &inventory, dir);
-        Ok((runbook, outside))
+        Ok((runbook.unrolled(&source.bytes, &inventory), outside))
     }
 
     /// Checks the files before anything starts.

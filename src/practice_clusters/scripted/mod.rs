@@ -1,5 +1,6 @@
 //! `practice etcd` and `practice DIR`: start a damaged system on this machine, and a session on it.
 
+mod aborts;
 mod definition;
 mod outside;
 mod ports;
@@ -67,6 +68,12 @@ pub struct SystemArgs {
     /// Create a new cluster, even if a session with the old one is unfinished.
     #[arg(long)]
     fresh: bool,
+    /// Abort once after each changing step, each time on a fresh copy, and compare what the script `state` prints.
+    #[arg(long, conflicts_with_all = ["list", "learn", "json", "verbose", "only"])]
+    abort_everywhere: bool,
+    /// With --abort-everywhere: let the runbook send changing requests to other machines, in every run.
+    #[arg(long, requires = "abort_everywhere")]
+    allow_requests: bool,
     /// `up` only starts the cluster, `down` stops it.
     #[arg(value_enum)]
     only: Option<SystemCommand>,
@@ -118,7 +125,7 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         return Ok(Exit::Done);
     }
     let damage = system.damage(args.scenario.as_deref())?;
-    let has_person = !args.headless && plain::has_person();
+    let has_person = !args.headless && !args.abort_everywhere && plain::has_person();
     let needs_answers = !has_person && args.only.is_none();
     let answers = needs_answers
         .then(|| system.answers(&damage.name))
@@ -136,6 +143,9 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
                 drive_session(&sessions, session, None, args)
             });
         }
+    }
+    if args.abort_everywhere {
+        return aborts::run(system, &dir, &damage, args.allow_requests);
     }
     start_and_run(system, &dir, &damage, &sessions, answers, args)
 }

@@ -4,7 +4,7 @@
 //! session can be resumed. The script `down` stops it.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
 };
@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, PracticeSystem, UP},
+    definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, PracticeSystem, STATE, UP},
     scripts::{MARKER_VAR, SystemScript, stop_leftovers},
 };
 use crate::{
@@ -114,7 +114,30 @@ impl RunningSystem {
 
     /// Damages it, and returns the last line that the script printed.
     fn damage(&self, words: &[&str]) -> Result<String> {
-        self.run_script(DAMAGE, words)
+        let printed = self.run_script(DAMAGE, words)?;
+        let last = printed.lines().rfind(|line| !line.trim().is_empty());
+        Ok(last.unwrap_or_default().to_owned())
+    }
+
+    /// The lines that its script `state` prints; `None` without that script.
+    pub fn state(&self) -> Result<Option<BTreeSet<String>>> {
+        if !self.dir.join(STATE).is_file() {
+            return Ok(None);
+        }
+        let printed = self.run_script(STATE, &[])?;
+        // A line that is printed twice counts twice.
+        let mut lines = BTreeSet::new();
+        for line in printed
+            .lines()
+            .map(text::clean::line)
+            .filter(|line| !line.trim().is_empty())
+        {
+            let mut names = [line.clone()]
+                .into_iter()
+                .chain((2..).map(|count| format!("{line} (number {count})")));
+            lines.extend(names.find(|name| !lines.contains(name)));
+        }
+        Ok(Some(lines))
     }
 
     fn run_script(&self, name: &str, args: &[&str]) -> Result<String> {

@@ -52,7 +52,7 @@ impl SystemScript<'_> {
         }
     }
 
-    /// Runs it, and returns the last line of its output. Programs that it starts in the background keep running.
+    /// Runs it, and returns its output. Programs that it starts in the background keep running.
     pub fn run(&self) -> anyhow::Result<String> {
         let log = self.dir.join(format!("{}.log", self.name));
         let end = self
@@ -61,10 +61,7 @@ impl SystemScript<'_> {
         let bytes = fs::read(&log).unwrap_or_default();
         let output = String::from_utf8_lossy(&bytes);
         let (exit, how) = match end {
-            ScriptOutcome::Exited(status) if status.success() => {
-                let last = output.lines().rfind(|line| !line.trim().is_empty());
-                return Ok(last.unwrap_or_default().to_owned());
-            }
+            ScriptOutcome::Exited(status) if status.success() => return Ok(output.into_owned()),
             ScriptOutcome::Exited(status) => (Exit::BadInput, format!("failed ({status})")),
             ScriptOutcome::TimedOut => {
                 let limit = text::words::std_duration(self.timeout());

@@ -70,6 +70,9 @@ pub struct Command {
     /// of the command; `env` is added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub r#use: Option<String>,
+    /// True for a person's block, whose `shell` gets the terminal. No file can have it.
+    #[serde(skip)]
+    pub in_terminal: bool,
 }
 
 /// The part of a command's standard output that becomes outputs.

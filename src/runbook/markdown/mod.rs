@@ -3,6 +3,7 @@
 mod admonitions;
 mod blocks;
 mod import;
+mod runnable;
 mod sections;
 mod values;
 
@@ -18,6 +19,7 @@ use crate::{
 
 pub use blocks::{Block, Span, SpanKind, code_blocks, plain_text};
 pub use import::{ImportError, ImportedPage, runbook_from_page};
+pub(crate) use runnable::{WrittenBlock, behind_prompts, written_blocks};
 pub use values::parse;
 
 /// Fills in the placeholders. In code, a value is quoted as in `by_hand`.

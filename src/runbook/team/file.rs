@@ -215,6 +215,14 @@ impl Checker<'_> {
                     );
                 }
             }
+            if step.host_by_host.is_some() {
+                let advice = "write `on` and `order` in each step";
+                self.error_with_advice(
+                    &path,
+                    "a team's steps cannot go host by host as a group",
+                    advice,
+                );
+            }
             let is_for_pause = phase.id.as_str() == Point::OnPause.key();
             if is_for_pause {
                 self.check_pause_step(step, &path);

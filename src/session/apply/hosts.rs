@@ -73,6 +73,7 @@ impl State {
             .excluded_hosts
             .iter()
             .filter(|excluded| group_hosts.contains(&excluded.host))
+            .filter(|excluded| id.host_of_turn().is_none_or(|own| own == excluded.host))
             .map(|excluded| (excluded.host.clone(), excluded.reason.clone()))
             .collect();
         if exclusions.is_empty() || self.step(id).is_none_or(|step| step.rows.is_empty()) {

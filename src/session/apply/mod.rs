@@ -382,6 +382,14 @@ impl State {
                 succeeded,
                 seen,
             } => self.side_action_finished(host, *succeeded, seen),
+            Event::BlockStarted {
+                attempt,
+                step,
+                host,
+                text,
+            } => self.block_started(*attempt, step, host, text)?,
+            Event::BlockFinished { end, seen } => self.block_finished(*end, seen),
+            Event::HaltPlanned { step } => self.halts_after = Some(step.clone()),
             Event::Paused => self.is_paused = true,
             Event::Continued => {
                 self.is_paused = false;
@@ -416,6 +424,11 @@ impl State {
                 }
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
+                self.halts_after = None;
+                self.block_finished(
+                    crate::BlockEnd::Unknown,
+                    "Firstlight has ended while it ran",
+                );
                 self.pause = None;
                 self.attempts.values_mut().for_each(|attempt| {
                     (attempt.host_was_asked, attempt.was_checked) = (false, false);

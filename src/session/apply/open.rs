@@ -80,6 +80,8 @@ impl State {
             outcome_parts: None,
 
             is_paused: false,
+            halts_after: None,
+            block_runs: Vec::new(),
             lessons: None,
             repassed_at: Arc::default(),
             side_actions: Vec::new(),
@@ -114,6 +116,7 @@ impl State {
 
 impl SessionDefinition {
     fn new(opened: SessionStart, runbook: Runbook, at: Stamp) -> Self {
+        let runbook = runbook.unrolled(opened.runbook.as_bytes(), &opened.inventory);
         let mut runbook = undo::with_undo_phase(runbook);
         let pace = u64::from(opened.inventory.speedup());
         for gate in runbook

@@ -8,6 +8,7 @@ pub trait PreparedAnswers: Sync {
     fn text(&self, input: &InputId) -> Option<&str>;
     fn has_secret(&self, input: &InputId) -> bool;
     fn skips(&self, step: &StepId) -> bool;
+    fn aborts_after(&self, step: &StepId) -> bool;
 }
 
 impl State {

@@ -26,7 +26,7 @@ impl State {
             Some(Guarded {
                 on_leave: watch.on_leave.as_ref()?,
                 service: watch.stops.as_deref()?,
-                hosts: self.included_hosts(group),
+                hosts: self.hosts_for(model, group),
             })
             .filter(|guarded| {
                 guarded

@@ -75,10 +75,27 @@ impl State {
             .collect()
     }
 
+    /// Why the runbook lets the change of a step stay after an abort; `None` if it does not, or if there is none.
+    pub fn why_change_stays(&self, model: &Step) -> Option<String> {
+        let step = self
+            .step(&model.id)
+            .filter(|_| self.happened(&model.id) != Happened::No)?;
+        if let Some(by) = self
+            .done_models()
+            .find(|done| self.settles(done, &model.id))
+        {
+            return (!self.is_undone(step)).then(|| format!("“{}” makes it final", by.title));
+        }
+        let change = self.irreversible_changes_of(step, model).into_iter().next();
+        change.map(|change| change.advice)
+    }
+
     /// True once this session may have changed the cluster, even if the changes are undone: by an action, or by a
     /// person's work.
     pub fn has_changed_anything(&self) -> bool {
-        self.has_run_a_change() || self.was_changed_by_hand()
+        self.has_run_a_change()
+            || self.was_changed_by_hand()
+            || self.changing_blocks().next().is_some()
     }
 
     /// True if nothing was changed, and no change is running or in doubt.
@@ -107,7 +124,7 @@ impl State {
 
     /// Hosts on which the same extent of the step is known share an entry.
     fn irreversible_changes_of(&self, step: &StepState, model: &Step) -> Vec<IrreversibleChange> {
-        let mut changes = Vec::new();
+        let mut changes = self.changes_by_blocks(model);
         for extent in Extent::ALL {
             let rows: Vec<&StepRow> = step
                 .telling_rows()

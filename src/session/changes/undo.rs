@@ -241,6 +241,7 @@ fn undo_step(id: &str) -> Step {
         abandon: None,
         on: Target::Local,
         order: RowOrder::Parallel,
+        host_by_host: None,
         when: Some(Condition::Is {
             text: Text::from("{{ session.ending }}"),
             values: vec![Text::from("abandoned")],

@@ -182,7 +182,7 @@ impl DecisionDraft<'_> {
     }
 
     /// Creates the next attempt with its values filled in, its safety checks, and the outputs that they need.
-    pub(super) fn guarded_request(
+    pub(crate) fn guarded_request(
         &self,
         model: &Step,
         host: &HostName,

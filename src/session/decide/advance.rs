@@ -8,6 +8,16 @@ use crate::{
 };
 use runbook::model::{Confirm, RowOrder, Step};
 
+impl crate::State {
+    /// True while the session waits for the abort of an answers file.
+    pub fn is_halted(&self) -> bool {
+        let step = self.halts_after.as_ref().and_then(|id| self.step(id));
+        self.lifecycle == SessionLifecycle::Running
+            && self.attempts.is_empty()
+            && step.is_some_and(crate::StepState::is_closed)
+    }
+}
+
 impl DecisionDraft<'_> {
     /// Advances until no more events follow.
     pub(super) fn advance(&mut self) -> DecideResult {
@@ -26,6 +36,10 @@ impl DecisionDraft<'_> {
     }
 
     fn advance_once(&mut self) -> DecideResult {
+        // Nobody sees the session while a block has the terminal.
+        if self.state.is_halted() || self.state.running_block().is_some() {
+            return Ok(());
+        }
         if !self.state.outdated(OutdatedCause::Cluster).is_empty() {
             // An earlier step waits until no action is running, no result is unknown, and all repeated checks have ended.
             if self.state.attempts.is_empty() && self.state.rechecking.is_empty() {
@@ -51,6 +65,10 @@ impl DecisionDraft<'_> {
                 step: model.id.clone(),
                 why,
             });
+        }
+        if let Some(why) = self.state.why_turn_is_left_out(model) {
+            let step = model.id.clone();
+            return self.emit(Event::StepNotNeeded { step, why });
         }
         match current.status {
             StepStatus::Locked => self.unlock_step(model),

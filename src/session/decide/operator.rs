@@ -357,7 +357,7 @@ impl DecisionDraft<'_> {
     fn target_hosts(&self, step: &Step) -> Result<Vec<HostName>, Refusal> {
         Ok(match &step.on {
             Target::Local => vec![HostName::from(LOCAL)],
-            Target::Group(group) => self.state.included_hosts(group),
+            Target::Group(group) => self.state.hosts_for(step, group),
             Target::Host(text) => {
                 let name = RenderContext::local(&self.state)
                     .render(text)

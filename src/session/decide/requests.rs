@@ -82,7 +82,7 @@ impl DecisionDraft<'_> {
 
     /// Before the first change of the session, checks that all programs for the rest of the procedure are there. If
     /// some are missing, the engineer can run the step again to continue without them.
-    pub(super) fn programs_guard(&self, id: &StepId, host: &HostName) -> Option<Kind> {
+    pub(crate) fn programs_guard(&self, id: &StepId, host: &HostName) -> Option<Kind> {
         let row = self.state.row(id, host);
         let was_reported =
             row.is_some_and(|row| row.stop_cause() == Some(&crate::Cause::MissingPrograms));

@@ -47,7 +47,8 @@ impl DecisionDraft<'_> {
     pub(super) fn attempt_finished(&mut self, id: AttemptId, outcome: &Outcome) -> DecideResult {
         let Some(attempt) = self.state.attempts.get(&id) else {
             // Only the first result of an attempt counts.
-            return self.finish_side_action(id, outcome);
+            return (self.finish_block(id, outcome))
+                .unwrap_or_else(|| self.finish_side_action(id, outcome));
         };
         let tolerated = self.tolerate(attempt, outcome);
         let outcome = tolerated.as_ref().unwrap_or(outcome);

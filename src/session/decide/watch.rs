@@ -62,7 +62,7 @@ impl DecisionDraft<'_> {
                 (Target::Group(group), _) => self.state.inventory().hosts_of(group),
                 (_, Some(step)) => step.hosts_where(|_| true),
             };
-            for host in hosts {
+            for host in hosts.into_iter().filter(|host| model.may_run_on(host)) {
                 let purpose = CheckPurpose::Watch {
                     step: model.id.clone(),
                     host: host.clone(),

@@ -191,7 +191,7 @@ impl State {
 
     /// The first step that was started on the others without this host.
     pub(crate) fn first_step_without(&self, host: &HostName) -> Option<&StepState> {
-        self.all_steps().find(|step| step.excludes_host(host))
+        (self.all_steps()).find(|step| step.excludes_host(host) || self.has_missed_turn(step, host))
     }
 
     /// Why an excluded host cannot be included again; `None` if it can. It can if no later step needs what it has
@@ -298,6 +298,9 @@ impl State {
 
     /// True if a step ran on the other hosts and was not undone there.
     fn was_done_without(&self, step: &StepState, host: &HostName) -> bool {
+        if self.has_missed_turn(step, host) {
+            return self.is_done_in_other_turn(step);
+        }
         let mut changed = self
             .undo
             .iter()

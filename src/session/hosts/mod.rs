@@ -6,3 +6,4 @@ pub mod inventory_change;
 pub mod returned_hosts;
 pub mod shared_hosts;
 pub mod silent_hosts;
+mod turns;

@@ -9,18 +9,28 @@ use runbook::{
 };
 
 impl State {
-    fn known_so_far(&self) -> KnownSoFar<Certain<'_>> {
-        KnownSoFar(
-            self.session.opened.mode,
-            Certain(RenderContext::local(self)),
-        )
+    fn known_so_far<'a>(&self, context: RenderContext<'a>) -> KnownSoFar<Certain<'a>> {
+        KnownSoFar(self.session.opened.mode, Certain(context))
+    }
+
+    /// The conditions of a step have a host if it belongs to that host's turn.
+    fn need_with(&self, model: &Step, need: impl FnOnce(RenderContext<'_>) -> Need) -> Need {
+        if let Some(why) = self.why_turn_is_left_out(model) {
+            return Need::No(why);
+        }
+        match model.id.host_of_turn() {
+            Some(host) => need(RenderContext::new(self, &host)),
+            None => need(RenderContext::local(self)),
+        }
     }
 
     /// True once it is known that a step belongs to another route.
     pub fn is_off_route(&self, model: &Step) -> bool {
-        self.runbook()
-            .need_on_route(model, &self.known_so_far())
-            .is_no()
+        let need = |context: RenderContext<'_>| {
+            self.runbook()
+                .need_on_route(model, &self.known_so_far(context))
+        };
+        self.need_with(model, need).is_no()
     }
 
     /// Whether a later step is expected to run, if that is known already.
@@ -30,12 +40,14 @@ impl State {
 
     /// The same, and how certain that is.
     pub fn need_so_far(&self, model: &Step) -> Need {
-        self.runbook().need(model, &self.known_so_far())
+        self.need_with(model, |context| {
+            self.runbook().need(model, &self.known_so_far(context))
+        })
     }
 
     /// Whether a step runs, now that its turn has come.
     pub fn step_need(&self, model: &Step) -> Need {
-        self.runbook().need(model, &RenderContext::local(self))
+        self.need_with(model, |context| self.runbook().need(model, &context))
     }
 
     /// The step that plays the part of this one on the session's route.

@@ -50,6 +50,12 @@ pub enum Command {
     StopService { host: HostName, service: String },
     /// Run the action that this step offers while it waits.
     TakeOffer { step: StepId },
+    /// Run a block of a person's step. The caller has lent the terminal to it.
+    RunBlock {
+        step: StepId,
+        host: HostName,
+        text: String,
+    },
     /// On a practice cluster: have this host switched on, or its disk freed.
     AskColleague { host: HostName },
     /// Skip the rest of the section around the current step, or of one that is further out.
@@ -119,6 +125,8 @@ pub enum Command {
     },
     /// Abort: skip the remaining steps, except those of the phases that always run.
     Abandon { reason: String },
+    /// Once this step is over, begin no other one until an abort or a resume.
+    HaltAfter { step: StepId },
     /// Exclude a dead host.
     ExcludeHost { host: HostName, reason: String },
     /// Include an excluded host again.
@@ -184,6 +192,7 @@ impl Command {
             Self::Answer { .. }
                 | Self::Run { .. }
                 | Self::Retry { .. }
+                | Self::RunBlock { .. }
                 | Self::Kill { .. }
                 | Self::StopService { .. }
                 | Self::AskColleague { .. }

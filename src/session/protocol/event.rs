@@ -304,6 +304,8 @@ pub enum Event {
     UndoSettled { entry: UndoId, by: StepId },
     /// A person has undone a change, or decided to leave it.
     UndoByHand { entry: UndoId, reason: String },
+    /// An answers file will abort once this step is over.
+    HaltPlanned { step: StepId },
     /// The engineer aborted the session.
     Abandoned { reason: String },
     /// A step ended the procedure early.
@@ -353,6 +355,15 @@ pub enum Event {
         succeeded: bool,
         seen: String,
     },
+    /// A block of a person's step is about to run in the terminal.
+    BlockStarted {
+        attempt: AttemptId,
+        step: StepId,
+        host: HostName,
+        text: String,
+    },
+    /// That block has ended. `seen` has its exit code, or the reason why there is none.
+    BlockFinished { end: crate::BlockEnd, seen: String },
     /// An action of a team's step for a pause is about to run.
     PauseActionStarted {
         attempt: AttemptId,

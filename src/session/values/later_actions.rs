@@ -128,7 +128,7 @@ impl<'a> Ahead<'a> {
         let is_local = host.as_str() == LOCAL;
         let is_target = match &step.on {
             Target::Local => is_local,
-            Target::Group(group) => state.included_hosts(group).contains(host),
+            Target::Group(group) => state.hosts_for(step, group).contains(host),
             Target::Host(text) => match RenderContext::local(state).render(text) {
                 Ok(name) => name == host.as_str(),
                 // The host is unknown, but it is not the operator's own machine.

@@ -37,6 +37,8 @@ pub struct Walk<'a> {
     steps: vec::IntoIter<(&'a Phase, &'a Step)>,
     /// The step that was yielded last, if it may run, and whether that is certain.
     unfinished: Option<(&'a Step, bool)>,
+    /// True if the answers file aborts after the step that was yielded last.
+    aborts: bool,
 }
 
 /// A later step.
@@ -67,7 +69,9 @@ impl<'a> Iterator for Walk<'a> {
 
     fn next(&mut self) -> Option<Turn<'a>> {
         self.finish(&[]);
+        self.foresight().ends_early |= self.aborts;
         let (phase, step) = self.steps.next()?;
+        self.aborts = matches!(self.later, Later::File(file) if file.aborts_after(&step.id));
         let plan = self.plan_of(step);
         let need = match self.need(phase, step) {
             Need::Perhaps(why) if plan.is_some() && matches!(self.later, Later::Plan(_)) => {
@@ -114,6 +118,7 @@ impl<'a> Walk<'a> {
             later,
             steps: steps.into_iter(),
             unfinished: None,
+            aborts: false,
         }
     }
 
@@ -326,7 +331,7 @@ impl<'a> Walk<'a> {
 
     fn note_actions(&mut self, step: &Step, is_certain: bool, found: &[(HostName, Kind, Value)]) {
         let hosts = match &step.on {
-            Target::Group(group) => self.state.included_hosts(group),
+            Target::Group(group) => self.state.hosts_for(step, group),
             Target::Host(name) => vec![HostName(RenderContext::local(&self.state).display(name))],
             Target::Local => vec![LOCAL.into()],
         };

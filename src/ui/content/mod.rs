@@ -1,5 +1,6 @@
 //! Prepares the state of a session for the pages.
 
+pub mod block;
 pub mod checklist;
 pub mod decision;
 pub mod evidence_files;

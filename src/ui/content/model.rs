@@ -316,7 +316,7 @@ pub fn step_hosts(state: &State, step: &StepState, model: &Step) -> Vec<HostName
     match &model.on {
         _ if !step.rows.is_empty() => step.rows.iter().map(|row| row.host.clone()).collect(),
         Target::Local => vec![LOCAL.into()],
-        Target::Group(group) => state.included_hosts(group),
+        Target::Group(group) => state.hosts_for(model, group),
         Target::Host(text) => vec![HostName(RenderContext::local(state).display(text))],
     }
 }

@@ -35,6 +35,7 @@ pub fn news(state: &State) -> Option<News> {
         done.push(losses.say(Topic::Amount) + ".");
     }
     done.extend(state.describe_undone_at_pause());
+    done.extend(state.unknown_blocks().map(|run| run.describe() + "."));
     Some(News {
         interrupted: describe_interruption(state)?,
         done: done.join(" "),

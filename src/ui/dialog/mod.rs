@@ -25,6 +25,7 @@ mod preview;
 mod problem;
 mod reason;
 mod run;
+mod run_block;
 mod search;
 mod skip_section;
 mod take_rows;
@@ -68,6 +69,7 @@ pub use preview::Preview;
 pub use problem::{ProblemPage, problem_text};
 pub use reason::{ReasonFor, TypeReason, ask_reason, propose_reason};
 pub use run::Run;
+pub use run_block::RunBlock;
 pub use search::Search;
 pub use skip_section::SkipSection;
 pub use take_rows::TakeRows;
@@ -105,7 +107,7 @@ macro_rules! dialogs {
 
 dialogs! {
     Abandon Answer Begin Brief Choose Details Drift Help Leave Manual NewInventory Palette Preview ProblemPage Run Search TakeRows
-    Checklist OwnerMessages TakeOffer TypeReason PassCheck SkipSection
+    Checklist OwnerMessages TakeOffer TypeReason PassCheck SkipSection RunBlock
 }
 
 /// The size of a dialog, its keys, and what it prevents.
@@ -325,6 +327,9 @@ pub fn handle_key(
             if let DialogKind::Manual(manual) = dialog.kind.clone() {
                 manual.did_by_hand(situation, ui);
             }
+        }
+        Some(Intent::EditBlock) if let DialogKind::RunBlock(block) = dialog.kind.clone() => {
+            block.edit(situation.state, ui)
         }
         // Moves the selection of a list, or scrolls the text.
         Some(intent)

@@ -95,7 +95,7 @@ pub fn copy(situation: Situation<'_>, ui: &mut UiState) {
 }
 
 /// The selected block if it is on the screen, or else the first one there.
-fn visible_code(situation: Situation<'_>, ui: &UiState) -> Option<usize> {
+pub fn visible_code(situation: Situation<'_>, ui: &UiState) -> Option<usize> {
     let (layout, selected) = (&ui.layout, selected_item(situation, ui));
     let visible = layout
         .item_lines

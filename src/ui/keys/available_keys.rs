@@ -101,6 +101,7 @@ pub fn is_available(
                 && (!failed_checks(situation, &step.id).is_empty() || has_unknowns(state, &step.id))
         }
         Intent::AskColleague => state.favours().next().is_some(),
+        Intent::RunBlock => is_current && state.offers_block(),
         Intent::TakeOffer => state.open_offer().is_some(),
         Intent::Owners => !crate::dialog::owner_messages(state).is_empty(),
         Intent::ByHand => in_steps && !step.is_closed(),

@@ -70,6 +70,10 @@ pub enum UiRequest {
     CaptureMouse(bool),
     Redraw,
     Suspend,
+    /// Hand the terminal over to a block, with this command.
+    RunBlock(Command),
+    /// Hand it over to the engineer's editor.
+    EditBlock(String),
     /// End the wizard, and drive the session that it has watched.
     TakeOver,
     /// End the wizard.
@@ -343,6 +347,7 @@ pub fn handle_intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent)
         Intent::Checklist => ui.open_dialog(dialog::Checklist::new(situation)),
         Intent::Owners => dialog::OwnerMessages::open(state, ui),
         Intent::AskColleague => ask_colleague(state, ui),
+        Intent::RunBlock => dialog::RunBlock::open(situation, ui),
         Intent::TakeOffer => dialog::TakeOffer::open(state, ui),
         Intent::Activate if ui.debrief.is_some() && ui.viewing.is_none() => (ui.shows_details, ui.scroll) = (!ui.shows_details, 0),
         Intent::Activate if pending_decision::shows_progress(situation, ui) => ui.show_message(messages::WORKING),

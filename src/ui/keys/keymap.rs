@@ -54,7 +54,7 @@ impl Intent {
 
 commands! {
     Continue:
-        Run Activate Acknowledge SelectNumber SelectExit Submit NextField UseAsAnswer TakeOffer TakeOver;
+        Run Activate Acknowledge SelectNumber SelectExit Submit NextField UseAsAnswer TakeOffer TakeOver RunBlock EditBlock;
     Understand:
         Pane Checklist ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
     Trouble:
@@ -195,6 +195,10 @@ table! {
     TakeOver ['T'] [Plan Running] "take over" "Drive the session that you watch, once its driver is gone.";
     TakeOffer ['P'] RUNNING "offer"
         "Run the action that a waiting step offers, such as pausing updates. Asks first.";
+    RunBlock ['!'] RUNNING "run code"
+        "Run the selected block of code of your own step in this terminal. Shows the text and the host first.";
+    NextField [Tab] [Choose] "other host" "Choose the host on which a block of code runs.";
+    EditBlock ['e'] [Choose] "edit" "Change a block of code in your editor before it runs.";
     AskColleague ['C'] RUNNING "colleague" "In a practice: ask a colleague to switch a dead host on, or to free its disk.";
     Pane ['i'] STARTED "details"
         "Open the pane of details: why, checks, what is affected, commands and output. Tab changes the tab.";

@@ -316,6 +316,13 @@ fn describe_side_action(state: &State, event: &Event) -> Option<String> {
         Event::PauseActionFinished { what, report } => {
             Some(state.describe_pause_result(what, report))
         }
+        Event::BlockStarted { host, text, .. } => {
+            Some(format!("Asked to run{}: {text}", on_host(host)))
+        }
+        Event::BlockFinished { seen, .. } => Some(format!(
+            "Result of {}: {seen}",
+            state.running_block()?.name()
+        )),
         Event::SideActionStarted { kind, .. } => {
             let favour = state.favours().find(|favour| favour.kind == *kind)?;
             Some(format!("Asked a colleague {}", favour.say))

@@ -157,7 +157,7 @@ fn manual_repair(state: &State, model: &Step) -> Option<(String, Vec<String>)> {
     let (Target::Group(group), Some(when)) = (&model.on, &model.by_hand_when) else {
         return None;
     };
-    let mut hosts = state.included_hosts(group).into_iter();
+    let mut hosts = state.hosts_for(model, group).into_iter();
     let host = hosts
         .find(|host| RenderContext::new(state, host).applies_if_known(Some(when)) == Some(true))?;
     let context = RenderContext::new(state, &host);

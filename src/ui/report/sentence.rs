@@ -296,6 +296,16 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::PauseActionFinished { what, report } => {
             names.state().describe_pause_result(what, report)
         }
+        Event::BlockStarted { host, text, .. } => format!("{by} ran on {host}: {text}"),
+        Event::BlockFinished { end, seen } => match end {
+            session::BlockEnd::NotStarted => format!("the block was not run: {seen}"),
+            session::BlockEnd::Unknown => format!("the result of the block is unknown: {seen}"),
+            _ => format!("the block has ended with {seen}"),
+        },
+        Event::HaltPlanned { step } => format!(
+            "an abort is planned after “{}”",
+            names.state().step_title(step)
+        ),
         Event::Paused => format!("{by} paused: nothing new is started"),
         Event::Continued => format!("{by} continued"),
         Event::Left { why } => format!("{by} left: {why}"),

@@ -27,6 +27,7 @@ pub fn list_unknowns(state: &State, driven: bool) -> Vec<String> {
             ));
         }
     }
+    unknowns.extend(state.unknown_blocks().map(session::BlockRun::describe));
     // Only results that later steps need are checked again.
     for drift in state.relevant_drift() {
         unknowns.push(format!(

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::{
     content::pending_decision,
-    dialog::{NewInventory, Preview},
+    dialog::{NewInventory, Preview, RunBlock},
     drawing::theme::Theme,
     flows::table_viewer::{self, LoadedTable},
     keys::{
@@ -26,7 +26,7 @@ use crate::{
     },
     runtime::{
         activity::{self, Activity, OnActivity},
-        background_colour,
+        background_colour, hand_over,
         input::InputThreads,
         terminal::{self, Screen},
         wakeup::{UiWaker, Wakeup, Wakeups, spawn},
@@ -179,9 +179,12 @@ pub fn run(handle: EngineHandle, options: TuiOptions) -> io::Result<TuiExit> {
     let Ok(input) = InputThreads::start(app.waker().sender(), app.started) else {
         return Ok(TuiExit::TerminalLost);
     };
+    app.input = Some(input);
     // If the terminal breaks after the first frame, it is gone.
     let end = app.run_loop().unwrap_or(TuiExit::TerminalLost);
-    input.stop(end == TuiExit::TerminalLost);
+    if let Some(input) = app.input.take() {
+        input.stop(end == TuiExit::TerminalLost);
+    }
     let is_writing = matches!(app.snapshot.access, WriteAccess::Writable);
     let has_hosts = !app.snapshot.state.inventory().groups.is_empty();
     let is_practice = app.snapshot.state.inventory().practice;
@@ -198,6 +201,8 @@ pub fn run(handle: EngineHandle, options: TuiOptions) -> io::Result<TuiExit> {
 
 struct App {
     screen: Screen,
+    input: Option<InputThreads>,
+    handle: EngineHandle,
     snapshots: watch::Receiver<SessionSnapshot>,
     snapshot: SessionSnapshot,
     output: session::OutputStore,
@@ -237,7 +242,7 @@ impl App {
         let snapshots = handle.snapshots.clone();
         let output = handle.output.clone();
         let board = handle.leader.clone();
-        let commands = spawn_command_sender(handle, &options.wakeups.waker)?;
+        let commands = spawn_command_sender(handle.clone(), &options.wakeups.waker)?;
         let resumed = options.resumed && !snapshot.state.is_over();
         let message = options
             .warning
@@ -245,6 +250,8 @@ impl App {
             .or_else(|| (resumed && !options.notes.is_empty()).then(|| options.notes.join("; ")));
         Ok(Self {
             screen,
+            input: None,
+            handle,
             snapshots,
             snapshot,
             output_len: output.len(),
@@ -571,10 +578,32 @@ impl App {
                     );
                 }
             }
+            UiRequest::RunBlock(command) => self.lend_terminal(|app| {
+                let result = hand_over::run_block(&app.handle, command);
+                hand_over::wait_for_enter(&result, || app.waker().is_asked_to_quit());
+            })?,
+            UiRequest::EditBlock(text) => {
+                let edited = self.lend_terminal(|_| hand_over::edit_block(&text))?;
+                RunBlock::handle_edited(&state, &mut self.ui, edited);
+            }
             UiRequest::TakeOver => self.exit = Some(TuiExit::TakeOver),
             UiRequest::Exit => self.finish(),
         }
         Ok(())
+    }
+
+    /// The engine goes on meanwhile.
+    fn lend_terminal<T>(&mut self, borrower: impl FnOnce(&Self) -> T) -> io::Result<T> {
+        if let Some(input) = self.input.take() {
+            input.stop(false);
+        }
+        terminal::restore_terminal()?;
+        terminal::flush_input();
+        let result = borrower(self);
+        self.screen.reenter_modes()?;
+        self.input = Some(InputThreads::start(self.waker().sender(), self.started)?);
+        self.ui.visible_question = None;
+        Ok(result)
     }
 
     fn finish(&mut self) {

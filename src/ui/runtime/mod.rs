@@ -3,6 +3,7 @@
 pub mod activity;
 pub mod app;
 pub mod background_colour;
+pub mod hand_over;
 pub mod input;
 pub mod scripted;
 pub mod terminal;

@@ -189,7 +189,7 @@ impl Screen {
         self.reenter_modes()
     }
 
-    fn reenter_modes(&mut self) -> io::Result<()> {
+    pub(crate) fn reenter_modes(&mut self) -> io::Result<()> {
         enter_modes()?;
         self.capture_mouse(self.captures_mouse)?;
         flush_input();

@@ -112,6 +112,10 @@ impl UiWaker {
         self.sender.clone()
     }
 
+    pub(crate) fn is_asked_to_quit(&self) -> bool {
+        self.flags.quit.load(Ordering::Acquire)
+    }
+
     pub(crate) fn take_flags(&self) -> RaisedFlags {
         self.flags.queued.store(false, Ordering::Release);
         RaisedFlags {

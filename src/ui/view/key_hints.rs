@@ -76,7 +76,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         shown.retain(|binding| binding.intent != Intent::ByHand);
         shown.sort_by_key(|binding| match binding.intent {
             Intent::Run | Intent::Activate => 0,
-            Intent::Copy | Intent::SkipSection => 1,
+            Intent::RunBlock | Intent::Copy | Intent::SkipSection => 1,
             Intent::Skip => 2,
             _ => 3,
         });
@@ -137,7 +137,11 @@ impl KeyHints<'_> {
             Intent::Pane if !is_step => 2,
             Intent::Abandon => 3,
             Intent::Override | Intent::Skip | Intent::SkipSection | Intent::Drift => 4,
-            Intent::ExcludeHost | Intent::GoBack | Intent::Owners | Intent::Pane => 5,
+            Intent::ExcludeHost
+            | Intent::GoBack
+            | Intent::Owners
+            | Intent::Pane
+            | Intent::RunBlock => 5,
             Intent::Brief if self.scene.state().is_over() => 6,
             _ => 7,
         }
@@ -200,6 +204,7 @@ impl KeyHints<'_> {
             Intent::ColumnsLeft => {
                 context == KeyContext::Output && ui.output.unwrap_or_default().hidden_left > 0
             }
+            Intent::EditBlock => matches!(dialog, Some(DialogKind::RunBlock(_))),
             Intent::NextMatch | Intent::PreviousMatch => !ui.query.is_empty(),
             Intent::DidByHand => {
                 matches!(dialog, Some(DialogKind::Manual(open)) if situation.state.runbook_step(&open.step).is_some_and(|step| !step.is_question_only()))

@@ -71,6 +71,9 @@ pub fn resume_text(state: &State, width: u16) -> Option<String> {
     let interrupted = resume::describe_interruption(state)?;
     Some(Doc::render_text(width, |doc| {
         doc.text(TextRole::Plain, &interrupted);
+        for run in state.unknown_blocks() {
+            doc.text(TextRole::Plain, &format!("{}.", run.describe()));
+        }
         if let Some((step, model)) = model::current(state)
             && step.status == StepStatus::Active
         {

@@ -294,6 +294,14 @@ fn write_remarks(state: &State, doc: &mut Doc, step: &StepState) {
         doc.warning("again   ", why);
         doc.optional_fact("cause   ", &state.revert_cause().unwrap_or_default());
     }
+    for run in state.block_runs.iter().filter(|run| run.step == step.id) {
+        let finding = match run.end {
+            Some((session::BlockEnd::Succeeded, _)) => Finding::Holds,
+            Some((session::BlockEnd::Failed | session::BlockEnd::NotStarted, _)) => Finding::Fails,
+            _ => Finding::Unknown,
+        };
+        doc.finding("", finding, &run.describe());
+    }
     for overridden in state
         .overrides
         .iter()

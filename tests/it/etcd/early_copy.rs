@@ -69,7 +69,10 @@ fn nothing_stops_if_one_copy_fails_and_an_abort_removes_the_others() {
     }
     let drill = cluster_with(r"case \$MEMBER in m2=*) echo 'a bad disk' >&2; exit 1 ;; esac");
     let (code, said) = drill.run_runbook("etcd-restore", &answers("source: nightly.db"));
-    assert!(code != Some(0) && said.contains("m2: a bad disk"), "{said}");
+    assert!(
+        code != Some(0) && said.contains("failed: a bad disk"),
+        "{said}"
+    );
     assert!(said.contains("no member was stopped, because"), "{said}");
     assert!(drill.all_run(), "{said}");
     drill.shell("ls m1/data.restore-*");

@@ -59,8 +59,8 @@ fn the_file_is_chosen_again_only_if_it_is_gone() {
         }
         let asked = Cell::new(None);
         let page = terminal.follow_until(|text| {
-            if text.contains("What do you want to restore") {
-                asked.set(Some(text.contains("It is gone")));
+            if text.contains("The chosen file cannot be used") {
+                asked.set(Some(text.contains("nothing changed")));
             }
             text.contains("type to confirm: start")
         });

@@ -268,7 +268,12 @@ fn every_other_kind_of_page_gives_a_rescue_that_says_it_is_incomplete() {
         // The log adds the rows of the second page.
         (vec![old, middle], "true", "in 2 places", rows),
         (vec![old], "rm -r m1/data/member/wal", "log cannot be", rows),
-        (vec![pages.bucket("key")], "true", "after revision 0", 0),
+        (
+            vec![pages.bucket("key")],
+            "true",
+            "an unknown range of revisions",
+            0,
+        ),
         (vec![pages.root()], "true", "may be outdated", 0),
         (vec![0, 1], "true", "may be outdated", 0),
         (vec![pages.bucket("lease")], "true", "leases are lost", 0),

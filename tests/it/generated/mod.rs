@@ -60,3 +60,10 @@ fn every_statement_about_a_generated_runbook_is_true() {
         .collect();
     panic!("{story}\n\n{}", lines.join("\n"));
 }
+
+#[test]
+fn some_generated_runbooks_go_host_by_host() {
+    let runbooks =
+        (0..20).map(|seed| Generated::that_passes_lint(&mut fastrand::Rng::with_seed(seed)));
+    assert!((2..18).contains(&runbooks.filter(Generated::has_group).count()));
+}

@@ -49,11 +49,25 @@ pub struct GeneratedStep {
     pub settles: Vec<usize>,
     pub is_of_team: bool,
     pub is_best_effort: bool,
+    /// In a group that goes host by host, each host has its own step: this is its position among the hosts.
+    pub turn: Option<usize>,
 }
 
 impl GeneratedStep {
     pub fn title(&self) -> String {
-        format!("Work{}", self.number)
+        match self.turn {
+            Some(at) => format!("Work{} ({}, {} of 2)", self.number, HOSTS[at], at + 1),
+            None => format!("Work{}", self.number),
+        }
+    }
+
+    /// The end of its `leaves` and its `outcome`.
+    pub fn label(&self) -> String {
+        format!("{}{}", self.number, self.turn.map_or("", |at| HOSTS[at]))
+    }
+
+    pub fn settles(&self, other: &Self) -> bool {
+        self.settles.contains(&other.number) && self.turn.is_none_or(|at| other.turn == Some(at))
     }
 
     /// The number of files that it changes on each host.
@@ -66,7 +80,11 @@ impl GeneratedStep {
     }
 
     pub fn hosts(&self) -> &'static [&'static str] {
-        if self.is_of_team { &["local"] } else { &HOSTS }
+        match self.turn {
+            _ if self.is_of_team => &["local"],
+            Some(at) => &HOSTS[at..=at],
+            None => &HOSTS,
+        }
     }
 
     /// True for a point of no return that Firstlight must never reverse.
@@ -113,6 +131,7 @@ impl GeneratedStep {
                 .collect(),
             is_of_team,
             is_best_effort,
+            turn: None,
         }
     }
 
@@ -141,7 +160,7 @@ impl GeneratedStep {
             Danger::PointOfNoReturn => "point_of_no_return",
         };
         let mut step = json!({
-            "id": format!("work{number}"), "title": self.title(), "danger": danger, "do": actions,
+            "id": format!("work{number}"), "title": format!("Work{number}"), "danger": danger, "do": actions,
             "idempotent": self.work == Work::Command || self.work == Work::Stop || rng.bool(),
         });
         match self.undo {
@@ -168,7 +187,12 @@ impl GeneratedStep {
         if self.is_of_team {
             return step;
         }
-        step["on"] = json!("servers");
+        let host = if self.turn.is_some() {
+            "{{ host.name }}"
+        } else {
+            step["on"] = json!("servers");
+            ""
+        };
         step["may_skip"] = json!(rng.u8(..3) == 0);
         step["order"] = json!(if rng.bool() {
             "parallel"
@@ -178,10 +202,10 @@ impl GeneratedStep {
         let settled = self.settles.iter().map(|other| format!("work{other}"));
         step["settles"] = settled.collect();
         if self.parts() > 0 && rng.bool() {
-            step["leaves"] = json!(format!("Leaves{number}."));
+            step["leaves"] = json!(format!("Leaves{number}{host}."));
         }
         if self.parts() > 0 && rng.bool() {
-            step["outcome"] = json!(format!("Outcome{number}"));
+            step["outcome"] = json!(format!("Outcome{number}{host}"));
         }
         step
     }
@@ -193,6 +217,10 @@ pub struct Generated {
 }
 
 impl Generated {
+    pub fn has_group(&self) -> bool {
+        self.steps.iter().any(|step| step.turn.is_some())
+    }
+
     pub fn that_passes_lint(rng: &mut Rng) -> Self {
         let mut problems = String::new();
         for _ in 0..TRIES_MAX {
@@ -225,7 +253,20 @@ impl Generated {
         let mut steps: Vec<_> = (works.iter().enumerate())
             .map(|(number, work)| GeneratedStep::draw(number, *work, false, rng))
             .collect();
+        let first = rng.usize(..steps.len() * 2).min(steps.len());
+        let group = first..rng.usize(first..=steps.len());
+        for step in &mut steps[group.clone()] {
+            step.turn = Some(0);
+            step.settles.retain(|other| group.contains(other));
+        }
         let mut written: Vec<_> = steps.iter().map(|step| step.to_json(rng)).collect();
+        if !group.is_empty() {
+            let inner: Vec<_> = written.drain(group.clone()).collect();
+            written.insert(
+                first,
+                json!({ "on": "servers", "order": "one_at_a_time", "steps": inner }),
+            );
+        }
         written.push(
             json!({ "id": "last", "title": "Look once more", "danger": "reads", "confirm": "key" }),
         );
@@ -253,6 +294,11 @@ impl Generated {
             yaml = String::from_utf8(team_file(&step, rng).add_to(yaml.as_bytes())).unwrap();
             steps.push(step);
         }
+        let second_turn = steps[group].iter().map(|step| GeneratedStep {
+            turn: Some(1),
+            ..step.clone()
+        });
+        let steps = [steps.clone(), second_turn.collect()].concat();
         Self { yaml, steps }
     }
 

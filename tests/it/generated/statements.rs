@@ -213,7 +213,7 @@ fn state_of<'a>(walk: &'a Walk, step: &GeneratedStep) -> &'a StepState {
 
 /// A step that is called done has happened on every host. Its `leaves` also says that the change is still there.
 fn happened(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
-    let (title, number) = (step.title(), step.number);
+    let (title, number) = (step.title(), step.label());
     let claims = [
         format!("“{title}” is done"),
         format!("“{title}” was done"),
@@ -340,7 +340,7 @@ fn changes(walk: &Walk, said: &Said, step: &GeneratedStep, host: &str) -> Verdic
 fn is_wanted(walk: &Walk, step: &GeneratedStep) -> bool {
     let is_settled = walk.runbook.steps.iter().any(|other| {
         let state = state_of(walk, other);
-        other.settles.contains(&step.number)
+        other.settles(step)
             && (state.is_done() || other.danger == Danger::PointOfNoReturn && state.has_acted())
     });
     // A crash can come between the last events of a step.

@@ -127,14 +127,24 @@ phases:
         gates:
           - files: { exists: { path: "{{ outputs.aside.to }}/CURRENT" } }
           - files: { absent: { path: "{{ host.log_dir }}/CURRENT" } }
+      - title: Copy the nightly data
+        on: all
+        danger: changes
+        confirm: key
+        undo: { unneeded: the old data is put back }
+        do:
+          - files: { copy_dir: { from: "{{ host.log_dir }}-nightly", to: "{{ host.log_dir }}" } }
+        gates:
+          - files: { exists: { path: "{{ host.log_dir }}/CURRENT" } }
 "#;
 
-/// A session renames a log on this machine, finds it again and restores it.
 #[test]
-fn a_session_moves_a_mounted_log_aside_and_back() {
+fn a_session_moves_a_mounted_log_aside_and_copies_another_one_in() {
     let Some(dir) = log() else { return };
     let path = |name: &str| dir.path().join(name).display().to_string();
     fs::write(path("aside.yaml"), RUNBOOK).unwrap();
+    fs::create_dir(path("db-nightly")).unwrap();
+    fs::write(path("db-nightly/CURRENT"), "new").unwrap();
     let host = format!(
         "{{ name: a, reach: local, vars: {{ log_dir: {} }} }}",
         path("db")
@@ -157,6 +167,7 @@ fn a_session_moves_a_mounted_log_aside_and_back() {
         String::from_utf8_lossy(&ran.stderr)
     );
     assert!(ran.status.success(), "{said}");
+    assert_eq!(fs::read_to_string(path("db/CURRENT")).unwrap(), "new");
     let names = fs::read_dir(path("db"))
         .unwrap()
         .map(|name| name.unwrap().file_name().into_string().unwrap());

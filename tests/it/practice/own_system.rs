@@ -249,3 +249,89 @@ fn a_cluster_of_the_released_version_can_be_stopped() {
         "{said}"
     );
 }
+
+/// Adds steps before the clocks' own.
+fn with_steps(system: &System, steps: &str) {
+    let runbook = fs::read_to_string(PathBuf::from(&system.dir).join("runbook.yaml")).unwrap();
+    system.write(
+        "runbook.yaml",
+        &runbook.replace(
+            "      - id: settings\n",
+            &format!("{steps}      - id: settings\n"),
+        ),
+    );
+}
+
+/// A step that writes a line into the file `notes`.
+fn note_step(id: &str, undo: &str) -> String {
+    format!(
+        "      - {{ id: {id}, title: Note {id}, on: {{ host: a }}, danger: changes, confirm: key, idempotent: true, undo: {undo}, \
+         do: [command: {{ shell: 'echo {id} >>{{{{ host.dir }}}}/notes' }}], gates: [command: {{ argv: ['true'], reads: true }}] }}\n"
+    )
+}
+
+#[test]
+fn an_abort_after_each_step_finds_a_wrong_undo_behind_a_change_that_stays() {
+    let system = System::new();
+    let run = |code| {
+        system
+            .rig
+            .run(&[
+                "practice",
+                &system.dir,
+                "--abort-everywhere",
+                "--scenario",
+                "settings",
+            ])
+            .expect(code)
+            .out
+    };
+    let words = |out: String| out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(
+        words(run(0)),
+        "abort after result Repair the settings undone Start the clocks undone"
+    );
+
+    with_steps(
+        &system,
+        &(note_step("sent", "{ none: it is sent }")
+            + &note_step("kept", "[command: { argv: [sync] }]")),
+    );
+    system.write("state", "#!/bin/sh\ncat notes 2>/dev/null; true\n");
+    let out = words(run(14));
+    assert!(
+        out.contains(
+            "Note sent stays, as declared: it is sent Note kept DIFFERS: it has “kept”. See"
+        ),
+        "{out}"
+    );
+
+    fs::remove_file(PathBuf::from(&system.dir).join("state")).unwrap();
+    assert!(run(0).contains("NOTHING WAS COMPARED"));
+}
+
+#[test]
+fn what_reaches_beyond_the_system_is_named_and_not_repeated_unasked() {
+    let system = System::new();
+    let post = |url| {
+        format!(
+            "      - {{ title: Tell, best_effort: true, do: [http: {{ method: POST, url: '{url}' }}] }}\n"
+        )
+    };
+    with_steps(
+        &system,
+        &(post("http://chat.invalid/hook/t0ken") + &post("http://127.0.0.1:1/")),
+    );
+    let notes = system.rig.run(&["lint", &system.dir]).expect(0).err;
+    assert!(
+        notes.contains("other machines: http://chat.invalid (a CHANGE)\n"),
+        "{notes}"
+    );
+    assert!(notes.contains("outside its directory: cp, mv\n"), "{notes}");
+    let refused = system
+        .rig
+        .run(&["practice", &system.dir, "--abort-everywhere"])
+        .expect(3);
+    assert!(refused.err.contains("--allow-requests"), "{}", refused.err);
+    assert!(!system.rig.state().join("firstlight/practice").exists());
+}

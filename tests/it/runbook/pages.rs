@@ -167,3 +167,27 @@ fn a_step_is_named_by_its_own_first_words() {
     let titles: Vec<_> = runbook.all_steps().map(|step| &step.title).collect();
     assert_eq!(titles, ["Stop the shop", "sync"]);
 }
+
+#[test]
+fn a_rollback_is_followed_only_after_a_yes() {
+    let page = "# Upgrade\n\n## Install\n\n`apt install db`\n\n## 2. Roll back\n\n`apt remove db`\n\n### Data\n\n`cp old new`\n\n## Tell\n\nSay so.\n";
+    assert_eq!(
+        runbook_from_page("own", page, None).unwrap().questions,
+        ["Follow “2. Roll back”?"]
+    );
+    let runbook = import(page, None);
+    let conditions: Vec<_> = runbook
+        .all_steps()
+        .map(|step| step.when.is_some())
+        .collect();
+    assert_eq!(conditions, [false, false, true, true, false]);
+    let (_, question) = runbook.all_inputs().next().unwrap();
+    assert_eq!(question.default, Some("no".into()));
+    assert_eq!(import(page, Some("2. Roll back")).all_inputs().count(), 0);
+    assert_eq!(
+        import("# Db\n\nText.\n\n## Rollback\n\n`a b`\n", None)
+            .all_inputs()
+            .count(),
+        0
+    );
+}

@@ -1,9 +1,11 @@
 //! Tests the session core in a simulated world, without clock, disk or processes.
 
 mod asks_first;
+mod blocks;
 mod cases;
 mod everywhere_first;
 mod failed_answers;
+mod host_by_host;
 mod ignores_stop;
 mod interference;
 mod kept;

@@ -185,7 +185,7 @@ impl<W: World> Sim<W> {
             Effect::Attempt(order) => {
                 // No action starts before it is in the journal.
                 let mut side_actions = self.state.side_actions.iter();
-                assert!(side_actions.any(|one| one.attempt == order.attempt) || self.events.iter().rev().any(|(_, event)| { matches!(event, Event::AttemptStarted { attempt, .. } | Event::PauseActionStarted { attempt, .. } if *attempt == order.attempt)
+                assert!(side_actions.any(|one| one.attempt == order.attempt) || self.state.running_block().is_some() || self.events.iter().rev().any(|(_, event)| { matches!(event, Event::AttemptStarted { attempt, .. } | Event::PauseActionStarted { attempt, .. } if *attempt == order.attempt)
                 }));
                 self.done
                     .push((order.attempt, order.host.clone(), order.kind.clone()));

@@ -1,5 +1,6 @@
 //! Tests with real ssh servers, and with the errors of connections.
 
+mod blocks;
 mod covered;
 mod cuts;
 mod faults;

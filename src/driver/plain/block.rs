@@ -1,0 +1,103 @@
+//! Runs a block of a person's step in line mode: `:run` shows it, and the next line decides.
+
+use std::io::{IsTerminal as _, stdin};
+
+use super::Dialogue;
+use runbook::model::HostName;
+use session::State;
+use text::compose::JoinExt as _;
+use ui::{BlockChoice, RECORDED, describe_place};
+
+pub(super) const HINT: &str = "`:run` runs a block of this step in this terminal. It asks first.";
+
+/// `words` can have the number of the block, and a host.
+pub(super) fn choose(state: &State, words: &str) -> Result<BlockChoice, String> {
+    let model = state.step_with_blocks()?;
+    let hosts = state.block_hosts(model);
+    let is_host = |word: &&str| hosts.contains(&HostName::from(*word));
+    let (named, others): (Vec<_>, Vec<_>) = words.split_whitespace().partition(is_host);
+    let blocks = hosts
+        .first()
+        .map(|host| state.blocks_on(model, host))
+        .unwrap_or_default();
+    let index = match others[..] {
+        [] if blocks.len() <= 1 => 0,
+        [number] if let Ok(number @ 1..) = number.parse::<usize>() => number - 1,
+        _ => {
+            let lines = (1..).zip(&blocks).map(|(number, block)| {
+                format!(
+                    "  {number}  {}",
+                    block.shown.lines().next().unwrap_or_default()
+                )
+            });
+            return Err(format!(
+                "type `:run NUMBER`, and a host if you like ({}):\n{}",
+                hosts.iter().joined(", "),
+                lines.joined("\n")
+            ));
+        }
+    };
+    let mut choice = BlockChoice::new(state, model, index)?;
+    let named = hosts
+        .iter()
+        .position(|host| named.first() == Some(&host.as_str()));
+    choice.selected = named.or(choice.selected);
+    if choice.selected.is_none() {
+        return Err(format!(
+            "say where it runs: `:run {} HOST`, with one of {}. `local` is this machine",
+            index + 1,
+            hosts.iter().joined(", ")
+        ));
+    }
+    Ok(choice)
+}
+
+impl Dialogue {
+    pub(super) fn ask_about_block(&mut self, state: &State, choice: BlockChoice) {
+        let host = choice.selected.and_then(|at| choice.hosts.get(at));
+        match (choice.text(state), host) {
+            _ if !stdin().is_terminal() => {
+                self.print("! a block runs only for a person at a terminal")
+            }
+            (Ok(text), Some(host)) => {
+                let lines = text
+                    .lines()
+                    .map(|line| format!("  {}", text::clean::line(line)));
+                let place = describe_place(state, host);
+                self.print(&format!(
+                    "On {place}:\n{}\n{RECORDED}\nType `run` or `edit`. Anything else goes back.",
+                    lines.joined("\n")
+                ));
+                self.pending_block = Some((choice, std::time::Instant::now()));
+            }
+            (text, _) => self.print(&format!("! {}", text.err().unwrap_or_default())),
+        }
+    }
+
+    /// The engine goes on while the block or the editor has the terminal.
+    pub(super) async fn answer_about_block(
+        &mut self,
+        state: &State,
+        mut choice: BlockChoice,
+        line: &str,
+    ) {
+        match (line.trim(), choice.command(state), choice.text(state)) {
+            ("run", Ok(command), _) => {
+                let handle = self.handle.clone();
+                let result =
+                    tokio::task::spawn_blocking(move || ui::run_block(&handle, command)).await;
+                return self.print(&result.unwrap_or_else(|error| error.to_string()));
+            }
+            ("run", Err(why), _) | ("edit", _, Err(why)) => self.print(&format!("! {why}")),
+            ("edit", _, Ok(text)) => {
+                match tokio::task::spawn_blocking(move || ui::edit_block(&text)).await {
+                    Ok(Ok(text)) => choice.set_text(state, text),
+                    Ok(Err(why)) => self.print(&format!("! {why}")),
+                    Err(error) => self.print(&format!("! {error}")),
+                }
+            }
+            _ => return self.print("Nothing was run."),
+        }
+        self.ask_about_block(state, choice);
+    }
+}

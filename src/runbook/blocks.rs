@@ -1,0 +1,102 @@
+//! The blocks of a person's step that Firstlight can run on request: its `by_hand`, or the code in its `instructions`.
+
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+
+use crate::{
+    kind::{file_name, shell_words},
+    markdown::{WrittenBlock, behind_prompts, regex, written_blocks},
+    model::{Runbook, Step},
+    names::is_secret,
+    shell, shipped,
+    template::{self, Lookup, TemplatePart},
+    text::Text,
+};
+
+/// These hand their arguments to another shell, which splits them again.
+const SPLIT_AGAIN: [&str; 10] = [
+    "eval", "ssh", "su", "sh", "bash", "watch", "xargs", "runuser", "pssh", "-c",
+];
+
+/// A block with its values filled in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CodeBlock {
+    /// As the page of its step has it.
+    pub shown: String,
+    /// The text to run, or why it can only be copied.
+    pub commands: Result<String, String>,
+}
+
+impl Runbook {
+    /// The texts of the shipped steps bypass their guards, also in a copy of their runbook.
+    pub fn has_blocks(&self, step: &Step) -> bool {
+        let is_shipped = (shipped::RUNBOOKS.iter()).any(|shipped| shipped.name == self.id);
+        step.actions.is_empty() && (step.id.is_of_team() || !is_shipped)
+    }
+
+    pub fn blocks(&self, step: &Step, lookup: &dyn Lookup) -> Vec<CodeBlock> {
+        let code = step.by_hand.as_str().trim_end();
+        let written = match &step.instructions {
+            _ if !self.has_blocks(step) => Vec::new(),
+            Some(instructions) => written_blocks(instructions.as_str()),
+            None if code.is_empty() => Vec::new(),
+            None => vec![WrittenBlock {
+                code: code.to_owned(),
+                commands: behind_prompts(code),
+            }],
+        };
+        let blocks = written.into_iter().map(|block| CodeBlock {
+            shown: template::render_commands(&Text(block.code), lookup),
+            commands: (block.commands)
+                .and_then(|commands| self.with_values(&Text(commands), lookup)),
+        });
+        blocks.collect()
+    }
+
+    /// Refuses unless each value is known, and stays one word.
+    fn with_values(&self, commands: &Text, lookup: &dyn Lookup) -> Result<String, String> {
+        let parts = template::parse(commands.as_str()).map_err(|error| error.to_string())?;
+        let splits_again = parts.iter().any(|part| match part {
+            TemplatePart::Literal(text) => {
+                shell_words(text).any(|word| SPLIT_AGAIN.contains(&file_name(word)))
+            }
+            TemplatePart::Placeholder(_) => false,
+        });
+        let quotes_hold = !splits_again && shell::check_placeholders(&parts).is_ok();
+        for name in template::names(commands.as_str()).unwrap_or_default() {
+            if is_secret(self, &name) {
+                return Err(format!("it needs the secret `{name}`"));
+            }
+            let value = template::render(&Text(format!("{{{{ {name} }}}}")), lookup);
+            let value = value.map_err(|error| error.to_string())?;
+            let is_command = name.parts().first() == Some(&"service");
+            if !(quotes_hold || is_command || template::is_plain_word(&value)) {
+                return Err(format!(
+                    "the value of `{name}` may not stay one word at its place"
+                ));
+            }
+        }
+        Ok(template::render_commands(commands, lookup))
+    }
+}
+
+/// Why nobody may run this text, even after editing it.
+pub fn why_not_runnable(commands: &str) -> Option<&'static str> {
+    let mut chars = commands.chars().filter(|char| !matches!(char, '\n' | '\t'));
+    if commands.trim().is_empty() {
+        Some("it is empty")
+    } else if chars
+        .any(|char| text::clean::line(char.to_string()) != char.to_string() && char != ' ')
+    {
+        Some("it has characters that the screen cannot show")
+    } else {
+        None
+    }
+}
+
+/// Finds a gap for the reader, such as `<host>`. A shell would take it for two redirections.
+pub fn gap_in(commands: &str) -> Option<&str> {
+    static GAP: LazyLock<Regex> = LazyLock::new(|| regex(r"<[A-Za-z]([\w. -]*\w)?>"));
+    Some(GAP.find(commands)?.as_str())
+}

@@ -1,0 +1,214 @@
+//! A group of steps finishes on one host before the next begins.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+use serde_json::json;
+
+use super::sim::{Sim, World};
+use driver::headless::{AnswersDriver, DriverMove, load_answers, validate_answers};
+use runbook::{Mode, kind::Command as Program, lint::lint_source};
+use session::{ActionRequest, CheckRequest, Command, Outcome, Report};
+
+const RUNBOOK: &str = r#"
+format: 1
+id: roll
+title: Roll
+needs: { groups: { schedulers: { remain: '2' } } }
+phases:
+  - title: Restart
+    steps:
+      - { id: look, title: Look, on: schedulers, do: [{ command: { argv: [look], reads: true, capture: text }, register: age }] }
+      - on: schedulers
+        order: one_at_a_time
+        when: { text: "{{ outputs.age.text }}", is: old }
+        steps:
+          - id: drain
+            title: Drain it
+            why: "{{ host.name }} must be idle."
+            danger: changes
+            confirm: { type: "drain {{ host.name }}" }
+            idempotent: true
+            do: [command: { argv: [drain] }]
+            undo: [command: { argv: [fill] }]
+            gates: [command: { argv: [idle], reads: true }]
+            on_return: restart {{ host.name }}
+          - { id: ask, title: Ask, inputs: [{ id: load, title: Which load?, type: text }] }
+          - id: back
+            title: Put it back
+            danger: changes
+            confirm: key
+            idempotent: true
+            do: [command: { argv: [back, "{{ inputs.load }}"] }]
+            undo: { unneeded: it serves }
+            gates: [command: { argv: [serves], reads: true }]
+            settles: [drain]
+"#;
+const ANSWERS: &str = "{ format: 1, runbook: roll, mode: recovery, plan: practice, run: { only: [ask, back] }, \
+    type: { drain@s1: drain s1, drain@s2: drain s2, drain@s3: drain s3 }, inputs: { load: full, load@s3: half }, MORE }";
+
+#[derive(Default)]
+struct Hosts {
+    changes: Vec<String>,
+    new: &'static str,
+    fails: &'static str,
+}
+
+impl World for Hosts {
+    fn attempt(&mut self, request: &ActionRequest) -> Outcome {
+        let (host, program) = (
+            request.host.as_str(),
+            request.kind.get::<Program>().unwrap(),
+        );
+        let line = format!(
+            "{host} {}",
+            program.all_texts().collect::<Vec<_>>().join(" ")
+        );
+        if line == self.fails {
+            return Outcome::failed("it broke");
+        }
+        self.changes.extend((!program.reads).then_some(line));
+        let age = if host == self.new { "new" } else { "old" };
+        Outcome::Done(Report::passes("done").with_outputs(json!({ "text": age })))
+    }
+
+    fn check(&mut self, _: &CheckRequest) -> Report {
+        Report::passes("fine")
+    }
+}
+
+/// Runs as far as the answers go, and returns all changes so far.
+fn drive(sim: &mut Sim<Hosts>, more: &str) -> String {
+    let answers = load_answers("answers", ANSWERS.replace("MORE", more).as_bytes()).unwrap();
+    assert_eq!(validate_answers(&sim.state, &answers).certain, [""; 0]);
+    let mut driver = AnswersDriver::new(&answers, &sim.state);
+    for _ in 0..500 {
+        match driver.next_move(&sim.state, sim.now) {
+            DriverMove::Send(command) | DriverMove::SendAfter(_, command) => {
+                sim.send(&command).unwrap()
+            }
+            DriverMove::End(..) => return sim.world.changes.join(", "),
+            _ => drop(sim.run_one_effect()),
+        }
+    }
+    panic!("it does not end, at {:?}", sim.current())
+}
+
+fn session(hosts: Hosts) -> Sim<Hosts> {
+    Sim::new(RUNBOOK, Mode::Recovery, hosts)
+}
+
+#[test]
+fn each_host_has_its_own_turn_condition_and_answer() {
+    assert!(!lint_source("roll.yaml", RUNBOOK.as_bytes()).has_errors());
+    let mut sim = session(Hosts {
+        new: "s2",
+        ..Hosts::default()
+    });
+    assert_eq!(
+        drive(&mut sim, ""),
+        "s1 drain, s1 back full, s3 drain, s3 back half"
+    );
+    assert!(sim.state.is_over() && sim.state.open_changes().next().is_none());
+    let checklist = ui::checklist_text(&sim.replay(), sim.now);
+    assert!(
+        checklist.contains("3 of 3: s3") && checklist.contains("Drain it (s3, 3 of 3): done"),
+        "{checklist}"
+    );
+}
+
+#[test]
+fn a_failure_stops_at_its_host_and_a_resume_goes_on_there() {
+    let mut sim = session(Hosts {
+        fails: "s2 back full",
+        ..Hosts::default()
+    });
+    assert_eq!(drive(&mut sim, ""), "s1 drain, s1 back full, s2 drain");
+    let opened = session(Hosts::default()).state;
+    let mut sim = sim.resumed_after_crash(&opened, sim.events.len(), Hosts::default());
+    assert_eq!(drive(&mut sim, ""), "s2 back full, s3 drain, s3 back half");
+}
+
+#[test]
+fn an_abort_undoes_only_the_open_turn() {
+    let mut sim = session(Hosts::default());
+    assert_eq!(
+        drive(&mut sim, "abort_after: ask@s2"),
+        "s1 drain, s1 back full, s2 drain, s2 fill"
+    );
+    let mut sim = session(Hosts::default());
+    assert!(drive(&mut sim, "abort_after: drain").ends_with("s3 drain, s3 fill"));
+}
+
+#[test]
+fn an_excluded_host_has_no_turn_and_needs_its_repair() {
+    let mut sim = session(Hosts::default());
+    assert_eq!(
+        drive(&mut sim, "leave_out: { s2: dead }"),
+        "s1 drain, s1 back full, s3 drain, s3 back half"
+    );
+    assert_eq!(sim.state.follow_ups()[0].tasks, ["restart s2"]);
+
+    let mut sim = session(Hosts {
+        fails: "s1 drain",
+        ..Hosts::default()
+    });
+    assert_eq!(drive(&mut sim, ""), "");
+    let (host, reason) = ("s1".into(), "it is broken".to_owned());
+    sim.send(&Command::ExcludeHost { host, reason }).unwrap();
+    assert_eq!(sim.current().unwrap(), "drain@s2");
+    assert_eq!(
+        drive(&mut sim, ""),
+        "s2 drain, s2 back full, s3 drain, s3 back half"
+    );
+}
+
+#[test]
+fn what_cannot_go_host_by_host_is_refused() {
+    let after = "      - { title: Tell, by_hand: 'echo {{ inputs.load }}' }\n";
+    for (runbook, problem) in [
+        (
+            RUNBOOK.replace("- on: schedulers\n        order", "- order"),
+            "write `on: GROUP`",
+        ),
+        (
+            RUNBOOK.replace("title: Ask,", "title: Ask, on: others,"),
+            "already says where it runs",
+        ),
+        (
+            RUNBOOK.replace("type: text", "type: secret"),
+            "a step before the group",
+        ),
+        (
+            RUNBOOK.replace("settles: [drain]", "settles: [look]"),
+            "outside of this group",
+        ),
+        (RUNBOOK.to_owned() + after, "only its group can use it"),
+    ] {
+        let found = lint_source("roll.yaml", runbook.as_bytes()).to_string();
+        assert!(found.contains(problem), "{problem}: {found}");
+    }
+}
+
+#[test]
+fn an_excluded_host_is_no_answer_if_a_step_has_to_run_on_it() {
+    let runbook = "{ format: 1, id: one, title: One, needs: { groups: { schedulers: { remain: '2' } } }, phases: [{ title: One, steps: [
+      { title: Choose, inputs: [{ id: first, title: Which?, type: host, group: schedulers, default: s3 }, { id: dead, title: Which is dead?, type: host, group: schedulers }] },
+      { title: Promote, on: { host: '{{ inputs.first }}' } } ] }] }";
+    let mut sim = Sim::new(runbook, Mode::Recovery, Hosts::default());
+    sim.begin();
+    let (host, reason) = ("s3".into(), "it is dead".to_owned());
+    sim.send(&Command::ExcludeHost { host, reason }).unwrap();
+    sim.answer_input("dead", "s3").unwrap();
+    for refusal in [sim.answer_input("first", "s3"), sim.run()] {
+        assert!(
+            refusal
+                .unwrap_err()
+                .to_string()
+                .contains("“Promote” would have to run there")
+        );
+    }
+    let (_, input) = sim.state.runbook().input(&"first".into()).unwrap();
+    assert_eq!(ui::offers(&sim.state, input)[2].label, "s3 (excluded)");
+    sim.answer_input("first", "s1").unwrap();
+    sim.run().unwrap();
+}
