@@ -231,7 +231,7 @@ impl Groups {
                     turn.inspect(|turn| self.fit_to_turn(step, *turn));
                 }
                 visit(&mut phase, "steps", &mut |list| {
-                    *list = std::mem::take(&mut steps).into()
+                    *list = std::mem::take(&mut steps).into();
                 });
                 if index > 0 {
                     change_text(&mut phase, "id", |id| format!("{id}{MARK}{index}"));
@@ -275,10 +275,10 @@ impl Groups {
     fn fill_placeholders(&self, value: &mut Value, turn: Turn<'_>) {
         match value {
             Value::Array(items) => {
-                (items.iter_mut()).for_each(|item| self.fill_placeholders(item, turn))
+                (items.iter_mut()).for_each(|item| self.fill_placeholders(item, turn));
             }
             Value::Object(map) => {
-                (map.values_mut()).for_each(|member| self.fill_placeholders(member, turn))
+                (map.values_mut()).for_each(|member| self.fill_placeholders(member, turn));
             }
             Value::String(text) if let Ok(parts) = template::parse(text) => {
                 let parts = parts.iter().map(|part| match part {
@@ -361,7 +361,7 @@ fn visit(value: &mut Value, path: &str, change: &mut dyn FnMut(&mut Value)) {
         ("", value) => change(value),
         ("*", Value::Array(items)) => (items.iter_mut()).for_each(|item| visit(item, rest, change)),
         (key, Value::Object(map)) => {
-            (map.get_mut(key).into_iter()).for_each(|member| visit(member, rest, change))
+            (map.get_mut(key).into_iter()).for_each(|member| visit(member, rest, change));
         }
         _ => {}
     }
@@ -369,7 +369,7 @@ fn visit(value: &mut Value, path: &str, change: &mut dyn FnMut(&mut Value)) {
 
 fn change_text(map: &mut Value, path: &str, change: impl Fn(&str) -> String) {
     visit(map, path, &mut |text| {
-        *text = change(text.as_str().unwrap_or_default()).into()
+        *text = change(text.as_str().unwrap_or_default()).into();
     });
 }
 

@@ -57,7 +57,7 @@ impl Dialogue {
         let host = choice.selected.and_then(|at| choice.hosts.get(at));
         match (choice.text(state), host) {
             _ if !stdin().is_terminal() => {
-                self.print("! a block runs only for a person at a terminal")
+                self.print("! a block runs only for a person at a terminal");
             }
             (Ok(text), Some(host)) => {
                 let lines = text

@@ -675,7 +675,7 @@ fn better_host(context: &Context<'_>, logs: &str, chosen: &str, members: &str) -
     let has_data = |host: &HostName| {
         (members.get(host.as_str())).is_some_and(|one| one.data == MemberData::Yes)
     };
-    if Disagreement::find(&Vec::from_iter(members.values().cloned())).is_some() {
+    if Disagreement::find(&members.values().cloned().collect::<Vec<_>>()).is_some() {
         return None;
     }
     log_end::covering_host(context, logs, has_data)

@@ -1,6 +1,6 @@
 //! `practice DIR --abort-everywhere`: aborts once after each changing step, and compares the system with its state before.
 //!
-//! The state is a set of lines that the system's script prints. A step whose change stays by declaration excuses only
+//! The state is the lines that the system's script prints. A step whose change stays by declaration excuses only
 //! the lines that it has changed itself, so it cannot hide the wrong undo of another step.
 
 use std::{
@@ -43,7 +43,7 @@ type Lines = BTreeSet<String>;
 struct Trial {
     session: State,
     /// The state before the session, before the abort, and at the end; `None` without a script, or without an abort.
-    states: Option<[Lines; 3]>,
+    states: Option<[Vec<String>; 3]>,
 }
 
 pub fn run(
@@ -98,7 +98,11 @@ pub fn run(
     for (title, row) in &rows {
         page.hanging(&format!("{title:width$}  "), row);
     }
-    if system.read_file(STATE)?.is_none() {
+    let has_script = system.read_file(STATE)?.is_some();
+    if has_script && exit == Exit::Done && changes.of_step.values().all(Lines::is_empty) {
+        page.paragraph("NOTHING WAS COMPARED, because no step has changed what `state` prints. Correct that script, or choose another --scenario.");
+        exit = Exit::Unknown;
+    } else if !has_script {
         page.paragraph(&format!(
             "NOTHING WAS COMPARED, because {} does not exist. Write that script: it prints the state of the system, one fact in \
              each line.",
@@ -164,6 +168,40 @@ struct Changes {
 }
 
 impl Changes {
+    /// Notes what the step has changed, and fails with the differences that no staying step excuses.
+    fn compare<'a>(
+        &mut self,
+        states: &[Vec<String>; 3],
+        step: &Step,
+        staying: impl Iterator<Item = &'a StepId>,
+    ) -> Result<(), String> {
+        let [before, at_abort, after] = states
+            .each_ref()
+            .map(|lines| lines.iter().cloned().collect::<Lines>());
+        let changed = &before ^ &at_abort;
+        self.of_step
+            .insert(step.id.clone(), &changed ^ &self.so_far);
+        self.so_far = changed;
+        let excused: Lines = staying
+            .filter_map(|id| self.of_step.get(id))
+            .flatten()
+            .cloned()
+            .collect();
+        let [new, gone] =
+            [&after - &before, &before - &after].map(|lines| listed(&(&lines - &excused)));
+        if new.is_some() || gone.is_some() {
+            let parts = [phrase("it has ", new, ""), phrase("it had ", gone, "")];
+            return Err(parts.iter().filter(|part| !part.is_empty()).joined("; "));
+        }
+        let [first, _, last] = states
+            .each_ref()
+            .map(|lines| lines.iter().filter(|line| !excused.contains(*line)));
+        match first.zip(last).find(|(had, has)| had != has) {
+            Some((had, has)) => Err(format!("“{has}” now comes before “{had}”")),
+            None => Ok(()),
+        }
+    }
+
     /// Returns the result for a row. The trials have to come in the order of their steps.
     fn judge(&mut self, trial: &Trial, step: &Step) -> Result<String, (Exit, String)> {
         let state = &trial.session;
@@ -190,22 +228,9 @@ impl Changes {
             .filter(|(phase, _)| !phase.always);
         let staying = steps.filter_map(|(_, model)| Some((model, state.why_change_stays(model)?)));
         let staying: Vec<_> = staying.collect();
-        if let Some([before, at_abort, after]) = &trial.states {
-            let changed = before ^ at_abort;
-            self.of_step
-                .insert(step.id.clone(), &changed ^ &self.so_far);
-            self.so_far = changed;
-            let excused = staying
-                .iter()
-                .filter_map(|(model, _)| self.of_step.get(&model.id));
-            let excused: Lines = excused.flatten().cloned().collect();
-            let [new, gone] =
-                [after - before, before - after].map(|lines| listed(&(&lines - &excused)));
-            if new.is_some() || gone.is_some() {
-                let parts = [phrase("it has ", new, ""), phrase("it had ", gone, "")];
-                let parts = parts.iter().filter(|part| !part.is_empty());
-                return Err((Exit::Differs, format!("DIFFERS: {}", parts.joined("; "))));
-            }
+        if let Some(states) = &trial.states {
+            self.compare(states, step, staying.iter().map(|(model, _)| &model.id))
+                .map_err(|why| (Exit::Differs, format!("DIFFERS: {why}")))?;
         }
         let (own, others): (Vec<_>, Vec<_>) =
             staying.iter().partition(|(model, _)| model.id == step.id);
@@ -214,8 +239,12 @@ impl Changes {
             None if state.happened(&step.id) == Happened::No => {
                 "changes nothing in this scenario".to_owned()
             }
-            None if trial.states.is_some() => "undone".to_owned(),
-            None => "the undo has run".to_owned(),
+            None => match self.of_step.get(&step.id) {
+                Some(lines) if lines.is_empty() => "not compared: `state` does not show its change",
+                Some(_) => "undone",
+                None => "not compared: the undo has run",
+            }
+            .to_owned(),
         };
         let others = others.iter().map(|(model, _)| format!("“{}”", model.title));
         Ok(result

@@ -9,6 +9,7 @@ use runbook::{
     kind::{Command, Kind, first_words, shell_words},
     model::{HostName, LOCAL, Runbook, Step, Target},
     template::render_known_kind,
+    text::{ShellText, Text},
 };
 use text::compose::{JoinExt as _, text_if};
 
@@ -56,11 +57,11 @@ impl Outside {
         if let Some(command) = kind.get::<Command>() {
             let script = (command.script.iter()).filter_map(|name| runbook.scripts.get(name));
             let script = script.map(String::as_str);
-            let args = command.args.iter().map(|word| word.as_str());
+            let args = command.args.iter().map(Text::as_str);
             let texts = command.all_texts().chain(args).chain(script.clone());
             let words = texts.flat_map(shell_words);
             urls.extend(words.filter(|word| word.starts_with("http") && word.contains("://")));
-            let lines = command.shell.iter().map(|line| line.as_str()).chain(script);
+            let lines = command.shell.iter().map(ShellText::as_str).chain(script);
             let programs = lines
                 .flat_map(programs_of)
                 .chain(command.argv.first().map(ToString::to_string));

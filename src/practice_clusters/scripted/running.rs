@@ -120,13 +120,13 @@ impl RunningSystem {
     }
 
     /// The lines that its script `state` prints; `None` without that script.
-    pub fn state(&self) -> Result<Option<BTreeSet<String>>> {
+    pub fn state(&self) -> Result<Option<Vec<String>>> {
         if !self.dir.join(STATE).is_file() {
             return Ok(None);
         }
         let printed = self.run_script(STATE, &[])?;
         // A line that is printed twice counts twice.
-        let mut lines = BTreeSet::new();
+        let (mut lines, mut known) = (Vec::new(), BTreeSet::new());
         for line in printed
             .lines()
             .map(text::clean::line)
@@ -135,7 +135,7 @@ impl RunningSystem {
             let mut names = [line.clone()]
                 .into_iter()
                 .chain((2..).map(|count| format!("{line} (number {count})")));
-            lines.extend(names.find(|name| !lines.contains(name)));
+            lines.extend(names.find(|name| known.insert(name.clone())));
         }
         Ok(Some(lines))
     }

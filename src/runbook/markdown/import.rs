@@ -20,6 +20,8 @@ use crate::{
     raw::{FORMAT, text_of_key, to_yaml},
 };
 
+const ABORT_AND_ROLLBACK: &str = "An abort does not follow the rollback of the page. To follow it, skip the steps before its question instead.";
+
 pub struct ImportedPage {
     pub yaml: String,
     /// The title of each phase, and those of its steps.
@@ -118,8 +120,18 @@ pub fn runbook_from_page(
     let title = chosen
         .and_then(<[String]>::last)
         .map_or(title.clone(), |section| format!("{title}: {section}"));
+    let abandon = (!questions.is_empty()).then_some(("abandon", json!(ABORT_AND_ROLLBACK)));
+    let head = [
+        ("format", json!(FORMAT)),
+        ("id", json!(id)),
+        ("title", json!(title)),
+    ];
+    let keys = head
+        .into_iter()
+        .chain(abandon)
+        .chain([("phases", json!(phases))]);
     Ok(ImportedPage {
-        yaml: to_yaml(&json!({ "format": FORMAT, "id": id, "title": title, "phases": phases })),
+        yaml: to_yaml(&keys.collect()),
         sections: listed,
         left_out,
         questions,

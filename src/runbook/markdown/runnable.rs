@@ -29,6 +29,10 @@ static ANNOUNCES_OUTPUT: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
+static HERE_DOCUMENT: LazyLock<Regex> =
+    LazyLock::new(|| regex(r#"(?:^|[^<])<<-? *['"\\]?([\w.-]+)"#));
+const UNCLEAR: &str = "it is unclear where its commands end and their output begins";
+
 /// A block of code, with its placeholders.
 pub struct WrittenBlock {
     pub code: String,
@@ -114,8 +118,9 @@ pub(crate) fn behind_prompts(code: &str) -> Result<String, String> {
     if !code.lines().any(|line| PROMPT.is_match(line)) {
         return Ok(code.to_owned());
     }
-    let (mut commands, mut continues) = (Vec::new(), false);
-    for line in code.lines() {
+    let (mut commands, mut all, mut continues) = (Vec::new(), String::new(), false);
+    let mut lines = code.lines();
+    while let Some(line) = lines.next() {
         let command = match PROMPT.find(line) {
             _ if continues => line.strip_prefix("> ").unwrap_or(line),
             Some(prompt) => line.get(prompt.end()..).unwrap_or_default(),
@@ -125,11 +130,19 @@ pub(crate) fn behind_prompts(code: &str) -> Result<String, String> {
             .iter()
             .any(|end| command.trim_end().ends_with(end));
         commands.push(command);
+        all.extend([command, "\n"]);
+        if let Some(found) = HERE_DOCUMENT.captures(command) {
+            let end = lines
+                .clone()
+                .position(|line| line == &found[1])
+                .ok_or(UNCLEAR)?;
+            all.extend(lines.by_ref().take(end + 1).flat_map(|line| [line, "\n"]));
+        }
     }
-    let commands = commands.join("\n");
+    let commands = commands.concat();
     let is_open = |quote| commands.matches(quote).count() % 2 == 1;
-    if commands.contains("<<") || is_open('"') || is_open('\'') {
-        return Err("it is unclear where its commands end and their output begins".to_owned());
+    if is_open('"') || is_open('\'') {
+        return Err(UNCLEAR.to_owned());
     }
-    Ok(commands)
+    Ok(all.trim_end().to_owned())
 }

@@ -427,7 +427,7 @@ impl State {
                 self.halts_after = None;
                 self.block_finished(
                     crate::BlockEnd::Unknown,
-                    "Firstlight has ended while it ran",
+                    "Firstlight has ended before it, so it may still be running",
                 );
                 self.pause = None;
                 self.attempts.values_mut().for_each(|attempt| {

@@ -21,17 +21,20 @@ use runbook::{
 
 /// A person ends a block with Ctrl-C, so this limit is only a formality: a week.
 const TIMEOUT_MS: u64 = 7 * 24 * 3_600_000;
-/// A sentence has this many characters of a block's first line.
-const SHORT_CHARS_MAX: usize = 60;
+/// A sentence has this many characters of a block.
+const SHORT_CHARS_MAX: usize = 100;
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct BlockRun {
+    #[serde(skip)]
     attempt: AttemptId,
     pub step: StepId,
     pub host: HostName,
     pub text: String,
-    /// With its exit code or its reason in words; `None` while it runs.
-    pub end: Option<(BlockEnd, String)>,
+    /// `None` while it runs.
+    pub end: Option<BlockEnd>,
+    /// Its exit code in words, or why it has none.
+    pub seen: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,30 +47,25 @@ pub enum BlockEnd {
 }
 
 impl BlockRun {
-    /// Its beginning, and its host.
+    /// Its beginning in one line, and its host.
     pub fn name(&self) -> String {
-        let first = self.text.lines().next().unwrap_or_default();
-        let more = if first == self.text { "" } else { " …" };
-        let first = text::truncate(first, SHORT_CHARS_MAX, '…');
-        format!(
-            "`{first}{more}`{}",
-            on_hosts(std::slice::from_ref(&self.host))
-        )
+        let text = text::truncate(&self.text.replace('\n', " ↵ "), SHORT_CHARS_MAX, '…');
+        format!("`{text}`{}", on_hosts(std::slice::from_ref(&self.host)))
     }
 
     pub fn describe(&self) -> String {
-        let name = self.name();
-        match &self.end {
+        let (name, seen) = (self.name(), &self.seen);
+        match self.end {
             None => format!("{name} has begun, and has no result yet"),
-            Some((BlockEnd::Succeeded, seen)) => format!("{name} has ended with {seen}"),
-            Some((BlockEnd::Failed, seen)) => format!("{name} has FAILED: {seen}"),
-            Some((BlockEnd::NotStarted, why)) => format!("{name} was not run: {why}"),
-            Some((BlockEnd::Unknown, why)) => format!("The result of {name} is UNKNOWN: {why}"),
+            Some(BlockEnd::Succeeded) => format!("{name} has ended with {seen}"),
+            Some(BlockEnd::Failed) => format!("{name} has FAILED: {seen}"),
+            Some(BlockEnd::NotStarted) => format!("{name} was not run: {seen}"),
+            Some(BlockEnd::Unknown) => format!("The result of {name} is UNKNOWN: {seen}"),
         }
     }
 
-    pub fn has_ended_as(&self, end: BlockEnd) -> bool {
-        self.end.as_ref().is_some_and(|(own, _)| *own == end)
+    pub fn is_unknown(&self) -> bool {
+        matches!(self.end, None | Some(BlockEnd::Unknown))
     }
 }
 
@@ -78,7 +76,7 @@ impl State {
         match &model.on {
             Target::Group(group) => hosts = self.hosts_for(model, group),
             Target::Host(name) => {
-                hosts.extend(RenderContext::local(self).render(name).map(HostName))
+                hosts.extend(RenderContext::local(self).render(name).map(HostName));
             }
             Target::Local => {
                 hosts.push(LOCAL.into());
@@ -154,15 +152,14 @@ impl State {
     /// The blocks without a result, as long as nobody has completed their step.
     pub fn unknown_blocks(&self) -> impl Iterator<Item = &BlockRun> {
         self.block_runs.iter().filter(|run| {
-            (run.end.is_none() || run.has_ended_as(BlockEnd::Unknown))
-                && self.step(&run.step).is_some_and(|step| !step.is_done())
+            run.is_unknown() && self.step(&run.step).is_some_and(|step| !step.is_done())
         })
     }
 
     /// The blocks that may have changed something.
     pub(crate) fn changing_blocks(&self) -> impl DoubleEndedIterator<Item = &BlockRun> {
         self.block_runs.iter().filter(|run| {
-            !run.has_ended_as(BlockEnd::NotStarted)
+            run.end != Some(BlockEnd::NotStarted)
                 && self
                     .runbook_step(&run.step)
                     .is_some_and(|model| model.danger > Danger::Reads)
@@ -180,13 +177,15 @@ impl State {
             title: model.title.clone(),
             hosts: Vec::new(),
             advice: format!("you ran {}, so undo that by hand", run.name()),
-            extent: if run.has_ended_as(BlockEnd::Succeeded) {
+            extent: if run.end == Some(BlockEnd::Succeeded) {
                 Extent::Whole
             } else {
                 Extent::Unknown
             },
         });
-        changes.collect()
+        let mut changes: Vec<_> = changes.collect();
+        changes.dedup();
+        changes
     }
 
     pub(crate) fn block_started(
@@ -208,13 +207,14 @@ impl State {
             host,
             text,
             end: None,
+            seen: String::new(),
         });
         Ok(())
     }
 
     pub(crate) fn block_finished(&mut self, end: BlockEnd, seen: &str) {
-        if let Some(run) = self.block_runs.last_mut() {
-            run.end.get_or_insert((end, seen.to_owned()));
+        if let Some(run) = self.block_runs.last_mut().filter(|run| run.end.is_none()) {
+            (run.end, run.seen) = (Some(end), seen.to_owned());
         }
     }
 }

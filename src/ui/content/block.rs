@@ -36,7 +36,7 @@ impl BlockChoice {
                 let text = choice.written(state, host).ok();
                 !state.block_runs.iter().any(|run| {
                     (&run.step, &run.host, Some(&run.text)) == (&model.id, host, text.as_ref())
-                        && run.has_ended_as(BlockEnd::Succeeded)
+                        && run.end == Some(BlockEnd::Succeeded)
                 })
             };
             choice.selected = choice.hosts.iter().position(is_open).or(Some(0));

@@ -314,6 +314,7 @@ pub fn handle_key(
         }
         Some(Intent::NextField) => {
             dialog.revision += 1;
+            dialog.refusal = None;
             dialog.kind.content_mut().next_field();
         }
         Some(Intent::Copy) => {
@@ -329,7 +330,7 @@ pub fn handle_key(
             }
         }
         Some(Intent::EditBlock) if let DialogKind::RunBlock(block) = dialog.kind.clone() => {
-            block.edit(situation.state, ui)
+            block.edit(situation.state, ui);
         }
         // Moves the selection of a list, or scrolls the text.
         Some(intent)

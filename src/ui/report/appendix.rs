@@ -20,9 +20,22 @@ pub fn write(report: &SessionReport, page: &mut ReportPage) {
     impact::write(&report.losses.radius, page);
     page.heading("Step by step");
     write_steps(report, page);
+    write_blocks(report, page);
     write_not_done(report, page);
     page.heading("The record");
     write_record(report, page);
+}
+
+fn write_blocks(report: &SessionReport, page: &mut ReportPage) {
+    if !report.blocks.is_empty() {
+        page.heading("Blocks that ran in the terminal");
+    }
+    for run in &report.blocks {
+        page.text(plain(format!("{}. Its text:", run.describe())));
+        page.push(ReportBlock::Lines(
+            run.text.lines().map(str::to_owned).collect(),
+        ));
+    }
 }
 
 fn write_steps(report: &SessionReport, page: &mut ReportPage) {

@@ -316,9 +316,11 @@ fn describe_side_action(state: &State, event: &Event) -> Option<String> {
         Event::PauseActionFinished { what, report } => {
             Some(state.describe_pause_result(what, report))
         }
-        Event::BlockStarted { host, text, .. } => {
-            Some(format!("Asked to run{}: {text}", on_host(host)))
-        }
+        Event::BlockStarted { host, text, .. } => Some(format!(
+            "Asked to run{}: {}",
+            on_host(host),
+            text.replace('\n', " ↵ ")
+        )),
         Event::BlockFinished { seen, .. } => Some(format!(
             "Result of {}: {seen}",
             state.running_block()?.name()

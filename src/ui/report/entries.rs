@@ -99,6 +99,9 @@ pub struct SessionReport {
     pub notes: Vec<Remark>,
     /// Actions with an unknown result.
     pub doubts: Vec<DoubtEntry>,
+    /// The blocks that a person has asked Firstlight to run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub blocks: Vec<session::BlockRun>,
     /// Results of earlier steps that had changed.
     pub drift: Vec<DriftEntry>,
     /// Steps and actions that did not run.

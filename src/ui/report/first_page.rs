@@ -541,6 +541,8 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
         lines.push(strong(skipped.how).plain(format!(": {}: {}", skipped.step, skipped.why)));
     }
     lines.extend(report.doubts.iter().map(|doubt| doubt_line(report, doubt)));
+    let unknown_blocks = report.blocks.iter().filter(|run| run.is_unknown());
+    lines.extend(unknown_blocks.map(|run| plain(run.describe())));
     for drift in report.drift.iter().filter(|drift| drift.open) {
         let what = format!(
             ": {}, {} on {}: {}: {}",

@@ -99,6 +99,7 @@ fn empty_report(records: &[JournalRecord], state: &State) -> SessionReport {
         reopened: Vec::new(),
         notes: Vec::new(),
         doubts: Vec::new(),
+        blocks: state.block_runs.clone(),
         drift: Vec::new(),
         not_done: Vec::new(),
         remains,
@@ -667,7 +668,8 @@ impl<'a> Gatherer<'a> {
                 StepStatus::Closed(CloseReason::Done) => continue,
                 StepStatus::Closed(CloseReason::Skipped { reason }) => ("skipped", reason.as_str()),
                 StepStatus::Closed(CloseReason::NotNeeded { why })
-                    if self.state.happened(&step.id) != session::Happened::No =>
+                    if self.state.happened(&step.id) != session::Happened::No
+                        || self.report.blocks.iter().any(|run| run.step == step.id) =>
                 {
                     ("not finished", why.as_str())
                 }

@@ -296,7 +296,9 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::PauseActionFinished { what, report } => {
             names.state().describe_pause_result(what, report)
         }
-        Event::BlockStarted { host, text, .. } => format!("{by} ran on {host}: {text}"),
+        Event::BlockStarted { host, text, .. } => {
+            format!("{by} ran on {host}: {}", text.replace('\n', " ↵ "))
+        }
         Event::BlockFinished { end, seen } => match end {
             session::BlockEnd::NotStarted => format!("the block was not run: {seen}"),
             session::BlockEnd::Unknown => format!("the result of the block is unknown: {seen}"),

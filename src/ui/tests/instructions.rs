@@ -151,16 +151,16 @@ fn a_step_is_confirmed_only_after_its_end_was_on_the_screen() {
 #[test]
 fn a_section_is_skipped_with_its_subsections() {
     let mut fixture =
-        with_page("## Rollback\n### Keys\n1. a\n2. b\n### Hosts\nc\n## Rollback again\nd");
+        with_page("## Cleanup\n### Keys\n1. a\n2. b\n### Hosts\nc\n## Cleanup again\nd");
     fixture.assert_shows("[S] does not apply");
     fixture.char('S');
-    fixture.assert_shows("Rollback › Keys: skips 2 steps");
+    fixture.assert_shows("Cleanup › Keys: skips 2 steps");
     fixture.key(KeyCode::Down);
     fixture.enter();
-    assert!(fixture.state.is_current(&"rollback-again".into()));
+    assert!(fixture.state.is_current(&"cleanup-again".into()));
     fixture.enter();
     fixture.enter();
-    fixture.assert_shows("steps 1.1 to 2.1: the section “Rollback” does not apply");
+    fixture.assert_shows("steps 1.1 to 2.1: the section “Cleanup” does not apply");
 
     let mut fixture = with_steps("{ title: A, may_skip: true }, { title: B }");
     assert!(

@@ -296,8 +296,8 @@ fn write_remarks(state: &State, doc: &mut Doc, step: &StepState) {
     }
     for run in state.block_runs.iter().filter(|run| run.step == step.id) {
         let finding = match run.end {
-            Some((session::BlockEnd::Succeeded, _)) => Finding::Holds,
-            Some((session::BlockEnd::Failed | session::BlockEnd::NotStarted, _)) => Finding::Fails,
+            Some(session::BlockEnd::Succeeded) => Finding::Holds,
+            Some(session::BlockEnd::Failed | session::BlockEnd::NotStarted) => Finding::Fails,
             _ => Finding::Unknown,
         };
         doc.finding("", finding, &run.describe());

@@ -1,6 +1,7 @@
 //! The real program, driven like a script, against clusters of real processes. The tests check the
 //! cluster's state afterwards, not just the program's output.
 
+pub mod aborts;
 mod bad_input;
 mod busy;
 mod by_hand;

@@ -1,7 +1,5 @@
 //! A chosen snapshot is copied before the stop, on a real etcd.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use super::{Drill, IN_SNAPSHOT, KEYS, clusters::RESTORE, installed};
 use crate::screen::{Terminal, program};
 

@@ -1,6 +1,7 @@
 //! Recovery of three real etcd members that lost their data, in every mode. The tests query the
 //! members afterwards instead of trusting the program's output.
 
+mod aborts;
 mod advice;
 mod before_the_stop;
 mod clusters;

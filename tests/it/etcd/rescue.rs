@@ -126,7 +126,10 @@ fn a_lost_page_costs_only_its_rows_and_is_named() {
         let refusal = without_log(&pages.without(lost)).err();
         assert_eq!(refusal, Some(NoRescue::NoUsers));
     }
-    assert_eq!(without_log(&[7; 9 * PAGE]).err(), Some(NoRescue::NoRoot));
+    assert_eq!(
+        without_log(&vec![7; 9 * PAGE]).err(),
+        Some(NoRescue::NoRoot)
+    );
 }
 
 #[test]
@@ -175,8 +178,8 @@ impl Drill {
             for key in 1 2 3; do ctl del /old/$key; done",
         );
         drill.complete("etcd-restore", RESTORE);
-        drill.ctl_script(&format!(
-            r#"lease() {{ ctl lease grant 3600 | cut -d' ' -f2; }}
+        drill.ctl_script(
+            r#"lease() { ctl lease grant 3600 | cut -d' ' -f2; }
             ended=$(lease); ctl put /ended x --lease $ended
             for key in $(seq 30); do ctl put /logged/$key $pad; done
             for key in $(seq 30); do ctl put /leased/$key x --lease $(lease); done
@@ -184,7 +187,7 @@ impl Drill {
             for key in $(seq 20); do printf 'mod("/txn/%s") = "0"\n\nput /txn/%s %s\n\n\n' $key $key $pad | ctl txn; done
             ctl del --prefix /logged/2; ctl put /old/4 changed; ctl put /large $(printf %020000d 0)
             for key in $(seq 15); do ctl put /last/$key $pad; done"#
-        ));
+        );
         let truth = drill.all_keys();
         drill.ctl_script(&format!(
             "{last_lines}; {STOP}; rm -r m?/snapshots/*; cp -a --sparse=always m1/data damaged"

@@ -306,6 +306,8 @@ fn an_abort_after_each_step_finds_a_wrong_undo_behind_a_change_that_stays() {
         "{out}"
     );
 
+    system.write("state", "#!/bin/sh\n");
+    assert!(run(16).contains("`state` does not show its change"));
     fs::remove_file(PathBuf::from(&system.dir).join("state")).unwrap();
     assert!(run(0).contains("NOTHING WAS COMPARED"));
 }

@@ -1,7 +1,5 @@
 //! Which blocks of a person's step can run, and what the session says about one that has.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use serde_json::json;
 
 use super::sim::{Healthy, INVENTORY, Sim};
@@ -67,7 +65,11 @@ fn only_shell_commands_with_safe_values_can_run() {
         ),
         ("```\n# status\nreboot required\n```", Err("sample output")),
         ("```sh\nmysql> shutdown;\n```", Err("another program")),
-        ("```\n$ cat <<END\nx\nEND\nx\n```", Err("unclear")),
+        (
+            "```\n$ cat <<END\nit's\nEND\nit's\n```",
+            Ok("cat <<END\nit's\nEND"),
+        ),
+        ("```\n$ cat <<END\n> x\n> END\nx\n```", Err("unclear")),
     ] {
         let sim = begun(&json!({ "id": "work", "title": "Work", "instructions": markdown }));
         let blocks = sim

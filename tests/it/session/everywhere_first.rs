@@ -1,7 +1,5 @@
 //! An action with `everywhere_first` keeps every host from the rest of its step.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use super::sim::{Sim, World};
 use runbook::Mode;
 use session::{ActionRequest, CheckRequest, Command, Outcome, Report};

@@ -84,7 +84,7 @@ fn drive(sim: &mut Sim<Hosts>, more: &str) -> String {
     for _ in 0..500 {
         match driver.next_move(&sim.state, sim.now) {
             DriverMove::Send(command) | DriverMove::SendAfter(_, command) => {
-                sim.send(&command).unwrap()
+                sim.send(&command).unwrap();
             }
             DriverMove::End(..) => return sim.world.changes.join(", "),
             _ => drop(sim.run_one_effect()),

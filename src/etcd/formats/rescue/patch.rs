@@ -47,7 +47,7 @@ impl Patch {
                     (start + behind_cut as u64, vec![0; HEADER]),
                 ]),
                 None => {
-                    (inline.iter_mut().skip(behind_cut).take(HEADER)).for_each(|byte| *byte = 0)
+                    (inline.iter_mut().skip(behind_cut).take(HEADER)).for_each(|byte| *byte = 0);
                 }
             }
             let inline = inline.get(HEADER..).unwrap_or_default();

@@ -75,7 +75,7 @@ fn the_wizard_lends_its_terminal_and_survives_ctrl_c() {
 fn line_mode_edits_a_block_and_the_report_has_its_text_and_its_exit_code() {
     let Some(rig) = Rig::start(1, "") else { return };
     let mut terminal = Terminal::run(start(&rig, &["--plain"]), (60, 100));
-    terminal.wait("These steps change it");
+    terminal.wait("start now?");
     terminal.press("\r");
     terminal.wait("`:run` runs a block");
     terminal.press(":run\r");
