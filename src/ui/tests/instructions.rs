@@ -290,3 +290,14 @@ fn the_rest_of_a_comment_does_not_become_a_command() {
         assert_eq!(last.contains("# "), is_comment, "{last}");
     }
 }
+
+#[test]
+fn a_prediction_does_not_look_like_the_next_step() {
+    let mut fixture = with_steps(
+        "{ title: Decide, danger: reads, confirm: key, decision: { headline: Go } }, { title: Copy }",
+    );
+    fixture.send(&Command::ExpectForecast).unwrap();
+    fixture.run(&"decide".into());
+    fixture.assert_shows("Predicting what the steps would do");
+    fixture.assert_shows("“Copy” has not begun.");
+}
