@@ -188,10 +188,15 @@ impl State {
                     self.happened_on(model, row) == Happened::Maybe && !row.is_service_absent
                 })
         });
-        let mut entries = self.undo.iter();
-        let undo = entries.rfind(|entry| entry.host == stop.host && entry.kind.starts_service());
+        let own = (self.undo.iter())
+            .filter(|entry| entry.host == stop.host && entry.kind.starts_service());
+        let own: Vec<_> = own.collect();
+        // A stop that has failed does not replace the one before it.
+        let last_sure = own
+            .iter()
+            .rposition(|entry| !entry.has_failed && !entry.is_partial);
         has_unclear_start
-            || undo.is_some_and(|entry| match entry.status {
+            || (own.iter().skip(last_sure.unwrap_or(0))).any(|entry| match entry.status {
                 UndoStatus::ByHand { .. } => true,
                 UndoStatus::Undone { .. } => false,
                 _ => entry.undo_started,

@@ -418,8 +418,10 @@ fn end_of_abort(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
     // A renamed or edited file has its old contents somewhere.
     if step.is_final() && step.undo == Undo::Missing && !is_complete(walk, step) {
         let mut kept = site.changed.iter();
-        let lost = kept.find(|((number, ..), path)| {
-            *number == step.number && !said.closing.contains(path.as_str())
+        let lost = kept.find(|((number, host, _), path)| {
+            *number == step.number
+                && step.hosts().contains(&host.as_str())
+                && !said.closing.contains(path.as_str())
         });
         ensure(lost.is_none(), || {
             format!("the last page does not say where the old data is: {lost:?}")
