@@ -49,23 +49,28 @@ pub fn run(other_builds: &[String]) -> Result<()> {
         .into_iter()
         .chain(other_builds.iter().map(String::as_str))
         .collect();
-    let (mut theirs, mut ours) = (f64::MAX, f64::MAX);
+    let (mut theirs, mut ours) = (Vec::new(), Vec::new());
     for run in 1..=RUNS {
         let (by_hand, _) = cluster.measure(cluster.by_hand())?;
         println!("run {run}: by hand, down for {by_hand:.1} s");
-        theirs = theirs.min(by_hand);
+        theirs.push(by_hand);
         for build in &builds {
             let (outage, session) = cluster.measure(cluster.session(build))?;
             println!("run {run}: {build}, down for {outage:.1} s in a session of {session:.1} s");
             if *build == crate::binary() {
-                ours = ours.min(outage);
+                ours.push(outage);
             }
         }
     }
     // In some runs of either, a stopping leader waits seven seconds for a successor.
-    let ratio = ours / theirs;
-    println!("shortest of {RUNS}: {ratio:.2} times the outage by hand (aim at most 1.5)");
+    let ratio = median(ours) / median(theirs);
+    println!("median of {RUNS}: {ratio:.2} times the outage by hand (aim at most 1.5)");
     Ok(())
+}
+
+fn median(mut seconds: Vec<f64>) -> f64 {
+    seconds.sort_by(f64::total_cmp);
+    seconds.iter().skip(RUNS / 2 - 1).take(2).sum::<f64>() / 2.0
 }
 
 impl Cluster {
