@@ -261,3 +261,19 @@ fn listed(lines: &Lines) -> Option<String> {
     let more = lines.len().checked_sub(LINES_MAX).filter(|more| *more > 0);
     (!lines.is_empty()).then(|| named.joined(", ") + &phrase(" and ", more, " more"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_same_lines_in_another_order_differ() {
+        let text = "{ format: 1, id: a, title: A, phases: [{ title: A, steps: [{ title: A }] }] }";
+        let runbook = runbook::load_runbook("a", text.as_bytes()).unwrap();
+        let step = runbook.all_steps().next().unwrap();
+        let states = ["allow deny", "deny", "deny allow"];
+        let states = states.map(|lines| lines.split(' ').map(str::to_owned).collect());
+        let found = Changes::default().compare(&states, step, [].iter());
+        assert_eq!(found.unwrap_err(), "“deny” now comes before “allow”");
+    }
+}
