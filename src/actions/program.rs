@@ -8,7 +8,7 @@ use text::compose::{JoinExt, phrase, text_if};
 
 /// Maximum number of lines of each stream in a report's details.
 const DETAIL_LINES: usize = 20;
-/// The description of a failure has this many lines from the end of its output.
+/// The description of a failure has this many lines from the end of its output. systemd explains a refused start in four.
 const LAST_LINES: usize = 6;
 /// It also has the first earlier line with one of these words.
 const CAUSE_WORDS: [&str; 12] = [

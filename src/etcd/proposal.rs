@@ -3,7 +3,7 @@
 use etcd_formats::member::ListedMember;
 use text::units::host;
 
-/// Returns a value of `from` as `to` would have it: with its name and its address, wherever they are a word of their own.
+/// Adapts a value of the member `from` to the member `to`. It replaces the name and the address where they are whole words.
 pub(super) fn adapt(value: &str, from: &ListedMember, to: &ListedMember) -> String {
     let address = |member: &ListedMember| Some(host::of_url(member.peers.first()?)?.host);
     let mut pairs = vec![(from.name.clone(), to.name.clone())];

@@ -78,7 +78,7 @@ struct ProvenLog {
 }
 
 impl ProvenLog {
-    /// Nobody knows what a damaged log had after its damage, so it stays a doubt beside a better source.
+    /// The entries after the damage of a log are unknown, so that doubt remains even if there is a better source.
     fn doubt(&self, is_used: bool) -> Option<UnusedLog> {
         let (host, cut) = (self.plan.host.clone(), self.plan.cut.clone()?);
         Some(if is_used {
