@@ -1,10 +1,9 @@
-//! The subcommands of `backup`. The first system that knows the files runs them.
+//! The subcommands of `backup` that every system has. The first system that knows the files runs them.
 
 use std::time::Duration;
 
 use clap::Subcommand;
 
-use crate::aurora_commands::backup::{ImpactArgs, ReplayArgs, ToLogArgs, parse_release};
 use driver::exit::Exit;
 
 /// Subcommands of `backup`.
@@ -57,12 +56,12 @@ pub enum BackupCommand {
         #[arg(long, value_parser = parse_release)]
         release: Option<String>,
     },
-    /// Show which running tasks a restore would kill, and whose they are.
-    Impact(ImpactArgs),
-    /// Add the log's later changes to a backup, to kill fewer tasks.
-    Replay(ReplayArgs),
-    /// Write a backup as a replicated log that a scheduler can start with.
-    ToLog(ToLogArgs),
+}
+
+pub fn parse_release(text: &str) -> Result<String, &'static str> {
+    aurora::releases::AuroraVersion::parse(text)
+        .map(|_| text.to_owned())
+        .ok_or("write a release of Aurora, such as 0.22.0")
 }
 
 /// Returns the exit codes for the help.

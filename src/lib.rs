@@ -133,13 +133,13 @@
 //! | folder in `src` | contents |
 //! |---|---|
 //! | [`cli`] | from arguments to exit code |
-//! | `system.rs`, `systems.rs` | what a system adds to the program, and the one list of systems. Only `cli` uses that list, and hands it down |
+//! | `system.rs`, `systems.rs` | what a system adds to `cli`, and the lists of systems. Only `cli` uses the lists, and passes them on as arguments |
 //! | `practice_clusters` | the life cycle of every practice cluster, and those that consist of scripts |
-//! | [`discover`], [`doctor`] | the general parts of these commands |
+//! | [`discover`], [`doctor`] | the general parts of these commands. Each declares the trait that it needs from a system |
 //! | [`drills`] | observes sessions through `driver::Hooks`; the driver does not know it |
-//! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, practice cluster and drills, and its implementation of `System` |
+//! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, practice cluster and drills, and its implementations of those traits |
 //!
-//! `tests/it/project/tidy.rs` checks the rules that the compiler cannot check.
+//! `tests/it/project/tidy.rs` checks the rules that the compiler cannot check, such as the order of these modules.
 //!
 //! # Unusual decisions, and their reasons
 //!

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     aurora_commands::{cluster, log},
     backup_args, discover, doctor, drills,
-    systems::SYSTEMS,
+    systems::{AnyBackupCommand, DISCOVERIES, DOCTORS, DRILLS},
 };
 use actions::{ensemble::EnsembleError, wait_message::enable_wait_messages};
 use aurora_kinds::client::ClientError;
@@ -100,7 +100,7 @@ enum Command {
     Backup {
         /// The command for backups.
         #[command(subcommand)]
-        command: backup_args::BackupCommand,
+        command: AnyBackupCommand,
     },
     /// Check the replicated log, and read the schedulers' log files.
     #[command(after_help = log::after_help())]
@@ -180,7 +180,6 @@ pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {
 
 /// Runs the program and returns its exit code.
 pub fn main() -> ExitCode {
-    crate::system::hand_down(&crate::systems::ALL);
     let code = match parse() {
         Ok(cli) => dispatch(cli).unwrap_or_else(|error| {
             tell!("firstlight: {error:#}");
@@ -225,24 +224,25 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::Practice { args, command } => {
             return Ok(practice::run(args, command)?.try_into().unwrap_or(u8::MAX));
         }
-        Command::Drill(args) => exit = drills::run_drill(&args)?,
+        Command::Drill(args) => {
+            let system = DRILLS.find_system(&args.system);
+            let system = system.map_err(|error| Exit::Usage.error(format!("{error:#}")))?;
+            exit = drills::run_drill(&args, &system, &DRILLS)?;
+        }
         Command::Drills { id, format, reveal } => {
-            drills::run_drills(id.as_deref(), format, reveal)?;
+            drills::run_drills(id.as_deref(), format, reveal, &DRILLS)?;
         }
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,
         Command::Settle(args) => settle::run(args)?,
-        Command::Discover(args) => exit = discover::discover(&args.into(), SYSTEMS)?,
+        Command::Discover(args) => exit = discover::discover(&args.into(), DISCOVERIES)?,
         Command::Doctor {
             cluster,
             json,
             metrics,
-        } => exit = doctor::doctor(&cluster, json, metrics.as_deref(), SYSTEMS)?,
+        } => exit = doctor::doctor(&cluster, json, metrics.as_deref(), DOCTORS)?,
         Command::Cluster { name } => cluster::run(&name)?,
-        Command::Backup { command } => {
-            let ran = SYSTEMS.iter().find_map(|system| system.backup(&command));
-            exit = ran.unwrap_or(Ok(Exit::Unreadable))?;
-        }
+        Command::Backup { command } => exit = command.run()?,
         Command::Log { command } => exit = log::run(command)?,
         Command::Sessions(args) => sessions::run(&args)?,
         Command::Brief { id } => brief::run(id)?,

@@ -2,9 +2,10 @@
 
 use std::{ffi::OsString, fmt::Write as _, iter};
 
-use clap::{Arg, Command, CommandFactory as _, error::ErrorKind};
+use clap::{Arg, Command, CommandFactory as _, Subcommand as _, error::ErrorKind};
 
 use super::args::Cli;
+use crate::systems::ScriptedPractice;
 
 /// The commands of the first page, by what someone wants to do.
 const GROUPS: [(&str, &[&str]); 5] = [
@@ -102,7 +103,7 @@ pub fn for_man() -> Command {
 fn adjust_args(command: Command, global: &[Arg]) -> Command {
     let name = command.get_name();
     let is_interactive =
-        INTERACTIVE_COMMANDS.contains(&name) || crate::system::named(name).is_some();
+        INTERACTIVE_COMMANDS.contains(&name) || ScriptedPractice::has_subcommand(name);
     let reads_team_steps = ["plan", "run", "doctor"].contains(&name);
     let unused = global
         .iter()

@@ -2,8 +2,11 @@
 
 use std::{fmt::Write as _, path::Path};
 
-use crate::drills;
-use crate::practice_clusters::scripted::{PracticeSystem, system_dir};
+use crate::{
+    drills,
+    practice_clusters::scripted::{PracticeSystem, system_dir},
+    systems::DRILLS,
+};
 use driver::{exit::Exit, locate, output::print};
 use runbook::lint::lint_source;
 
@@ -40,7 +43,7 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             continue;
         }
         let problems = if drills::is_surprises_file(&source.bytes) {
-            let loaded = drills::load_surprises(&source.name, &source.bytes);
+            let loaded = drills::load_surprises(&source.name, &source.bytes, &DRILLS);
             for warning in loaded
                 .iter()
                 .flat_map(|(_, all)| drills::surprise_warnings(all))

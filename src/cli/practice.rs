@@ -11,8 +11,9 @@ use clap::Parser as _;
 use super::args::print_usage;
 use crate::{
     aurora_commands::practice as default_cluster,
+    drills,
     practice_clusters::scripted::{self, PracticeSystem, SystemArgs, system_dir},
-    systems::ScriptedPractice,
+    systems::{DRILLS, PRACTICE, ScriptedPractice},
 };
 use driver::{exit::Exit, plain::terminal as plain};
 
@@ -54,16 +55,18 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
             if args.learn {
                 driver::run::learn()?;
             }
-            default_cluster::run(args, None)
+            default_cluster::run(args, None, &DRILLS)
         }
-        Some(PracticeCommand::Default(command)) => default_cluster::run(args, Some(command)),
+        Some(PracticeCommand::Default(command)) => {
+            default_cluster::run(args, Some(command), &DRILLS)
+        }
         Some(PracticeCommand::Scripted(command)) => {
             let (system, own) = command.parts();
             args.allow_only(
                 &[],
                 &format!("; write the options of `{}` after it", system.name()),
             )?;
-            Ok(scripted::run(&system, own)? as i32)
+            Ok(run_scripted(&system, own)? as i32)
         }
         Some(PracticeCommand::Own(mut words)) => {
             args.allow_only(
@@ -74,6 +77,12 @@ pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> 
             Ok(run_own(&words)? as i32)
         }
     }
+}
+
+fn run_scripted(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
+    scripted::run(system, args, &PRACTICE, |session, drive| {
+        drills::resume(session, &DRILLS, drive)
+    })
 }
 
 /// Practise your own procedure on your own practice system.
@@ -108,7 +117,7 @@ fn run_own(words: &[OsString]) -> Result<Exit> {
             if own.plain {
                 plain::set_requested(true);
             }
-            scripted::run(&PracticeSystem::Own(system_dir(&own.system)?), &own.args)
+            run_scripted(&PracticeSystem::Own(system_dir(&own.system)?), &own.args)
         }
         Err(error) => Ok(print_usage(&error)),
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use crate::drills::build_report;
+use crate::{drills::build_report, systems::DRILLS};
 use driver::{
     locate,
     output::{print, print_exact},
@@ -31,7 +31,9 @@ pub fn run(args: &ReportArgs) -> Result<()> {
         print_exact(&json(root, id)?)
     } else if args.html {
         let (records, state, _) = load_and_warn(root, id)?;
-        print_exact(&ui::report::html(&build_report(root, &records, &state)))
+        print_exact(&ui::report::html(&build_report(
+            root, &records, &state, &DRILLS,
+        )))
     } else {
         print(&markdown(root, id)?)
     }
@@ -39,13 +41,15 @@ pub fn run(args: &ReportArgs) -> Result<()> {
 
 pub fn markdown(root: &Path, id: &str) -> Result<String> {
     let (records, state, _) = load_and_warn(root, id)?;
-    Ok(ui::report::markdown(&build_report(root, &records, &state)))
+    Ok(ui::report::markdown(&build_report(
+        root, &records, &state, &DRILLS,
+    )))
 }
 
 pub fn json(root: &Path, id: &str) -> Result<String> {
     let (records, state, _) = load_and_warn(root, id)?;
     Ok(format!(
         "{:#}\n",
-        ui::report::json(&build_report(root, &records, &state))
+        ui::report::json(&build_report(root, &records, &state, &DRILLS))
     ))
 }

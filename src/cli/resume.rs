@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use anyhow::bail;
 
 use super::start::{choose_unfinished, list_unfinished, require_terminal, resume_in_wizard};
-use crate::{practice_clusters::life_cycle::with_practice_cluster, systems::HOOKS};
+use crate::{
+    drills,
+    systems::{DRILLS, HOOKS, PRACTICE},
+};
 use driver::{
     corrected_inventory::replace_inventory,
     exit::Exit,
@@ -67,7 +70,7 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
                 because: args.because.as_deref(),
             };
             let session = take_over(&sessions, host, &said)?;
-            crate::drills::adopt_drill(&sessions, &session);
+            drills::adopt_drill(&sessions, &session, &PRACTICE);
             session
         }
         None => reopen(&sessions, &choose_session(&sessions, args)?)?,
@@ -91,7 +94,7 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     ensure_same_plan(&answers, &setup)?;
     ensure_complete(&session.state, &answers)?;
     print_notices(late_answers(&session.state, &answers));
-    with_practice_cluster(session, |session| {
+    drills::resume(session, &DRILLS, |session| {
         run_with_answers(
             &sessions,
             session,

@@ -2,7 +2,7 @@
 
 use crate::{
     doctor::check_repaired,
-    systems::{HOOKS, SYSTEMS},
+    systems::{DOCTORS, HOOKS},
 };
 use driver::{
     exit::bad_input,
@@ -54,7 +54,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
     let log_problems = if args.gone {
         Vec::new()
     } else {
-        check_repaired(&state, &host, SYSTEMS).map_err(bad_input)?
+        check_repaired(&state, &host, DOCTORS).map_err(bad_input)?
     };
     let now = system_clock();
     let command = Command::MarkRepaired {

@@ -7,8 +7,8 @@ use anyhow::{Context as _, Result};
 use super::args::{DEFAULT_RUNBOOK, parse_mode};
 use crate::{
     discover::cold_start,
-    practice_clusters::life_cycle::with_practice_cluster,
-    systems::{HOOKS, SYSTEMS},
+    drills,
+    systems::{COLD_STARTS, DRILLS, HOOKS},
 };
 use driver::{
     cluster_identity,
@@ -86,7 +86,7 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
             &hosts,
             args.ssh_config.clone(),
             args.runbook.as_deref(),
-            SYSTEMS,
+            COLD_STARTS,
         )?
         else {
             return Ok(Exit::Left);
@@ -157,7 +157,7 @@ pub fn offer_unfinished() -> Result<Exit> {
 
 /// Continues a session with the wizard.
 pub fn resume_in_wizard(sessions: &SessionStore, session: OpenSession) -> Result<Exit> {
-    with_practice_cluster(session, |session| run_in_wizard(sessions, session))
+    drills::resume(session, &DRILLS, |session| run_in_wizard(sessions, session))
 }
 
 /// Runs a session with the wizard, and then the runbook that follows it.

@@ -9,7 +9,6 @@ pub mod write;
 pub mod yaml;
 use std::path::PathBuf;
 
-use crate::system::System;
 use driver::exit::{Exit, ExitError, bad_input};
 
 /// Returns whether a text has only ASCII letters, digits and these signs.
@@ -75,7 +74,13 @@ pub fn not_found_error(why: String) -> anyhow::Error {
     ExitError::new(Exit::Unknown, why).into()
 }
 
-pub fn discover(args: &DiscoverArgs, systems: &[&dyn System]) -> anyhow::Result<Exit> {
+/// How a system finds its cluster.
+pub trait Discovery: Sync {
+    /// Finds the cluster's hosts, and writes its inventory. Returns `None` if the options are for another system.
+    fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>>;
+}
+
+pub fn discover(args: &DiscoverArgs, systems: &[&dyn Discovery]) -> anyhow::Result<Exit> {
     for (name, value) in [("--user", &args.user), ("--sudo", &args.sudo)] {
         if value.as_ref().is_some_and(|user| !is_safe_host_name(user)) {
             return Err(bad_input(format!("{name} needs the name of a user")));

@@ -1,7 +1,7 @@
 //! `doctor`: checks a cluster's health, and whether it could be restored. Changes nothing.
 //!
 //! All systems share [`host`], which checks hosts in parallel, and [`runbook_checks`], which takes checks from the
-//! procedures. [`other_system`] needs nothing else. A system with more checks implements `System::check_up`.
+//! procedures. [`other_system`] needs nothing else. A system with more checks implements [`DoctorRules`].
 
 pub mod active_session;
 pub mod check_up;
@@ -15,9 +15,10 @@ pub mod text;
 
 use std::{path::Path, sync::Arc, time::Duration};
 
-use crate::system::System;
+use tokio::runtime::Runtime;
+
 use actions::{Environment, Secrets, check, predict_within};
-use check_up::{CheckState, CheckUp};
+use check_up::{CheckRow, CheckState, CheckUp, UsableBackup};
 use driver::{
     connect,
     exit::Exit,
@@ -41,6 +42,34 @@ pub const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// Shown for all checks on an unreachable host.
 pub const NOT_CHECKED: &str = "not checked, because the host cannot be reached";
 
+/// What a system adds to `doctor`. Each method returns `None` for a cluster of another system.
+pub trait DoctorRules: Sync {
+    /// Runs all checks, and adds them to these rows. Without this, the runbooks' own checks are run.
+    fn check_up(&self, _: &Runtime, _: &Arc<Doctor>, _: &[CheckRow]) -> Option<CheckUp> {
+        None
+    }
+
+    /// For a system without `check_up`: the row about its backups, and the newest usable one.
+    fn check_backups(&self, _: &Runtime, _: &Doctor) -> Option<(CheckRow, Option<UsableBackup>)> {
+        None
+    }
+
+    /// A check of each host that blocks no runbook. `doctor` reports it if it fails.
+    fn side_check(&self, _: &Inventory) -> Option<Kind> {
+        None
+    }
+
+    /// Checks a host that a session had excluded.
+    fn returned_host(
+        &self,
+        _: &Runtime,
+        _: &Arc<Doctor>,
+        _: &HostName,
+    ) -> Option<ReturnedHostProblems> {
+        None
+    }
+}
+
 /// The cluster to check, and how to reach it.
 pub struct Doctor {
     pub env: Environment,
@@ -50,6 +79,8 @@ pub struct Doctor {
     pub shipped: Vec<Runbook>,
     /// Their sessions before the first step, to render checks.
     pub unbegun: Vec<session::State>,
+    /// See [`DoctorRules::side_check`].
+    side_checks: Vec<Kind>,
 }
 
 impl Doctor {
@@ -57,10 +88,15 @@ impl Doctor {
         inventory: Inventory,
         request: &str,
         shipped: Vec<Runbook>,
+        systems: &[&dyn DoctorRules],
     ) -> anyhow::Result<Arc<Self>> {
         let hosts = connect::to_hosts(&inventory)?;
         Ok(Arc::new(Self {
             unbegun: plans::unbegun_sessions(&shipped, &inventory),
+            side_checks: systems
+                .iter()
+                .filter_map(|system| system.side_check(&inventory))
+                .collect(),
             env: Environment::with_hosts(Arc::new(inventory), Secrets::default(), hosts),
             cluster_arg: request.to_owned(),
             shipped,
@@ -107,7 +143,7 @@ pub fn doctor(
     cluster: &str,
     json: bool,
     metrics: Option<&Path>,
-    systems: &[&dyn System],
+    systems: &[&dyn DoctorRules],
 ) -> anyhow::Result<Exit> {
     let (file, inventory) = locate::inventory(cluster)?;
     let shipped = runbook_checks::shipped(&inventory)?;
@@ -115,7 +151,7 @@ pub fn doctor(
     values.extend(runbook_checks::broken_team_steps(
         &shipped, &file, &inventory,
     ));
-    let doctor = Doctor::connect(inventory, cluster, shipped)?;
+    let doctor = Doctor::connect(inventory, cluster, shipped, systems)?;
     let runtime = runtime()?;
     let own = systems
         .iter()
@@ -160,12 +196,12 @@ pub struct ReturnedHostProblems {
 fn check_returned_host(
     state: &session::State,
     host: &HostName,
-    systems: &[&dyn System],
+    systems: &[&dyn DoctorRules],
 ) -> anyhow::Result<ReturnedHostProblems> {
     let inventory = state.inventory();
     let shipped = runbook_checks::shipped(inventory)?;
 
-    let doctor = Doctor::connect(inventory.clone(), &inventory.cluster, shipped)?;
+    let doctor = Doctor::connect(inventory.clone(), &inventory.cluster, shipped, systems)?;
     let runtime = runtime()?;
     let own = systems
         .iter()
@@ -182,7 +218,7 @@ fn check_returned_host(
 pub fn check_repaired(
     state: &session::State,
     host: &HostName,
-    systems: &[&dyn System],
+    systems: &[&dyn DoctorRules],
 ) -> Result<Vec<String>, String> {
     let check = check_returned_host(state, host, systems)
         .map_err(|error| format!("cannot check {host}: {error:#}"))?;

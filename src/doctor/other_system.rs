@@ -149,12 +149,10 @@ async fn check_host(target: &CheckedHost, unbegun: &[State]) -> Vec<CheckRow> {
         .collect();
     rows.extend(runbook_checks::run(target, checks).await);
     rows.extend(super::plans::rows(target, &super::plans::of_host(target)).await);
-    for system in crate::system::all() {
-        if let Some(check) = system.side_check(target.doctor.inventory()) {
-            let row = target.check(CheckKind::Ready, check).await;
-            if row.state == CheckState::NotWell {
-                rows.push(row.with_advice("repair this now; it blocks no recovery"));
-            }
+    for check in &target.doctor.side_checks {
+        let row = target.check(CheckKind::Ready, check.clone()).await;
+        if row.state == CheckState::NotWell {
+            rows.push(row.with_advice("repair this now; it blocks no recovery"));
         }
     }
     rows

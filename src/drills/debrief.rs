@@ -48,6 +48,8 @@ pub struct Debrief {
     pub unpredicted_loss: u64,
     /// The loss of the best recovery, as far as the session's own checks show it.
     pub best_loss: Option<u64>,
+    /// What a loss counts. `None` if Firstlight cannot count it.
+    pub loss_unit: Option<&'static str>,
     /// The same for a recovery that guesses.
     pub loss_by_guessing: Option<u64>,
     /// Excluded hosts that still need work.
@@ -177,6 +179,7 @@ impl Debrief {
 pub fn compute_debrief(
     records: &[JournalRecord],
     drill: &DrillRecord,
+    system: &DrillSystem,
     fault: &DrillFault,
 ) -> Option<Debrief> {
     let (first, rest) = records.split_first()?;
@@ -186,6 +189,7 @@ pub fn compute_debrief(
     let began = first.at;
     let mut reader = DebriefBuilder {
         drill,
+        system,
         state: State::open((**opened).clone(), began).ok()?,
         people: Participants::new(drill, &opened.operator),
         waits: WaitTimes::new(began),
@@ -201,7 +205,7 @@ pub fn compute_debrief(
         reader.push(record);
         reader.state.apply(record.at, &record.event).ok()?;
     }
-    let (state, system, happened) = (&reader.state, &drill.system, &drill.happened);
+    let (state, happened) = (&reader.state, &drill.happened);
     for challenge in state
         .results("verdict")
         .filter_map(|advice: Advice| advice.challenge)
@@ -231,6 +235,7 @@ pub fn compute_debrief(
             LossExtent::Counted { unpredicted, .. } => unpredicted,
             LossExtent::Predicted(_) | LossExtent::Unknown => 0,
         },
+        loss_unit: system.loss_unit(),
         loss_by_guessing: system.rules().loss_by_guessing(state),
         to_repair: status
             .remains
@@ -273,6 +278,7 @@ pub fn compute_debrief(
 /// Reads the records in order, with the state at that moment.
 struct DebriefBuilder<'a> {
     drill: &'a DrillRecord,
+    system: &'a DrillSystem,
     state: State,
     people: Participants<'a>,
     waits: WaitTimes,
@@ -467,7 +473,7 @@ impl DebriefBuilder<'_> {
             || !model.checklist.is_empty()
             || matches!(model.confirm, Confirm::Phrase(_));
         // A procedure of the user may ask nothing: then its first change is the decision.
-        let is_own = matches!(self.drill.system, DrillSystem::Own(_));
+        let is_own = matches!(self.system, DrillSystem::Own(_));
         if is_own && model.has_changes() && self.diagnosis.is_none() {
             self.diagnosis = Some((model.id.clone(), at));
         }
@@ -687,7 +693,13 @@ mod tests {
 
     fn told(packed: &[u8], scenario: Scenario, happened: &[TriggeredSurprise]) -> Debrief {
         let records = records(packed);
-        compute_debrief(&records, &drill(happened), &scenario.into()).unwrap()
+        compute_debrief(
+            &records,
+            &drill(happened),
+            &crate::systems::DRILLS.system("aurora"),
+            &scenario.into(),
+        )
+        .unwrap()
     }
 
     #[test]

@@ -3,22 +3,26 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, anyhow};
-use serde::{Deserialize, Serialize};
 
 use super::rules::DrillRules;
-use crate::{
-    practice_clusters::scripted::{HEALTHY, PracticeSystem, system_dir},
-    system,
+use crate::practice_clusters::{
+    PracticeSetup,
+    scripted::{HEALTHY, PracticeSystem, system_dir},
 };
 
 /// The system of a drill, or of a file with surprises, that names none.
 pub const DEFAULT_SYSTEM: &str = "aurora";
 
+/// The systems that have drills.
+pub struct DrillSetup {
+    /// Each has its word on the command line, and in the records of drills.
+    pub systems: &'static [(&'static str, &'static dyn DrillRules)],
+    pub practice: &'static PracticeSetup,
+}
+
 /// The kind of cluster that a drill breaks.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(from = "String", into = "String")]
 pub enum DrillSystem {
-    Shipped(String, &'static dyn DrillRules),
+    Shipped(&'static str, &'static dyn DrillRules),
     Own(PracticeSystem),
 }
 
@@ -55,29 +59,30 @@ pub enum LeastLoss {
 /// Seeds have four digits, so that people can say them on the phone.
 const SEEDS: std::ops::Range<u64> = 1000..10_000;
 
-impl From<String> for DrillSystem {
-    fn from(name: String) -> Self {
-        let shipped = system::named(&name)
-            .and_then(|system| Some(Self::Shipped(name.clone(), system.drills()?)));
-        shipped.unwrap_or_else(|| Self::Own(PracticeSystem::Own(PathBuf::from(name))))
+impl DrillSetup {
+    /// Returns the system of a record. Any unknown name is a directory, which may be gone.
+    pub fn system(&self, name: &str) -> DrillSystem {
+        match self.systems.iter().find(|(known, _)| *known == name) {
+            Some(&(name, rules)) => DrillSystem::Shipped(name, rules),
+            None => DrillSystem::Own(PracticeSystem::Own(PathBuf::from(name))),
+        }
     }
-}
 
-impl From<DrillSystem> for String {
-    fn from(system: DrillSystem) -> Self {
-        system.name()
-    }
-}
-
-impl Default for DrillSystem {
-    fn default() -> Self {
-        DEFAULT_SYSTEM.to_owned().into()
-    }
-}
-
-impl PartialEq for DrillSystem {
-    fn eq(&self, other: &Self) -> bool {
-        self.name() == other.name()
+    /// Returns the system that a person has named. A directory must exist.
+    pub fn find_system(&self, word: &str) -> anyhow::Result<DrillSystem> {
+        match self.system(word) {
+            DrillSystem::Own(PracticeSystem::Own(dir)) if dir.is_dir() => {
+                Ok(DrillSystem::Own(PracticeSystem::Own(system_dir(&dir)?)))
+            }
+            DrillSystem::Own(_) => {
+                let names: Vec<_> = self.systems.iter().map(|(name, _)| *name).collect();
+                Err(anyhow!(
+                    "there is no system {word}: use {}, or the directory of your own practice system",
+                    names.join(", ")
+                ))
+            }
+            shipped @ DrillSystem::Shipped(..) => Ok(shipped),
+        }
     }
 }
 
@@ -88,31 +93,10 @@ impl std::fmt::Debug for DrillSystem {
 }
 
 impl DrillSystem {
-    /// Parses an argument of the command line.
-    pub fn parse(word: &str) -> anyhow::Result<Self> {
-        match Self::from(word.to_owned()) {
-            Self::Own(PracticeSystem::Own(dir)) if dir.is_dir() => {
-                Ok(Self::Own(PracticeSystem::Own(system_dir(&dir)?)))
-            }
-            Self::Own(_) => {
-                let names: Vec<_> = system::all()
-                    .iter()
-                    .rev()
-                    .map(|system| system.name())
-                    .collect();
-                Err(anyhow!(
-                    "use {}, or the directory of your own practice system",
-                    names.join(", ")
-                ))
-            }
-            shipped @ Self::Shipped(..) => Ok(shipped),
-        }
-    }
-
     /// The word for the command line: for the user's own system, its directory.
     pub fn name(&self) -> String {
         match self {
-            Self::Shipped(name, _) => name.clone(),
+            Self::Shipped(name, _) => (*name).to_owned(),
             Self::Own(system) => system.argument(),
         }
     }
@@ -203,6 +187,7 @@ pub fn draw_seed(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::systems::DRILLS;
 
     #[test]
     fn a_seed_always_means_the_same_fault() {
@@ -210,18 +195,18 @@ mod tests {
             [1000, 1001, 1002, 4711].map(|seed| DrillFault::from_seed(system, seed).unwrap().name)
         };
         assert_eq!(
-            names(&DrillSystem::default()),
+            names(&DRILLS.system("aurora")),
             ["stale-backup", "stale-backup", "flapping", "flapping"]
         );
         assert_eq!(
-            names(&DrillSystem::parse("etcd").unwrap()),
+            names(&DRILLS.system("etcd")),
             ["all-lost", "lost-quorum", "healthy", "lost-member"]
         );
     }
 
     #[test]
     fn every_fault_has_a_seed_and_a_name() {
-        for system in [DrillSystem::default(), DrillSystem::parse("etcd").unwrap()] {
+        for system in [DRILLS.system("aurora"), DRILLS.system("etcd")] {
             for fault in system.rules().faults().unwrap() {
                 assert_eq!(DrillFault::from_name(&system, &fault.name).unwrap(), fault);
                 let seed = choose_seed(&system, &fault).unwrap();

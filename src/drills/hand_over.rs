@@ -11,7 +11,7 @@ use std::{
 use anyhow::Context as _;
 
 use super::{activity, ask_who_continues, record::DrillRecord};
-use crate::practice_clusters;
+use crate::practice_clusters::PracticeSetup;
 use driver::{plain::terminal as plain, run::OpenSession};
 use engine::journal::SessionStore;
 
@@ -27,14 +27,18 @@ pub fn write_pointer(cluster: &Path, session: &Path) -> anyhow::Result<()> {
 
 /// Continues the drill of a session that was just taken over, if it is one. Without its files, the session continues as
 /// an ordinary practice.
-pub fn adopt_drill(sessions: &SessionStore, session: &OpenSession) {
-    if let Err(error) = copy_files(sessions, session) {
+pub fn adopt_drill(sessions: &SessionStore, session: &OpenSession, setup: &PracticeSetup) {
+    if let Err(error) = copy_files(sessions, session, setup) {
         tell!("firstlight: this drill will have no surprises and no debrief: {error:#}");
     }
 }
 
-fn copy_files(sessions: &SessionStore, session: &OpenSession) -> anyhow::Result<()> {
-    let Some(cluster) = practice_clusters::of_session(&session.state.session.opened) else {
+fn copy_files(
+    sessions: &SessionStore,
+    session: &OpenSession,
+    setup: &PracticeSetup,
+) -> anyhow::Result<()> {
+    let Some(cluster) = setup.cluster_of(&session.state.session.opened) else {
         return Ok(());
     };
     let pointer = fs::read_to_string(cluster.dir().join(POINTER_FILE));

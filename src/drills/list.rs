@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    fault::{DrillFault, DrillSystem},
+    fault::{DrillFault, DrillSetup},
     record::DrillRecord,
 };
 use aurora::impact::csv_cell;
@@ -46,7 +46,9 @@ struct DrillRow {
     /// When it began, UTC.
     began: String,
     began_ms: Option<i64>,
-    system: DrillSystem,
+    system: String,
+    #[serde(skip)]
+    loss_unit: Option<&'static str>,
     seed: u64,
     names: Vec<String>,
     /// `null` until the drill is over.
@@ -68,7 +70,11 @@ struct DrillRow {
 
 impl DrillRow {
     /// Reads the drill of a session. Returns `None` if the session is no drill.
-    fn read(sessions: &SessionStore, listing: &SessionListing) -> anyhow::Result<Option<Self>> {
+    fn read(
+        sessions: &SessionStore,
+        listing: &SessionListing,
+        setup: &DrillSetup,
+    ) -> anyhow::Result<Option<Self>> {
         let Some(record) = DrillRecord::for_session(sessions, &listing.id)? else {
             return Ok(None);
         };
@@ -82,6 +88,7 @@ impl DrillRow {
             session: listing.id.clone(),
             began: began_ms.map(engine::journal::utc_text).unwrap_or_default(),
             began_ms,
+            loss_unit: setup.system(&record.system).loss_unit(),
             system: record.system,
             seed: record.seed,
             names,
@@ -118,11 +125,10 @@ impl DrillRow {
         if self.still_down == Some(true) {
             outage = "still down".to_owned();
         }
-        let [lost, best_lost] =
-            [self.lost, self.best_lost].map(|lost| match self.system.loss_unit() {
-                Some(_) => lost.map_or(unknown.to_owned(), |lost| lost.to_string()),
-                None => String::new(),
-            });
+        let [lost, best_lost] = [self.lost, self.best_lost].map(|lost| match self.loss_unit {
+            Some(_) => lost.map_or(unknown.to_owned(), |lost| lost.to_string()),
+            None => String::new(),
+        });
         let fault = self.scenario.as_deref().unwrap_or("not finished");
         let star = if self.surprises.is_some() { "*" } else { "" };
         [
@@ -139,10 +145,14 @@ impl DrillRow {
 }
 
 /// Returns the list, newest first.
-pub fn render_list(sessions: &SessionStore, format: DrillListFormat) -> anyhow::Result<String> {
+pub fn render_list(
+    sessions: &SessionStore,
+    format: DrillListFormat,
+    setup: &DrillSetup,
+) -> anyhow::Result<String> {
     let mut rows = Vec::new();
     for listing in sessions.list()? {
-        match DrillRow::read(sessions, &listing) {
+        match DrillRow::read(sessions, &listing, setup) {
             Ok(row) => rows.extend(row),
             Err(error) => tell!("firstlight: {}: {error:#}", listing.id),
         }
@@ -194,11 +204,12 @@ fn render_csv(rows: &[DrillRow]) -> anyhow::Result<String> {
 fn finished_up_to(
     sessions: &SessionStore,
     id: &str,
+    setup: &DrillSetup,
 ) -> anyhow::Result<impl Iterator<Item = DrillRow>> {
     let listings = sessions.list()?.into_iter();
     Ok(listings
         .skip_while(move |listing| listing.id != id)
-        .filter_map(|listing| DrillRow::read(sessions, &listing).ok()?)
+        .filter_map(|listing| DrillRow::read(sessions, &listing, setup).ok()?)
         .filter(|row| row.scenario.is_some()))
 }
 
@@ -206,9 +217,10 @@ fn finished_up_to(
 pub fn comparable_drills(
     sessions: &SessionStore,
     id: &str,
-    system: DrillSystem,
+    system: &str,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Vec<ComparedDrill>> {
-    let mut drills: Vec<ComparedDrill> = finished_up_to(sessions, id)?
+    let mut drills: Vec<ComparedDrill> = finished_up_to(sessions, id, setup)?
         .filter(|row| row.system == system)
         .take(COMPARED_MAX)
         .map(|row| ComparedDrill {
@@ -228,15 +240,16 @@ pub fn comparable_drills(
 pub fn describe_earlier(
     sessions: &SessionStore,
     id: &str,
-    system: &DrillSystem,
+    system: &str,
     scenario: &str,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Vec<String>> {
-    let rows = finished_up_to(sessions, id)?.filter(|row| {
-        row.session != id && row.system == *system && row.scenario.as_deref() == Some(scenario)
+    let rows = finished_up_to(sessions, id, setup)?.filter(|row| {
+        row.session != id && row.system == system && row.scenario.as_deref() == Some(scenario)
     });
     let lines = rows.take(EARLIER_MAX).map(|row| {
         let [_, _, _, took, outage, lost, ..] = row.cells();
-        let lost = prefixed(", lost ", row.system.loss_unit().and(Some(lost)));
+        let lost = prefixed(", lost ", row.loss_unit.and(Some(lost)));
         let predicted = if row.is_predicted { " (predicted)" } else { "" };
         let surprises = row.surprises.as_ref().map_or("", |_| ", with surprises");
         format!(
@@ -248,13 +261,13 @@ pub fn describe_earlier(
 }
 
 /// The fault of the newest drill with this system.
-pub fn last_fault(sessions: &SessionStore, system: &DrillSystem) -> Option<DrillFault> {
+pub fn last_fault(sessions: &SessionStore, system: &str, setup: &DrillSetup) -> Option<DrillFault> {
     let listings = sessions.list().ok()?.into_iter();
     let mut records =
         listings.filter_map(|listing| DrillRecord::for_session(sessions, &listing.id).ok()?);
     records
-        .find(|record| record.system == *system)?
-        .fault()
+        .find(|record| record.system == system)?
+        .fault(setup)
         .ok()
 }
 

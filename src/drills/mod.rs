@@ -28,15 +28,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use crate::{
-    practice_clusters::{
-        self,
-        life_cycle::{
-            confirm_resume, print_resume_hint, resumable_in, run_again, run_new,
-            with_practice_cluster,
-        },
-    },
-    system::hooks,
+use crate::practice_clusters::life_cycle::{
+    confirm_resume, print_resume_hint, resumable_in, run_again, run_new, with_practice_cluster,
 };
 use driver::{
     exit::{Exit, bad_input},
@@ -58,6 +51,7 @@ use surprise::SurpriseKind;
 use watch::{SurpriseThread, spawn_watcher};
 
 pub use activity::recorder;
+pub use fault::DrillSetup;
 pub use hand_over::adopt_drill;
 pub use list::DrillListFormat;
 pub use report::build_report;
@@ -73,8 +67,8 @@ const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);
 #[derive(clap::Args)]
 pub struct DrillArgs {
     /// `aurora`, `etcd`, or the directory of your own practice system.
-    #[arg(default_value = fault::DEFAULT_SYSTEM, value_parser = DrillSystem::parse)]
-    system: DrillSystem,
+    #[arg(default_value = fault::DEFAULT_SYSTEM)]
+    pub system: String,
     /// Repeat the drill with this number. The page at the end of each drill shows it.
     #[arg(long)]
     seed: Option<u64>,
@@ -103,14 +97,18 @@ pub struct DrillArgs {
 }
 
 /// Runs `drill`.
-pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
+pub fn run_drill(
+    args: &DrillArgs,
+    system: &DrillSystem,
+    setup: &DrillSetup,
+) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
     let has_person = !args.headless && plain::has_person();
     if let Some(id) = &args.take_over {
-        return take_over(&sessions, id, has_person);
+        return take_over(&sessions, id, has_person, setup);
     }
-    let mut record =
-        plan_drill(&sessions, args).map_err(|error| bad_input(format!("{error:#}")))?;
+    let mut record = plan_drill(&sessions, args, system, setup)
+        .map_err(|error| bad_input(format!("{error:#}")))?;
     if args.prepare {
         record.surprises_from = args
             .surprises
@@ -119,12 +117,12 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
         print(&format!("{}\n", record.repeat_command()))?;
         return Ok(Exit::Done);
     }
-    let dir = record.system.rules().cluster_dir()?;
+    let dir = system.rules().cluster_dir()?;
     if !has_person && let Some(why) = surprise::why_person_is_needed(&record.surprises) {
         return Err(bad_input(why));
     }
     if !args.fresh
-        && let Some(id) = resumable_in(&sessions, &dir)?
+        && let Some(id) = resumable_in(&sessions, &dir, setup.practice)?
     {
         if !has_person {
             return Err(bad_input(format!(
@@ -134,21 +132,25 @@ pub fn run_drill(args: &DrillArgs) -> anyhow::Result<Exit> {
         if confirm_resume(&sessions, &id)? {
             let question = "Who continues? A name, or only [Enter] if it is the same person: ";
             ask_who_continues(&sessions, &id, question)?;
-            return with_practice_cluster(reopen(&sessions, &id)?, |session| {
-                drive_session(&sessions, session, None)
+            return resume(reopen(&sessions, &id)?, setup, |session| {
+                drive_session(&sessions, session, None, setup)
             });
         }
     }
-    record.names = welcome(args, &record.fault()?, has_person)?;
+    record.names = welcome(args, &record.fault(setup)?, has_person)?;
     let answers = (!has_person)
-        .then(|| headless_answers(&record))
+        .then(|| headless_answers(&record, setup))
         .transpose()?;
-    start_drill(&sessions, &record, dir, answers)
+    start_drill(&sessions, &record, dir, answers, setup)
 }
 
 /// Chooses the seed and reads the surprises.
-fn plan_drill(sessions: &SessionStore, args: &DrillArgs) -> anyhow::Result<DrillRecord> {
-    let system = &args.system;
+fn plan_drill(
+    sessions: &SessionStore,
+    args: &DrillArgs,
+    system: &DrillSystem,
+    setup: &DrillSetup,
+) -> anyhow::Result<DrillRecord> {
     let wanted = args
         .scenario
         .as_ref()
@@ -159,8 +161,9 @@ fn plan_drill(sessions: &SessionStore, args: &DrillArgs) -> anyhow::Result<Drill
         None if let Some(wanted) = &wanted => choose_seed(system, wanted)?,
         None => draw_winnable_seed(
             system,
-            list::last_fault(sessions, system).as_ref(),
+            list::last_fault(sessions, &system.name(), setup).as_ref(),
             args.surprises.as_deref(),
+            setup,
         )?,
     };
     let fault = DrillFault::from_seed(system, seed)?;
@@ -170,11 +173,11 @@ fn plan_drill(sessions: &SessionStore, args: &DrillArgs) -> anyhow::Result<Drill
     );
     Ok(DrillRecord {
         format: FORMAT,
-        system: system.clone(),
+        system: system.name(),
         seed,
         surprises_from: args.surprises.clone(),
         surprises: match &args.surprises {
-            Some(from) => surprise::find(from, system, seed)?,
+            Some(from) => surprise::find(from, system, seed, setup)?,
             None => Vec::new(),
         },
         ..DrillRecord::default()
@@ -186,13 +189,14 @@ fn draw_winnable_seed(
     system: &DrillSystem,
     last: Option<&DrillFault>,
     surprises: Option<&str>,
+    setup: &DrillSetup,
 ) -> anyhow::Result<u64> {
     let Some(from) = surprises else {
         return draw_seed(system, last, false);
     };
     let seed = draw_seed(system, last, true)?;
     let fault = DrillFault::from_seed(system, seed)?;
-    let planned = surprise::find(from, system, seed)?;
+    let planned = surprise::find(from, system, seed, setup)?;
     if fault.needs_newest_backup
         && planned
             .iter()
@@ -247,8 +251,9 @@ fn ask_who_continues(sessions: &SessionStore, id: &str, question: &str) -> anyho
 }
 
 /// The answers for a drill without a person.
-fn headless_answers(record: &DrillRecord) -> anyhow::Result<AnswersFile> {
-    let mut answers = record.system.rules().answers(&record.fault()?)?;
+fn headless_answers(record: &DrillRecord, setup: &DrillSetup) -> anyhow::Result<AnswersFile> {
+    let system = setup.system(&record.system);
+    let mut answers = system.rules().answers(&record.fault(setup)?)?;
     if !record.surprises.is_empty() {
         answers.wait = Some(HEADLESS_WAIT_MAX);
     }
@@ -261,28 +266,55 @@ fn start_drill(
     record: &DrillRecord,
     dir: PathBuf,
     answers: Option<AnswersFile>,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Exit> {
     tell!("firstlight: starting the cluster …");
-    let rules = record.system.rules();
+    let system = setup.system(&record.system);
+    let rules = system.rules();
     let runbook = rules.runbook()?;
-    let cluster = rules.start_cluster(&dir, &record.fault()?, record.seed)?;
+    let cluster = rules.start_cluster(&dir, &record.fault(setup)?, record.seed)?;
     let mut session_id = None;
     let exit = run_new(sessions, &*cluster, &runbook, Mode::Recovery, |session| {
         let dir = sessions.dir(&session.id)?;
         record.write(dir.path())?;
         hand_over::write_pointer(cluster.dir(), dir.path())?;
         session_id = Some(session.id.clone());
-        let _watch = start_surprises(sessions, &session);
-        drive_session(sessions, session, answers)
+        let _watch = start_surprises(sessions, &session, setup);
+        drive_session(sessions, session, answers, setup)
     })?;
     if let Some(id) = session_id {
-        finish(sessions, &id);
+        finish(sessions, &id, setup);
+    }
+    Ok(exit)
+}
+
+/// Runs any resumed session, with its practice cluster if it has one. A drill continues with its surprises, and ends with
+/// its debrief.
+pub fn resume(
+    session: OpenSession,
+    setup: &DrillSetup,
+    drive: impl FnOnce(OpenSession) -> anyhow::Result<Exit>,
+) -> anyhow::Result<Exit> {
+    let sessions = locate::sessions()?;
+    let id = session.id.clone();
+    let continues = !session.state.is_over() && session.is_driver();
+    let exit = with_practice_cluster(session, setup.practice, |session| {
+        let _watch = start_surprises(&sessions, &session, setup);
+        drive(session)
+    })?;
+    if continues {
+        finish(&sessions, &id, setup);
     }
     Ok(exit)
 }
 
 /// Continues a drill after its session was killed. The cluster still runs.
-fn take_over(sessions: &SessionStore, id: &str, has_person: bool) -> anyhow::Result<Exit> {
+fn take_over(
+    sessions: &SessionStore,
+    id: &str,
+    has_person: bool,
+    setup: &DrillSetup,
+) -> anyhow::Result<Exit> {
     let record = require_drill(sessions, id)?;
     let mut page = TextPage::default();
     page.blank();
@@ -295,16 +327,18 @@ fn take_over(sessions: &SessionStore, id: &str, has_person: bool) -> anyhow::Res
         ask_who_continues(sessions, id, "Who takes over? A name, or only [Enter]: ")?;
         None
     } else {
-        Some(headless_answers(&record)?)
+        Some(headless_answers(&record, setup)?)
     };
     let session = reopen(sessions, id)?;
-    let cluster = practice_clusters::of_session(&session.state.session.opened)
+    let cluster = setup
+        .practice
+        .cluster_of(&session.state.session.opened)
         .context("the cluster of this drill no longer exists")?;
     let exit = run_again(&*cluster, || {
-        let _watch = start_surprises(sessions, &session);
-        drive_session(sessions, session, answers)
+        let _watch = start_surprises(sessions, &session, setup);
+        drive_session(sessions, session, answers, setup)
     })?;
-    finish(sessions, id);
+    finish(sessions, id, setup);
     Ok(exit)
 }
 
@@ -318,15 +352,21 @@ fn drive_session(
     sessions: &SessionStore,
     session: OpenSession,
     answers: Option<AnswersFile>,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Exit> {
     if let Some(answers) = answers {
-        return drive_headless(sessions, session, answers);
+        return drive_headless(sessions, session, answers, setup);
     }
     let id = session.id.clone();
-    let exit = run_session(sessions, session, Frontend::ChainedWizard, hooks()?)?;
+    let exit = run_session(
+        sessions,
+        session,
+        Frontend::ChainedWizard,
+        setup.practice.hooks,
+    )?;
     print_resume_hint(exit, &id);
-    match driver::run::open_next(sessions, &id, hooks()?)? {
-        Some(next) => drive_session(sessions, next, None),
+    match driver::run::open_next(sessions, &id, setup.practice.hooks)? {
+        Some(next) => drive_session(sessions, next, None, setup),
         None => Ok(exit),
     }
 }
@@ -337,15 +377,16 @@ fn drive_headless(
     sessions: &SessionStore,
     session: OpenSession,
     mut answers: AnswersFile,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Exit> {
     let id = session.id.clone();
-    let cluster = practice_clusters::of_session(&session.state.session.opened);
+    let cluster = setup.practice.cluster_of(&session.state.session.opened);
     let mut exit = headless::run_with_answers(
         sessions,
         session,
         answers.clone(),
         EventFormat::Trace,
-        hooks()?,
+        setup.practice.hooks,
     )?;
     while sessions.listing(&id).status == StoredStatus::Unfinished {
         let record = DrillRecord::for_session(sessions, &id)?.unwrap_or_default();
@@ -369,16 +410,23 @@ fn drive_headless(
             reopen(sessions, &id)?,
             answers.clone(),
             EventFormat::Trace,
-            hooks()?,
+            setup.practice.hooks,
         )?;
     }
     Ok(exit)
 }
 
 /// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
-pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option<SurpriseThread> {
+fn start_surprises(
+    sessions: &SessionStore,
+    session: &OpenSession,
+    setup: &DrillSetup,
+) -> Option<SurpriseThread> {
     let header = &session.state.session;
-    let cluster = practice_clusters::of_session(&header.opened).filter(|_| session.is_driver())?;
+    let cluster = setup
+        .practice
+        .cluster_of(&header.opened)
+        .filter(|_| session.is_driver())?;
     spawn_watcher(cluster, sessions, &session.id, header.opened_at.utc_ms).unwrap_or_else(|error| {
         tell!("firstlight: no more surprises: {error:#}");
         None
@@ -386,11 +434,11 @@ pub fn start_surprises(sessions: &SessionStore, session: &OpenSession) -> Option
 }
 
 /// What users report in this drill, if the cluster itself looks healthy.
-pub fn complaint_of(session_dir: &Path) -> Option<&'static str> {
+pub fn complaint_of(session_dir: &Path, setup: &DrillSetup) -> Option<&'static str> {
     Some(
         DrillRecord::read(session_dir)
             .ok()??
-            .fault()
+            .fault(setup)
             .ok()?
             .complaint,
     )
@@ -406,34 +454,40 @@ pub fn people_of(sessions: &SessionStore, id: &str) -> Option<String> {
 }
 
 /// The debrief for the wizard. [`finish`] reports a record that cannot be read.
-pub fn debrief_of(id: &str) -> Option<Vec<ui::DebriefLine>> {
+pub fn debrief_of(id: &str, setup: &DrillSetup) -> Option<Vec<ui::DebriefLine>> {
     let sessions = locate::sessions().ok()?;
     let id = &sessions.origin(id);
     Some(
-        render_debrief(&sessions, id, &require_drill(&sessions, id).ok()?, false)
-            .ok()??
-            .0,
+        render_debrief(
+            &sessions,
+            id,
+            &require_drill(&sessions, id).ok()?,
+            false,
+            setup,
+        )
+        .ok()??
+        .0,
     )
 }
 
 /// Prints and saves the debrief, if this session is a drill that is over.
-pub fn finish(sessions: &SessionStore, id: &str) {
-    if let Err(error) = write_debrief(sessions, &sessions.origin(id)) {
+fn finish(sessions: &SessionStore, id: &str, setup: &DrillSetup) {
+    if let Err(error) = write_debrief(sessions, &sessions.origin(id), setup) {
         tell!("firstlight: the debrief is incomplete: {error:#}");
     }
 }
 
-fn write_debrief(sessions: &SessionStore, id: &str) -> anyhow::Result<()> {
+fn write_debrief(sessions: &SessionStore, id: &str, setup: &DrillSetup) -> anyhow::Result<()> {
     let dir = sessions.dir(id)?;
     if let Some(mut record) = DrillRecord::read(dir.path())?
-        && let Some((page, result)) = render_debrief(sessions, id, &record, false)?
+        && let Some((page, result)) = render_debrief(sessions, id, &record, false, setup)?
     {
         record.result = Some(result);
         let page = page::render(&record, &page);
         save_debrief(dir.path(), &record, &page)?;
-        driver::write_report::rewrite(sessions, id, hooks()?);
+        driver::write_report::rewrite(sessions, id, setup.practice.hooks);
         for next in sessions.successors(id) {
-            driver::write_report::rewrite(sessions, &next, hooks()?);
+            driver::write_report::rewrite(sessions, &next, setup.practice.hooks);
         }
         print(&format!("\n{page}"))?;
         tell!("debrief: {}", dir.path().join(DEBRIEF_FILE).display());
@@ -456,6 +510,7 @@ fn render_debrief(
     id: &str,
     record: &DrillRecord,
     reveal: bool,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Option<(Vec<ui::DebriefLine>, DrillResult)>> {
     let mut journals = vec![sessions.open_read_only(id)?.0];
     for next in sessions.successors(id) {
@@ -468,36 +523,50 @@ fn render_debrief(
     {
         return Ok(None);
     }
-    let fault = record.fault()?;
+    let fault = record.fault(setup)?;
+    let system = setup.system(&record.system);
     let parts: Option<Vec<_>> = journals
         .iter()
-        .map(|records| debrief::compute_debrief(records, record, &fault))
+        .map(|records| debrief::compute_debrief(records, record, &system, &fault))
         .collect();
     let debrief = parts
         .and_then(|parts| parts.into_iter().reduce(debrief::Debrief::followed_by))
         .context("the records contradict each other")?;
     let activity = activity::read(sessions.dir(id)?.path());
     let result = debrief.result(&fault, activity.as_deref());
-    let earlier = list::describe_earlier(sessions, id, &record.system, &result.scenario)?;
+    let earlier = list::describe_earlier(sessions, id, &record.system, &result.scenario, setup)?;
     let page = page::lines(record, &fault, &debrief, activity.as_deref(), &earlier);
     Ok(Some((page, result)))
 }
 
 /// Runs `drills`: lists all drills, or prints the debrief of one.
-pub fn run_drills(id: Option<&str>, format: DrillListFormat, reveal: bool) -> anyhow::Result<()> {
+pub fn run_drills(
+    id: Option<&str>,
+    format: DrillListFormat,
+    reveal: bool,
+    setup: &DrillSetup,
+) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
     match id {
         Some(id) => print(&debrief_page(
             &sessions,
             &list::resolve(&sessions, id)?,
             reveal,
+            setup,
         )?),
-        None if format == DrillListFormat::Table => print(&list::render_list(&sessions, format)?),
-        None => print_exact(&list::render_list(&sessions, format)?),
+        None if format == DrillListFormat::Table => {
+            print(&list::render_list(&sessions, format, setup)?)
+        }
+        None => print_exact(&list::render_list(&sessions, format, setup)?),
     }
 }
 
-fn debrief_page(sessions: &SessionStore, id: &str, reveal: bool) -> anyhow::Result<String> {
+fn debrief_page(
+    sessions: &SessionStore,
+    id: &str,
+    reveal: bool,
+    setup: &DrillSetup,
+) -> anyhow::Result<String> {
     let record = require_drill(sessions, id)?;
     let dir = sessions.dir(id)?;
     // A colleague has finished it, so the journal here is incomplete.
@@ -506,7 +575,7 @@ fn debrief_page(sessions: &SessionStore, id: &str, reveal: bool) -> anyhow::Resu
     {
         return Ok(page);
     }
-    match render_debrief(sessions, id, &record, reveal)? {
+    match render_debrief(sessions, id, &record, reveal, setup)? {
         Some((lines, _)) => Ok(page::render(&record, &lines)),
         None => Err(bad_input(format!(
             "the drill {id} is not finished. `firstlight resume {}` continues it; --reveal shows its fault",

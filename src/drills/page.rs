@@ -62,7 +62,7 @@ pub fn lines(
         TextRole::Dim,
         format!("DEBRIEF of the drill{with}{names}, {began}"),
     );
-    let (role, verdict) = verdict(record, fault, debrief);
+    let (role, verdict) = verdict(fault, debrief);
     page.add("", role, verdict);
     page.field("fault", format!("{} ({})", fault.description, fault.name));
     page.field(
@@ -73,7 +73,7 @@ pub fn lines(
         },
     );
     page.field("outage", describe_outage(debrief.outage));
-    if let Some(unit) = record.system.loss_unit() {
+    if let Some(unit) = debrief.loss_unit {
         page.field("lost", describe_loss(unit, debrief));
     }
     if !fault.best_recovery.is_empty() {
@@ -146,7 +146,7 @@ pub fn render(record: &DrillRecord, lines: &[DebriefLine]) -> String {
     page.text().to_owned()
 }
 
-fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (TextRole, String) {
+fn verdict(fault: &DrillFault, debrief: &Debrief) -> (TextRole, String) {
     let lost = debrief
         .lost
         .number()
@@ -158,7 +158,7 @@ fn verdict(record: &DrillRecord, fault: &DrillFault, debrief: &Debrief) -> (Text
     };
     let excess = lost.zip(best).map(|(lost, best)| lost.saturating_sub(best));
     let against = (debrief.deviations.len() + debrief.overrides.len()) as u64;
-    let (role, text) = match (debrief.outage, excess.zip(record.system.loss_unit())) {
+    let (role, text) = match (debrief.outage, excess.zip(debrief.loss_unit)) {
         (Outage::Ongoing, _) => {
             return (
                 TextRole::Bad,

@@ -12,7 +12,7 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    fault::{DrillFault, DrillSystem},
+    fault::{DEFAULT_SYSTEM, DrillFault, DrillSetup},
     surprise::{Surprise, TriggeredSurprise},
 };
 use driver::write_report::replace_file;
@@ -28,7 +28,8 @@ pub const FORMAT: u32 = 1;
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DrillRecord {
     pub format: u32,
-    pub system: DrillSystem,
+    /// The name of a shipped system, or the directory of the user's own.
+    pub system: String,
     pub seed: u64,
     /// The people who began it.
     #[serde(default)]
@@ -108,11 +109,12 @@ impl DrillRecord {
     }
 
     /// The hidden fault.
-    pub fn fault(&self) -> anyhow::Result<DrillFault> {
+    pub fn fault(&self, setup: &DrillSetup) -> anyhow::Result<DrillFault> {
+        let system = setup.system(&self.system);
         match &self.result {
             // The damages of a system may have changed since.
-            Some(result) => DrillFault::from_name(&self.system, &result.scenario),
-            None => DrillFault::from_seed(&self.system, self.seed),
+            Some(result) => DrillFault::from_name(&system, &result.scenario),
+            None => DrillFault::from_seed(&system, self.seed),
         }
     }
 
@@ -129,9 +131,11 @@ impl DrillRecord {
 
     /// The command that repeats the drill.
     pub fn repeat_command(&self) -> String {
-        let (seed, system) = (self.seed.to_string(), self.system.name());
+        let seed = self.seed.to_string();
         let mut words = vec!["firstlight", "drill"];
-        words.extend((self.system != DrillSystem::default()).then_some(system.as_str()));
+        if self.system != DEFAULT_SYSTEM {
+            words.push(&self.system);
+        }
         words.extend(["--seed", &seed]);
         if let Some(from) = &self.surprises_from {
             words.extend(["--surprises", from]);

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use super::{
-    list, page,
+    DrillSetup, list, page,
     record::{DEBRIEF_FILE, DrillRecord},
     render_debrief,
 };
@@ -12,15 +12,21 @@ use session::State;
 use ui::report::{DrillSection, SessionReport};
 
 /// Collects the report of a session. The report of a finished drill begins with its debrief.
-pub fn build_report(root: &Path, records: &[JournalRecord], state: &State) -> SessionReport {
+pub fn build_report(
+    root: &Path,
+    records: &[JournalRecord],
+    state: &State,
+    setup: &DrillSetup,
+) -> SessionReport {
     let mut report = ui::report::build_report(records, state);
     let sessions = SessionStore::new(root);
     report.summary.continued_in = sessions.successors(&report.session).pop();
     let drill = sessions.origin(&report.session);
-    report.drill = drill_section(&sessions, &drill, state.is_over()).unwrap_or_else(|error| {
-        tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
-        None
-    });
+    report.drill =
+        drill_section(&sessions, &drill, state.is_over(), setup).unwrap_or_else(|error| {
+            tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
+            None
+        });
     if let Ok(Some(record)) = DrillRecord::for_session(&sessions, &drill) {
         // Everyone at one keyboard has the same login.
         for decision in report
@@ -46,6 +52,7 @@ fn drill_section(
     sessions: &SessionStore,
     id: &str,
     is_over: bool,
+    setup: &DrillSetup,
 ) -> anyhow::Result<Option<DrillSection>> {
     let dir = sessions.dir(id)?;
     let Some(record) =
@@ -55,7 +62,7 @@ fn drill_section(
     };
     // The result is saved only when the trainee leaves the last page.
     if record.result.is_none() {
-        let debrief = render_debrief(sessions, id, &record, false)?;
+        let debrief = render_debrief(sessions, id, &record, false, setup)?;
         return Ok(debrief.map(|(lines, result)| DrillSection {
             people: result.people,
             debrief: page::render(&record, &lines)
@@ -72,6 +79,6 @@ fn drill_section(
             .map(|result| result.people)
             .unwrap_or_default(),
         debrief: debrief.lines().map(str::to_owned).collect(),
-        drills: list::comparable_drills(sessions, id, record.system)?,
+        drills: list::comparable_drills(sessions, id, &record.system, setup)?,
     }))
 }

@@ -7,9 +7,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    fault::{DrillFault, DrillSystem},
+    DrillSetup,
+    fault::{DEFAULT_SYSTEM, DrillFault, DrillSystem},
     rules::SurpriseNames,
 };
+pub use crate::practice_clusters::SurpriseKind;
 use driver::{headless::load_yaml, locate};
 use runbook::{
     Problems,
@@ -55,26 +57,6 @@ const ANY: &str = "any";
 const NEXT_PERSON: &str = "next-person";
 /// The text that `firstlight new --drill` writes.
 const TEMPLATE: &str = include_str!("../../assets/new-drill.yaml");
-
-/// An event that a drill can trigger.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum SurpriseKind {
-    /// A host does not answer any more.
-    HostDies,
-    /// A dead host is back, with its old log and a running scheduler.
-    HostReturns,
-    /// A colleague starts a scheduler, or a member of etcd.
-    ColleagueStartsScheduler,
-    /// The second half of the newest backup is missing.
-    NewestBackupDamaged,
-    /// A disk is full until someone deletes a file.
-    DiskFills,
-    /// The trainee's session is killed, and the next person takes over.
-    SessionKilled,
-    /// A damage of the user's own practice system.
-    Damage,
-}
 
 /// When an event comes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -189,29 +171,6 @@ impl TriggeredSurprise {
     }
 }
 
-impl SurpriseKind {
-    const ALL: [Self; 6] = [
-        Self::HostDies,
-        Self::HostReturns,
-        Self::ColleagueStartsScheduler,
-        Self::NewestBackupDamaged,
-        Self::DiskFills,
-        Self::SessionKilled,
-    ];
-
-    /// Its name in a file with surprises.
-    pub fn name(self) -> String {
-        scalar_text(&serde_json::json!(self))
-    }
-
-    fn needs_host(self) -> bool {
-        !matches!(
-            self,
-            Self::NewestBackupDamaged | Self::SessionKilled | Self::Damage
-        )
-    }
-}
-
 /// Begins a number that stands for included surprises, so that the trainee's command does not name them.
 const DISGUISED: &str = "set-";
 
@@ -227,7 +186,12 @@ pub fn disguise(names: &str, seed: u64) -> String {
 }
 
 /// Reads the surprises that `--surprises` names: a file, included ones, or `random`.
-pub fn find(words: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+pub fn find(
+    words: &str,
+    system: &DrillSystem,
+    seed: u64,
+    setup: &DrillSetup,
+) -> anyhow::Result<Vec<Surprise>> {
     let number = words
         .strip_prefix(DISGUISED)
         .and_then(|number| number.parse::<u64>().ok());
@@ -248,7 +212,7 @@ pub fn find(words: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<
     };
     let mut all = Vec::new();
     for name in names {
-        let mut found = find_one(name, system, seed)?;
+        let mut found = find_one(name, system, seed, setup)?;
         found.retain(|surprise| !all.contains(surprise));
         all.extend(found);
     }
@@ -271,7 +235,12 @@ fn renamed(mut surprise: Surprise, from: SurpriseNames, to: SurpriseNames) -> Op
     Some(surprise)
 }
 
-fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<Surprise>> {
+fn find_one(
+    word: &str,
+    system: &DrillSystem,
+    seed: u64,
+    setup: &DrillSetup,
+) -> anyhow::Result<Vec<Surprise>> {
     if let DrillSystem::Own(_) = system
         && [RANDOM, ANY, NEXT_PERSON].contains(&word)
     {
@@ -283,7 +252,7 @@ fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
     if word == ANY {
         let mut all = BUILTIN
             .iter()
-            .map(|(name, _)| find_one(name, system, seed))
+            .map(|(name, _)| find_one(name, system, seed, setup))
             .collect::<anyhow::Result<Vec<_>>>()?;
         // Without a second host there would be no quorum.
         let may_die = !DrillFault::from_seed(system, seed)?.has_dead_host;
@@ -297,7 +266,7 @@ fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
             format!("reading the surprises {word} (included are {names}, and {ANY} chooses one)")
         })?,
     };
-    let (file_system, surprises) = load_surprises(word, &bytes)?;
+    let (file_system, surprises) = load_surprises(word, &bytes, setup)?;
     let names = file_system
         .rules()
         .surprise_names()
@@ -312,7 +281,7 @@ fn find_one(word: &str, system: &DrillSystem, seed: u64) -> anyhow::Result<Vec<S
             .collect());
     }
     anyhow::ensure!(
-        file_system == *system,
+        file_system.name() == system.name(),
         "{word} has surprises for {}, and this drill is for {}",
         file_system.name(),
         system.name()
@@ -435,14 +404,18 @@ pub fn is_surprises_file(bytes: &[u8]) -> bool {
 }
 
 /// Reads and checks a file with surprises.
-pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(DrillSystem, Vec<Surprise>), Problems> {
+pub fn load_surprises(
+    name: &str,
+    bytes: &[u8],
+    setup: &DrillSetup,
+) -> Result<(DrillSystem, Vec<Surprise>), Problems> {
     load_yaml(
         name,
         bytes,
         "a file with surprises",
         include_str!("../../assets/surprises.schema.json"),
         |raw: RawSurprises, checker| {
-            let names = ValidNames::for_system(Path::new(name), raw.system)
+            let names = ValidNames::for_system(Path::new(name), raw.system.as_deref(), setup)
                 .map_err(|error| {
                     checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
                 })
@@ -466,11 +439,11 @@ struct ValidNames {
 
 impl ValidNames {
     /// Reads the `system` of a file. A path begins at the directory of the file.
-    fn for_system(file: &Path, system: Option<String>) -> anyhow::Result<Self> {
-        let mut system = system.map(DrillSystem::from).unwrap_or_default();
+    fn for_system(file: &Path, name: Option<&str>, setup: &DrillSetup) -> anyhow::Result<Self> {
+        let mut system = setup.system(name.unwrap_or(DEFAULT_SYSTEM));
         if let DrillSystem::Own(own) = &system {
             let dir = file.parent().unwrap_or(Path::new(".")).join(own.argument());
-            system = DrillSystem::parse(&dir.display().to_string())?;
+            system = setup.find_system(&dir.display().to_string())?;
         }
         let runbook = locate::parse_runbook(&system.rules().runbook()?)?;
         let mut events = SurpriseKind::ALL.map(|what| (what.name(), what)).to_vec();
@@ -584,11 +557,12 @@ impl ValidNames {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::systems::DRILLS;
 
     #[test]
     fn the_built_in_files_and_the_template_are_valid() {
         for (name, text) in BUILTIN.iter().copied().chain([("new", TEMPLATE)]) {
-            let (_, surprises) = load_surprises(name, text.as_bytes()).unwrap();
+            let (_, surprises) = load_surprises(name, text.as_bytes(), &DRILLS).unwrap();
             assert!(!surprises.is_empty(), "{name}");
             assert!(is_surprises_file(text.as_bytes()));
         }
@@ -599,7 +573,7 @@ mod tests {
         let text = "format: 1\nsurprises:\n  - { event: host-dies, after: stop-scheduler, host: s3 }\n  \
                     - { event: host-dies, at: 5min }\n  - { event: host-dies, host: s9, after: commit, at: 1min }\n  \
                     - { event: session-killed, at: 10 }\n  - { event: session-killed, after: zzz }\n";
-        let problems = load_surprises("mine.yaml", text.as_bytes())
+        let problems = load_surprises("mine.yaml", text.as_bytes(), &DRILLS)
             .unwrap_err()
             .to_string();
         for expected in [
@@ -620,19 +594,19 @@ mod tests {
         let names = "host-dies,damaged-backup";
         let code = disguise(names, 4711);
         assert!(!code.contains("dies") && disguise("mine.yaml", 1) == "mine.yaml");
-        let found = find(&code, &DrillSystem::parse("etcd").unwrap(), 4711).unwrap();
+        let found = find(&code, &DRILLS.system("etcd"), 4711, &DRILLS).unwrap();
         assert_eq!(
             found,
-            find(names, &DrillSystem::parse("etcd").unwrap(), 4711).unwrap()
+            find(names, &DRILLS.system("etcd"), 4711, &DRILLS).unwrap()
         );
         assert_eq!((found.len(), found[0].host.as_deref()), (2, Some("m3")));
         assert_eq!(found[1].when, SurpriseTrigger::While("stop".to_owned()));
-        assert!(find(&code, &DrillSystem::parse("etcd").unwrap(), 1000).is_err());
+        assert!(find(&code, &DRILLS.system("etcd"), 1000, &DRILLS).is_err());
     }
 
     #[test]
     fn the_return_of_a_host_that_never_died_gets_a_warning() {
-        let mut day = find("bad-day", &DrillSystem::default(), 1).unwrap();
+        let mut day = find("bad-day", &DRILLS.system("aurora"), 1, &DRILLS).unwrap();
         assert_eq!(surprise_warnings(&day), [""; 0]);
         day.remove(0);
         assert!(surprise_warnings(&day)[0].starts_with("s3 returns"));
@@ -643,12 +617,12 @@ mod tests {
         let random = |system: &DrillSystem, seed| random_surprises(system, seed).unwrap();
         for seed in 1000..1020 {
             assert_eq!(
-                random(&DrillSystem::default(), seed),
-                random(&DrillSystem::default(), seed)
+                random(&DRILLS.system("aurora"), seed),
+                random(&DRILLS.system("aurora"), seed)
             );
         }
         let all: std::collections::BTreeSet<String> = (1000..1020)
-            .map(|seed| format!("{:?}", random(&DrillSystem::parse("etcd").unwrap(), seed)))
+            .map(|seed| format!("{:?}", random(&DRILLS.system("etcd"), seed)))
             .collect();
         assert!(all.len() > 3, "{all:?}");
     }

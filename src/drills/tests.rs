@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 
 use super::{
     debrief::{Debrief, Outage, compute_debrief},
-    fault::{DrillFault, DrillSystem},
+    fault::DrillFault,
     page::{lines, render},
     reactions::Reaction,
     record::{DrillRecord, LateParticipant},
     surprise::{Surprise, SurpriseKind, SurpriseTrigger, TriggeredSurprise, why_person_is_needed},
 };
+use crate::systems::DRILLS;
 use engine::journal::{JournalRecord, LineHash};
 use runbook::{Mode, inventory::load_inventory, model::HostName};
 use session::{
@@ -222,11 +223,17 @@ impl Drill {
     }
 
     fn debrief(&self) -> Debrief {
-        compute_debrief(&self.records, &self.record, &self.fault()).unwrap()
+        compute_debrief(
+            &self.records,
+            &self.record,
+            &DRILLS.system("etcd"),
+            &self.fault(),
+        )
+        .unwrap()
     }
 
     fn fault(&self) -> DrillFault {
-        DrillFault::from_name(&DrillSystem::parse("etcd").unwrap(), "all-lost").unwrap()
+        DrillFault::from_name(&DRILLS.system("etcd"), "all-lost").unwrap()
     }
 
     fn page(&self) -> String {
@@ -569,7 +576,7 @@ fn some_surprises_are_refused_in_unattended_drills() {
 fn a_surprise_with_two_moments_is_played_if_one_came() {
     let mut drill = Drill::new();
     drill.record.surprises =
-        super::surprise::find("next-person", &super::fault::DrillSystem::default(), 1).unwrap();
+        super::surprise::find("next-person", &DRILLS.system("aurora"), 1, &DRILLS).unwrap();
     assert_eq!(drill.page().matches("not played").count(), 1);
     drill.trigger(SurpriseKind::SessionKilled, None, None);
     assert!(!drill.page().contains("not played"));
@@ -577,9 +584,10 @@ fn a_surprise_with_two_moments_is_played_if_one_came() {
 
 #[test]
 fn chance_never_damages_the_only_snapshot() {
-    let system = super::fault::DrillSystem::parse("etcd").unwrap();
+    let system = DRILLS.system("etcd");
     let other = super::fault::DrillFault::from_name(&system, "lost-quorum").unwrap();
-    let seed = super::draw_winnable_seed(&system, Some(&other), Some("damaged-backup")).unwrap();
+    let seed =
+        super::draw_winnable_seed(&system, Some(&other), Some("damaged-backup"), &DRILLS).unwrap();
     assert_eq!(
         super::fault::DrillFault::from_seed(&system, seed).unwrap(),
         other

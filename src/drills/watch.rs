@@ -154,7 +154,11 @@ impl Watcher {
             {
                 continue;
             }
-            let (file, failed) = match self.cluster.trigger(&surprise) {
+            let target = surprise.damage.as_deref().or(surprise.host.as_deref());
+            let (file, failed) = match self
+                .cluster
+                .trigger(surprise.what, target.unwrap_or_default())
+            {
                 Ok(file) => (file, None),
                 Err(error) => (None, Some(format!("{error:#}"))),
             };

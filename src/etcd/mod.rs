@@ -15,20 +15,19 @@ use std::{fs::File, path::Path};
 
 use crate::{
     backup_args::BackupCommand,
-    discover::DiscoverArgs,
+    discover::{DiscoverArgs, Discovery},
     doctor::{
-        Doctor,
+        Doctor, DoctorRules,
         check_up::{CheckRow, UsableBackup},
     },
-    drills::rules::DrillRules,
-    practice_clusters::PracticeCluster,
+    practice_clusters::{PracticeCluster, PracticeOpener, scripted::RunningSystem},
     system::{Document, HelperAnswer, System, documents},
 };
 use driver::exit::Exit;
 
 pub(crate) use self::practice::PRACTICE;
 
-const NAME: &str = "etcd";
+pub(crate) const NAME: &str = "etcd";
 
 pub(crate) struct Etcd;
 
@@ -44,28 +43,12 @@ pub struct DiscoverOptions {
 }
 
 impl System for Etcd {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
-    fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
-        (!args.members.is_empty()).then(|| discover::discover(args))
-    }
-
     fn backup(&self, command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
         backup::run(command)
     }
 
-    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
-        Some(Box::new(practice::open_old(dir)?))
-    }
-
     fn watch(&self, running: &driver::run::RunningSession) -> Option<tokio::task::JoinHandle<()>> {
         watch::spawn(running)
-    }
-
-    fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
-        Some(&Self)
     }
 
     fn next_inventory(
@@ -89,23 +72,6 @@ impl System for Etcd {
         }
     }
 
-    fn side_check(&self, inventory: &runbook::inventory::Inventory) -> Option<runbook::kind::Kind> {
-        inventory.services.get(NAME)?;
-        Some(etcd_kinds::EtcdMember::ApiCertificates {}.into())
-    }
-
-    fn check_backups(
-        &self,
-        runtime: &tokio::runtime::Runtime,
-        doctor: &Doctor,
-    ) -> Option<(CheckRow, Option<UsableBackup>)> {
-        runtime.block_on(doctor::snapshots(doctor))
-    }
-
-    fn drills(&self) -> Option<&'static dyn DrillRules> {
-        Some(&Self)
-    }
-
     fn manual_pages(&self) -> &'static [Document] {
         documents! {
             "manual/", ".md";
@@ -127,5 +93,32 @@ impl System for Etcd {
                 .await
                 .ok()?
         })
+    }
+}
+
+impl Discovery for Etcd {
+    fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
+        (!args.members.is_empty()).then(|| discover::discover(args))
+    }
+}
+
+impl DoctorRules for Etcd {
+    fn side_check(&self, inventory: &runbook::inventory::Inventory) -> Option<runbook::kind::Kind> {
+        inventory.services.get(NAME)?;
+        Some(etcd_kinds::EtcdMember::ApiCertificates {}.into())
+    }
+
+    fn check_backups(
+        &self,
+        runtime: &tokio::runtime::Runtime,
+        doctor: &Doctor,
+    ) -> Option<(CheckRow, Option<UsableBackup>)> {
+        runtime.block_on(doctor::snapshots(doctor))
+    }
+}
+
+impl PracticeOpener for Etcd {
+    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
+        Some(Box::new(RunningSystem::open_old(&PRACTICE, dir)?))
     }
 }

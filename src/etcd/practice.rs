@@ -9,7 +9,7 @@ use crate::{
     drills::rules::{DrillFault, DrillLoss, DrillRules, LeastLoss, SurpriseNames},
     practice_clusters::{
         PracticeCluster,
-        scripted::{PracticeSystem, RunningSystem, ShippedScripts, files},
+        scripted::{PracticeSystem, ShippedScripts, files},
     },
 };
 use driver::{headless::AnswersFile, locate::RunbookSource};
@@ -24,6 +24,7 @@ const LOST_MEMBER: &str = "lost-member";
 
 pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
     name: NAME,
+    old_marker: "etcd-practice",
     files: files![
         "etcd",
         "practice.yaml",
@@ -44,13 +45,6 @@ pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
         _ => "etcd-restore",
     },
 });
-
-/// Opens a cluster of version 0.1.0, which only this file identifies.
-pub fn open_old(dir: &Path) -> Option<RunningSystem> {
-    dir.join("etcd-practice")
-        .is_file()
-        .then(|| RunningSystem::adopt(&PRACTICE, dir))?
-}
 
 impl DrillRules for Etcd {
     fn faults(&self) -> Result<Vec<DrillFault>> {

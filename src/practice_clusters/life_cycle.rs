@@ -6,13 +6,12 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 
-use super::PracticeCluster;
-use crate::drills;
+use super::{PracticeCluster, PracticeSetup};
 use driver::{
     cluster_locks::UnfinishedPolicy,
     exit::{Exit, bad_input},
     headless::EventFormat,
-    locate::{self, RunbookSource},
+    locate::RunbookSource,
     output::prompt,
     page::TextPage,
     run::{OpenSession, SessionSetup},
@@ -30,34 +29,17 @@ pub fn event_format(is_json: bool, is_verbose: bool) -> EventFormat {
     }
 }
 
-/// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill
-/// continues with its surprises, and ends with its debrief.
+/// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does.
 pub fn with_practice_cluster(
     session: OpenSession,
-    drive: impl FnOnce(OpenSession) -> Result<Exit>,
-) -> Result<Exit> {
-    let sessions = locate::sessions()?;
-    let id = session.id.clone();
-    let continues = !session.state.is_over() && session.is_driver();
-    let exit = restart_cluster_and_run(session, |session| {
-        let _watch = drills::start_surprises(&sessions, &session);
-        drive(session)
-    })?;
-    if continues {
-        drills::finish(&sessions, &id);
-    }
-    Ok(exit)
-}
-
-fn restart_cluster_and_run(
-    session: OpenSession,
+    setup: &PracticeSetup,
     drive: impl FnOnce(OpenSession) -> Result<Exit>,
 ) -> Result<Exit> {
     let header = &session.state.session;
     if !header.opened.inventory.practice || session.state.is_over() || !session.is_driver() {
         return drive(session);
     }
-    let Some(cluster) = super::of_session(&header.opened) else {
+    let Some(cluster) = setup.cluster_of(&header.opened) else {
         // An inventory without a directory is not managed from here.
         return match header.opened.inventory.practice_directory() {
             Some(dir) => Err(bad_input(format!(
@@ -165,15 +147,23 @@ pub fn print_resume_hint(exit: Exit, id: &str) {
 }
 
 /// Returns the newest unfinished session on the practice cluster in a directory.
-pub fn unfinished_in(sessions: &SessionStore, dir: &Path) -> Result<Option<SessionListing>> {
-    super::open(dir).map_or(Ok(None), |cluster| {
+pub fn unfinished_in(
+    sessions: &SessionStore,
+    dir: &Path,
+    setup: &PracticeSetup,
+) -> Result<Option<SessionListing>> {
+    setup.open(dir).map_or(Ok(None), |cluster| {
         newest_unfinished_session(sessions, &cluster.inventory_path(), cluster.created_ms())
     })
 }
 
 /// Returns the id of that session, unless another process has it open.
-pub fn resumable_in(sessions: &SessionStore, dir: &Path) -> Result<Option<String>> {
-    let free = unfinished_in(sessions, dir)?.filter(|listing| listing.held_by.is_none());
+pub fn resumable_in(
+    sessions: &SessionStore,
+    dir: &Path,
+    setup: &PracticeSetup,
+) -> Result<Option<String>> {
+    let free = unfinished_in(sessions, dir, setup)?.filter(|listing| listing.held_by.is_none());
     Ok(free.map(|listing| listing.id))
 }
 

@@ -20,13 +20,12 @@ use tokio::{runtime::Runtime, task::JoinHandle};
 
 use crate::{
     backup_args::BackupCommand,
-    discover::DiscoverArgs,
+    discover::{DiscoverArgs, Discovery},
     doctor::{
-        Doctor, ReturnedHostProblems,
+        Doctor, DoctorRules, ReturnedHostProblems,
         check_up::{CheckRow, CheckUp},
     },
-    drills::rules::DrillRules,
-    practice_clusters::PracticeCluster,
+    practice_clusters::{PracticeCluster, PracticeOpener},
     system::{Document, HelperAnswer, System, documents},
 };
 use driver::{exit::Exit, run::RunningSession};
@@ -39,20 +38,8 @@ fn is_aurora(inventory: &Inventory) -> bool {
 }
 
 impl System for Aurora {
-    fn name(&self) -> &'static str {
-        "aurora"
-    }
-
     fn backup(&self, command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
         Some(backup::run(command))
-    }
-
-    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
-        Some(Box::new(::practice::Cluster::open(dir).ok()?))
-    }
-
-    fn cold_start(&self) -> Option<&'static dyn crate::discover::cold_start::ColdStart> {
-        Some(&Self)
     }
 
     fn why_unusable(&self, inventory: &Inventory, backup: &str) -> Option<String> {
@@ -65,10 +52,6 @@ impl System for Aurora {
             .first()
             .filter(|_| !report.fit)
             .map(|problem| text::clean::line(&problem.message))
-    }
-
-    fn drills(&self) -> Option<&'static dyn DrillRules> {
-        Some(&Self)
     }
 
     fn manual_pages(&self) -> &'static [Document] {
@@ -97,11 +80,23 @@ impl System for Aurora {
         })
     }
 
+    fn watch(&self, running: &RunningSession) -> Option<JoinHandle<()>> {
+        is_aurora(running.state().inventory()).then(|| watch::watch_leader(running))
+    }
+
+    fn outage_note(&self, inventory: &Inventory) -> Option<String> {
+        Some(doctor::readiness::restores_of(&inventory.cluster).describe())
+    }
+}
+
+impl Discovery for Aurora {
     /// It needs no option, so it stands last in the list of systems.
     fn discover(&self, args: &DiscoverArgs) -> Option<anyhow::Result<Exit>> {
         Some(discover::discover(args))
     }
+}
 
+impl DoctorRules for Aurora {
     fn check_up(
         &self,
         runtime: &Runtime,
@@ -123,12 +118,10 @@ impl System for Aurora {
             host,
         ))
     }
+}
 
-    fn watch(&self, running: &RunningSession) -> Option<JoinHandle<()>> {
-        is_aurora(running.state().inventory()).then(|| watch::watch_leader(running))
-    }
-
-    fn outage_note(&self, inventory: &Inventory) -> Option<String> {
-        Some(doctor::readiness::restores_of(&inventory.cluster).describe())
+impl PracticeOpener for Aurora {
+    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
+        Some(Box::new(::practice::Cluster::open(dir).ok()?))
     }
 }

@@ -11,7 +11,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use futures_util::future::poll_immediate;
 
-use crate::practice_clusters::life_cycle::close_replaced;
+use crate::{drills::DrillSetup, practice_clusters::life_cycle::close_replaced};
 use driver::{exit::Exit, locate, run::wait_for_signal};
 use practice::{
     Cluster, ControlReply, ControlVerb, Options, PracticeService, Release, Scenario, default_dir,
@@ -356,12 +356,12 @@ impl ClusterCommand {
 }
 
 /// Runs `practice` or one of its subcommands, and returns the exit code.
-pub fn run(args: PracticeArgs, command: Option<ClusterCommand>) -> Result<i32> {
+pub fn run(args: PracticeArgs, command: Option<ClusterCommand>, setup: &DrillSetup) -> Result<i32> {
     let Some(command) = command else {
         if args.list {
             return write_stdout(&list_scenarios()).map(|()| 0);
         }
-        return Ok(super::practice_cluster::run(&args)? as i32);
+        return Ok(super::practice_cluster::run(&args, setup)? as i32);
     };
     command.check_options(&args)?;
     match command {

@@ -9,15 +9,13 @@ use anyhow::{Context as _, Result, bail};
 
 use super::practice::PracticeArgs;
 use crate::{
-    drills::surprise::{Surprise, SurpriseKind},
+    drills::{self, DrillSetup},
     practice_clusters::{
-        PracticeCluster,
+        PracticeCluster, SurpriseKind,
         life_cycle::{
             confirm_resume, event_format, mode_for, print_resume_hint, resumable_in, run_new,
-            with_practice_cluster,
         },
     },
-    system::hooks,
 };
 use driver::{
     exit::Exit,
@@ -35,7 +33,8 @@ use runbook::shipped::DEFAULT_RUNBOOK;
 const UNATTENDED_SPEED: f64 = 300.0;
 
 /// Without a person, the answers come from the file of the scenario.
-pub fn run(args: &PracticeArgs) -> Result<Exit> {
+pub fn run(args: &PracticeArgs, setup: &DrillSetup) -> Result<Exit> {
+    let hooks = setup.practice.hooks;
     let sessions = locate::sessions()?;
     let mut options = args.cluster.options()?;
     let has_person = !args.headless && plain::has_person();
@@ -48,7 +47,7 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
     let drive = |session: OpenSession| {
         if has_person {
             let id = session.id.clone();
-            return run_and_print_paths(&sessions, session, Frontend::Wizard, hooks()?)
+            return run_and_print_paths(&sessions, session, Frontend::Wizard, hooks)
                 .inspect(|exit| print_resume_hint(*exit, &id));
         }
         let mut answers = scenario_answers(options.scenario)?;
@@ -58,18 +57,18 @@ pub fn run(args: &PracticeArgs) -> Result<Exit> {
         // The number of tasks in the commit's phrase depends on what the replay saves.
         answers.copies_phrases = true;
         let format = event_format(args.headless && args.json, args.verbose);
-        headless::run_with_answers(&sessions, session, answers, format, hooks()?)
+        headless::run_with_answers(&sessions, session, answers, format, hooks)
     };
     let dir = match &options.dir {
         Some(dir) => std::path::absolute(dir)?,
         None => default_dir(options.scenario.name())?,
     };
     if !args.fresh
-        && let Some(id) = resumable_in(&sessions, &dir)?
+        && let Some(id) = resumable_in(&sessions, &dir, setup.practice)?
         && (!has_person || confirm_resume(&sessions, &id)?)
     {
         tell!("firstlight: continuing session {id}");
-        return with_practice_cluster(reopen(&sessions, &id)?, drive);
+        return drills::resume(reopen(&sessions, &id)?, setup, drive);
     }
     tell!(
         "firstlight: starting a practice cluster ({}) on this machine …",
@@ -121,9 +120,8 @@ impl PracticeCluster for Cluster {
         self.has_live_starter()
     }
 
-    fn trigger(&self, surprise: &Surprise) -> Result<Option<String>> {
-        let host = surprise.host.as_deref().unwrap_or_default();
-        let (service, verb) = match surprise.what {
+    fn trigger(&self, what: SurpriseKind, host: &str) -> Result<Option<String>> {
+        let (service, verb) = match what {
             SurpriseKind::SessionKilled | SurpriseKind::Damage => return Ok(None),
             SurpriseKind::NewestBackupDamaged => {
                 let schedulers = self.plan().schedulers.iter();

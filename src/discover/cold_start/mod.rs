@@ -13,7 +13,6 @@ use super::{
     draft::{InventoryDraft, Variable},
     is_safe_host_name, not_found_error, write,
 };
-use crate::system::System;
 pub use dialogue::ask_host;
 use driver::{exit::bad_input, locate};
 use hosts::Hosts;
@@ -41,7 +40,7 @@ pub struct SiteSearch {
 }
 
 /// How a system finds its cluster without an inventory.
-pub trait ColdStart {
+pub trait ColdStart: Sync {
     fn title(&self) -> &'static str;
     /// The runbook that begins with its diagnosis.
     fn runbook(&self) -> &'static str;
@@ -74,7 +73,7 @@ pub fn find(
     named: &[String],
     ssh_config: Option<PathBuf>,
     runbook: Option<&str>,
-    systems: &[&dyn System],
+    systems: &[&'static dyn ColdStart],
 ) -> Result<Option<SavedSite>> {
     let (user, first_hosts) = parse_hosts(&named.join(" ")).map_err(bad_input)?;
     let first = first_hosts
@@ -239,12 +238,9 @@ fn offer_known_inventory(args: &DiscoverArgs, place: &str) -> Result<Option<Stri
 fn choose_system(
     search: &mut SiteSearch,
     runbook: Option<&str>,
-    systems: &[&dyn System],
+    systems: &[&'static dyn ColdStart],
 ) -> Result<&'static dyn ColdStart> {
-    let mut all: Vec<_> = systems
-        .iter()
-        .filter_map(|system| system.cold_start())
-        .collect();
+    let mut all = systems.to_vec();
     all.sort_by_key(|system| system.title());
     if let Some(runbook) = runbook {
         let groups = |name| {

@@ -50,6 +50,5 @@ pub fn run(command: &BackupCommand) -> Option<anyhow::Result<Exit>> {
             all,
         } => (open::is_etcd(before) || open::is_etcd(after))
             .then(|| diff::diff(before, after, *json, *all)),
-        BackupCommand::Impact(_) | BackupCommand::Replay(_) | BackupCommand::ToLog(_) => None,
     }
 }

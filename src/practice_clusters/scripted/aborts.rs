@@ -15,14 +15,12 @@ use super::{
     PracticeSystem, RunningSystem, SystemDamage,
     definition::{HEALTHY, STATE},
 };
-use crate::{
-    practice_clusters::{
-        PracticeCluster as _,
-        life_cycle::{close_replaced, mode_for, open_session},
-    },
-    system::hooks,
+use crate::practice_clusters::{
+    PracticeCluster as _,
+    life_cycle::{close_replaced, mode_for, open_session},
 };
 use driver::{
+    Hooks,
     exit::{Exit, bad_input},
     headless::{BeforeAbort, EventFormat},
     locate,
@@ -51,6 +49,7 @@ pub fn run(
     dir: &Path,
     damage: &SystemDamage,
     allows_requests: bool,
+    hooks: &'static Hooks,
 ) -> Result<Exit> {
     let source = system.runbook_for(&damage.name)?;
     system.check(&source)?;
@@ -79,7 +78,7 @@ pub fn run(
             steps.len(),
             step.title
         );
-        let trial = try_abort(system, dir, damage, &step.id)?;
+        let trial = try_abort(system, dir, damage, &step.id, hooks)?;
         let row = changes.judge(&trial, step).unwrap_or_else(|(code, why)| {
             exit = code;
             format!(
@@ -118,6 +117,7 @@ fn try_abort(
     dir: &Path,
     damage: &SystemDamage,
     step: &StepId,
+    hooks: &'static Hooks,
 ) -> Result<Trial> {
     let (sessions, mut answers) = (locate::sessions()?, system.answers(&damage.name)?);
     let source = system.runbook_for(&damage.name)?;
@@ -144,7 +144,7 @@ fn try_abort(
             answers,
             format: EventFormat::Quiet,
         };
-        if run_session(&sessions, session, frontend, hooks()?)? == Exit::Left {
+        if run_session(&sessions, session, frontend, hooks)? == Exit::Left {
             return Err(Exit::Left.error("interrupted: the other aborts were not tried"));
         }
         let at_abort = hosts::lock(&at_abort).take().transpose()?.flatten();

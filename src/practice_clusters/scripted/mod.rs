@@ -12,13 +12,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 
 use super::{
-    PracticeCluster as _,
+    PracticeCluster as _, PracticeSetup,
     life_cycle::{
         close_replaced, confirm_resume, event_format, mode_for, print_resume_hint, run_new,
-        unfinished_in, with_practice_cluster,
+        unfinished_in,
     },
 };
-use crate::system::hooks;
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, run as headless},
@@ -88,8 +87,13 @@ enum SystemCommand {
     Down,
 }
 
-/// Runs `practice` with a system.
-pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
+/// Runs `practice` with a system. `resume` continues an unfinished session with the function that drives it.
+pub fn run(
+    system: &PracticeSystem,
+    args: &SystemArgs,
+    setup: &PracticeSetup,
+    resume: impl FnOnce(OpenSession, &dyn Fn(OpenSession) -> Result<Exit>) -> Result<Exit>,
+) -> Result<Exit> {
     if args.learn {
         driver::run::learn()?;
     }
@@ -118,7 +122,8 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         None => system.run_dir("")?,
     };
     if is_down {
-        let cluster = super::open(&dir)
+        let cluster = setup
+            .open(&dir)
             .with_context(|| format!("there is no practice cluster in {}", dir.display()))?;
         cluster.stop()?;
         tell!("stopped: {}", dir.display());
@@ -131,7 +136,7 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
         .then(|| system.answers(&damage.name))
         .transpose()?;
     let sessions = locate::sessions()?;
-    if let Some(id) = find_unfinished(&sessions, &dir, args.fresh)? {
+    if let Some(id) = find_unfinished(&sessions, &dir, args.fresh, setup)? {
         if !has_person || args.only.is_some() {
             return Err(bad_input(format!(
                 "session {id} on this practice cluster is not finished. Continue it with `firstlight resume {id}`, or create a \
@@ -139,15 +144,15 @@ pub fn run(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
             )));
         }
         if confirm_resume(&sessions, &id)? {
-            return with_practice_cluster(reopen(&sessions, &id)?, |session| {
-                drive_session(&sessions, session, None, args)
+            return resume(reopen(&sessions, &id)?, &|session| {
+                drive_session(&sessions, session, None, args, setup)
             });
         }
     }
     if args.abort_everywhere {
-        return aborts::run(system, &dir, &damage, args.allow_requests);
+        return aborts::run(system, &dir, &damage, args.allow_requests, setup.hooks);
     }
-    start_and_run(system, &dir, &damage, &sessions, answers, args)
+    start_and_run(system, &dir, &damage, &sessions, answers, args, setup)
 }
 
 /// Starts the cluster and a session, and stops the cluster at the end.
@@ -158,6 +163,7 @@ fn start_and_run(
     sessions: &SessionStore,
     answers: Option<AnswersFile>,
     args: &SystemArgs,
+    setup: &PracticeSetup,
 ) -> Result<Exit> {
     let runbook = system.runbook_for(&damage.name)?;
     system.check(&runbook)?;
@@ -188,7 +194,7 @@ fn start_and_run(
         &cluster,
         &runbook,
         mode_for(damage.name == HEALTHY),
-        |session| drive_session(sessions, session, answers, args),
+        |session| drive_session(sessions, session, answers, args, setup),
     )
 }
 
@@ -213,21 +219,27 @@ fn drive_session(
     session: OpenSession,
     answers: Option<AnswersFile>,
     args: &SystemArgs,
+    setup: &PracticeSetup,
 ) -> Result<Exit> {
     if let Some(answers) = answers {
         let format = event_format(args.json, args.verbose);
-        return headless::run_with_answers(sessions, session, answers, format, hooks()?);
+        return headless::run_with_answers(sessions, session, answers, format, setup.hooks);
     }
     let (id, dir) = (session.id.clone(), session.dir.clone());
-    let exit = run_session(sessions, session, Frontend::Wizard, hooks()?)?;
+    let exit = run_session(sessions, session, Frontend::Wizard, setup.hooks)?;
     tell!("report:  {}", write_report::describe_paths(&dir));
     print_resume_hint(exit, &id);
     Ok(exit)
 }
 
 /// Finds the newest unfinished session on the cluster in this directory. Refuses if it is open in another terminal.
-fn find_unfinished(sessions: &SessionStore, dir: &Path, fresh: bool) -> Result<Option<String>> {
-    let newest = unfinished_in(sessions, dir)?;
+fn find_unfinished(
+    sessions: &SessionStore,
+    dir: &Path,
+    fresh: bool,
+    setup: &PracticeSetup,
+) -> Result<Option<String>> {
+    let newest = unfinished_in(sessions, dir, setup)?;
     if let Some(SessionListing {
         id,
         held_by: Some(holder),

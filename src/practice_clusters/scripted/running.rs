@@ -16,10 +16,7 @@ use super::{
     definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, PracticeSystem, STATE, UP},
     scripts::{MARKER_VAR, SystemScript, stop_leftovers},
 };
-use crate::{
-    drills::surprise::{Surprise, SurpriseKind},
-    practice_clusters::{self, PracticeCluster},
-};
+use crate::practice_clusters::{PracticeCluster, SurpriseKind};
 use driver::exit::bad_input;
 use engine::system_clock;
 
@@ -47,8 +44,12 @@ impl RunningSystem {
         Some(Self { dir, manifest })
     }
 
-    /// Opens a copy that has no manifest, and replaces its scripts. Its processes keep running.
-    pub fn adopt(system: &PracticeSystem, dir: &Path) -> Option<Self> {
+    /// Opens a copy of version 0.1.0, which has no manifest, and replaces its scripts. Its processes keep running.
+    pub fn open_old(system: &PracticeSystem, dir: &Path) -> Option<Self> {
+        if !matches!(system, PracticeSystem::Shipped(scripts) if dir.join(scripts.old_marker).is_file())
+        {
+            return None;
+        }
         let dir = dir.canonicalize().ok()?;
         let inventory = fs::read(dir.join(INVENTORY)).ok()?;
         system.copy_to(&dir).ok()?;
@@ -70,9 +71,7 @@ impl RunningSystem {
             )));
         }
         // Only a cluster of scripts is replaced.
-        match practice_clusters::open(dir)
-            .filter(|_| dir.join(DOWN).is_file() || dir.join(FILE).is_file())
-        {
+        match Self::open(dir).or_else(|| Self::open_old(system, dir)) {
             Some(old) => {
                 // The script may have been corrected since it was copied.
                 if let Err(error) = old.stop() {
@@ -188,15 +187,12 @@ impl PracticeCluster for RunningSystem {
         fs::remove_file(self.dir.join(host).join("disk.full")).is_ok()
     }
 
-    fn trigger(&self, surprise: &Surprise) -> Result<Option<String>> {
-        match surprise.what {
+    fn trigger(&self, what: SurpriseKind, target: &str) -> Result<Option<String>> {
+        match what {
             SurpriseKind::SessionKilled => Ok(None),
-            SurpriseKind::Damage => self
-                .damage(&[surprise.damage.as_deref().unwrap_or_default()])
-                .map(|_| None),
+            SurpriseKind::Damage => self.damage(&[target]).map(|_| None),
             what => {
-                let printed =
-                    self.damage(&[&what.name(), surprise.host.as_deref().unwrap_or_default()])?;
+                let printed = self.damage(&[&what.name(), target])?;
                 Ok((what == SurpriseKind::NewestBackupDamaged).then_some(printed))
             }
         }

@@ -30,13 +30,25 @@ const ONLY_IN: &[(&str, &[&str])] = &[
         ],
     ),
     ("cli", &["cli/", "lib.rs", "main.rs"]),
-    // `system.rs` names it only for the unit tests.
-    ("systems::", &["cli/", "system.rs"]),
     ("println!", &["driver/output.rs", "main.rs"]),
     ("print!", &["driver/output.rs", "main.rs"]),
     ("eprintln!", &["driver/output.rs", "main.rs"]),
     ("eprint!", &["driver/output.rs", "main.rs"]),
     ("std::process::exit", &["main.rs"]),
+];
+
+/// The modules of the top package, each with its place below `src/`. A module uses only those above it.
+const MODULES: &[(&str, &str)] = &[
+    ("backup_args", "backup_args.rs"),
+    ("practice_clusters", "practice_clusters/"),
+    ("drills", "drills/"),
+    ("discover", "discover/"),
+    ("doctor", "doctor/"),
+    ("system", "system.rs"),
+    ("aurora_commands", "aurora/commands/"),
+    ("etcd", "etcd/"),
+    ("systems", "systems.rs"),
+    ("cli", "cli/"),
 ];
 
 /// Files that have no clock, no randomness, no environment and do no I/O, as prefixes of their paths below `src/`.
@@ -92,9 +104,110 @@ impl Source {
     /// Returns the code without comments, contents of strings, and the tests at its end.
     fn code(&self) -> String {
         let code = stripped(&self.text);
-        let end = code.find("#[cfg(test)]\nmod ").unwrap_or(code.len());
+        // `mod tests;` only names another file, and more code follows it.
+        let has_body = |at: &usize| {
+            code[*at..]
+                .lines()
+                .nth(1)
+                .is_some_and(|line| line.ends_with('{'))
+        };
+        let starts = code.match_indices("#[cfg(test)]\nmod ");
+        let end = starts
+            .map(|(at, _)| at)
+            .find(has_body)
+            .unwrap_or(code.len());
         code[..end].to_owned()
     }
+
+    /// Returns the modules of its package's top level that the code uses. `depth` counts the modules around it.
+    fn used_modules(&self, depth: usize) -> Vec<String> {
+        let code = self.code().replace(&"super::".repeat(depth), "crate::");
+        let mut used = Vec::new();
+        for path in code.split("crate::").skip(1) {
+            used.push(first_word(path));
+            // Each part of `crate::{a::{b, c}, d}` begins with a module.
+            let mut level = 0;
+            for (at, sign) in path.char_indices() {
+                level += i32::from(sign == '{') - i32::from(sign == '}');
+                if level <= 0 {
+                    break;
+                }
+                if level == 1 && matches!(sign, '{' | ',') {
+                    used.push(first_word(&path[at + 1..]));
+                }
+            }
+        }
+        used.retain(|name| !name.is_empty());
+        used
+    }
+}
+
+fn first_word(text: &str) -> String {
+    let letters = text.trim_start().chars();
+    letters
+        .take_while(|c| c.is_alphanumeric() || *c == '_')
+        .collect()
+}
+
+fn example(text: &str) -> Source {
+    Source {
+        path: String::new(),
+        text: text.to_owned(),
+    }
+}
+
+#[test]
+fn code_ends_only_at_tests_with_a_body() {
+    let source = example("#[cfg(test)]\nmod tests;\nfn a() {}\n#[cfg(test)]\nmod more {\n}\n");
+    assert_eq!(source.code(), "#[cfg(test)]\nmod tests;\nfn a() {}\n");
+}
+
+#[test]
+fn used_modules_are_found() {
+    let source = example(
+        "use crate::{a::{b, c},\n d};\nuse super::e;\nfn f() { crate::g::h(i, super::super::j) }",
+    );
+    assert_eq!(source.used_modules(2), ["a", "d", "g", "j"]);
+}
+
+#[test]
+fn the_modules_of_the_top_package_form_no_circle() {
+    let (all, mut wrong) = (src(), Vec::new());
+    let lib = fs::read_to_string(root().join("src/lib.rs")).unwrap();
+    for line in stripped(&lib).lines() {
+        if let Some((_, name)) = line.split_once("mod ")
+            && !MODULES.iter().any(|(known, _)| *known == first_word(name))
+        {
+            wrong.push(format!("`{line}` is missing in the table of modules"));
+        }
+    }
+    // The folders of etcd's other packages have their own `crate`.
+    let is_in_top = |path: &str| {
+        !["etcd/formats/", "etcd/kinds/"]
+            .iter()
+            .any(|other| path.starts_with(other))
+    };
+    for (rank, (module, place)) in MODULES.iter().enumerate() {
+        for source in &all {
+            let Some(inner) = source
+                .path
+                .strip_prefix(place)
+                .filter(|_| is_in_top(&source.path))
+            else {
+                continue;
+            };
+            let depth = 1 + inner
+                .split('/')
+                .filter(|part| !["", "mod.rs"].contains(part))
+                .count();
+            for used in source.used_modules(depth) {
+                if MODULES[rank + 1..].iter().any(|(later, _)| *later == used) {
+                    wrong.push(format!("src/{} uses {used}, which may use {module}: pass what it needs as an argument", source.path));
+                }
+            }
+        }
+    }
+    report(wrong);
 }
 
 fn root() -> PathBuf {
@@ -275,7 +388,6 @@ fn generic_packages_depend_on_no_system() {
     }
 }
 
-/// `session/progress/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
 #[test]
 fn etcd_stays_in_its_folder() {
     let allowed = [
@@ -300,6 +412,7 @@ fn etcd_stays_in_its_folder() {
     report(wrong);
 }
 
+/// `session/progress/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
 #[test]
 fn only_one_file_reopens_steps() {
     let reopens = src()

@@ -18,14 +18,25 @@ use crate::backup_args::BackupCommand;
 use driver::exit::Exit;
 pub(super) use open::read_until_fault;
 
-pub use impact::ImpactArgs;
-pub use replay::ReplayArgs;
-pub use to_log::ToLogArgs;
+/// The subcommands of `backup` that only Aurora has.
+#[derive(clap::Subcommand)]
+pub enum AuroraBackupCommand {
+    /// Show which running tasks a restore would kill, and whose they are.
+    Impact(impact::ImpactArgs),
+    /// Add the log's later changes to a backup, to kill fewer tasks.
+    Replay(replay::ReplayArgs),
+    /// Write a backup as a replicated log that a scheduler can start with.
+    ToLog(to_log::ToLogArgs),
+}
 
-pub fn parse_release(text: &str) -> Result<String, &'static str> {
-    aurora::releases::AuroraVersion::parse(text)
-        .map(|_| text.to_owned())
-        .ok_or("write a release of Aurora, such as 0.22.0")
+impl AuroraBackupCommand {
+    pub fn run(&self) -> anyhow::Result<Exit> {
+        match self {
+            Self::Impact(args) => impact::impact(args),
+            Self::Replay(args) => replay::replay(args),
+            Self::ToLog(args) => to_log::run(args),
+        }
+    }
 }
 
 pub fn run(command: &BackupCommand) -> anyhow::Result<Exit> {
@@ -44,8 +55,5 @@ pub fn run(command: &BackupCommand) -> anyhow::Result<Exit> {
             all,
         } => diff::compare(before, after, *json, *all),
         BackupCommand::Verify { file, release } => verify::verify(file, release.as_deref()),
-        BackupCommand::ToLog(args) => to_log::run(args),
-        BackupCommand::Impact(args) => impact::impact(args),
-        BackupCommand::Replay(args) => replay::replay(args),
     }
 }

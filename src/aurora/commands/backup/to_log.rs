@@ -5,8 +5,11 @@ use std::io::Read as _;
 use clap::Args;
 use serde_json::json;
 
-use super::{open, parse_release, verdict};
-use crate::aurora_commands::log::new_log::{NewLogArgs, create_log, files_json, heading, plan};
+use super::{open, verdict};
+use crate::{
+    aurora_commands::log::new_log::{NewLogArgs, create_log, files_json, heading, plan},
+    backup_args::parse_release,
+};
 use aurora::snapshot::read_backup_from;
 use driver::{
     exit::{Exit, bad_input},
