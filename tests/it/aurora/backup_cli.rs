@@ -59,63 +59,45 @@ fn populated() -> Snapshot {
     decode_snapshot(&std::fs::read(recorded(POPULATED)).unwrap()).unwrap()
 }
 
-/// Validates the subset of JSON Schema that the schemas use: required members, member types, and no
-/// undeclared members.
-pub fn assert_matches_schema(schema: &Value, root: &Value, value: &Value, at: &str) {
-    if let Some(name) = schema["$ref"].as_str() {
-        let shape = &root["$defs"][name.rsplit('/').next().unwrap()];
-        return assert_matches_schema(shape, root, value, at);
+/// Validates a value. Unlike an editor, it also refuses a member that its type does not declare.
+fn schema_error(schema: &Value, value: &Value) -> Option<String> {
+    let mut schema = schema.clone();
+    schema["unevaluatedProperties"] = false.into();
+    for (_, shape) in schema["$defs"].as_object_mut().into_iter().flatten() {
+        shape["unevaluatedProperties"] = false.into();
     }
-    if let Some(any) = schema["anyOf"].as_array() {
-        let one = any
-            .iter()
-            .any(|shape| shape["type"] != "null" || value.is_null());
-        assert!(one, "{at}");
-        if !value.is_null() && any.iter().any(|shape| shape["type"] == "null") {
-            let shape = any.iter().find(|shape| shape["type"] != "null").unwrap();
-            assert_matches_schema(shape, root, value, at);
-        }
-        return;
-    }
-    let types: Vec<&str> = match &schema["type"] {
-        Value::String(one) => vec![one],
-        Value::Array(many) => many.iter().filter_map(Value::as_str).collect(),
-        _ => return,
-    };
-    let is = match value {
-        Value::Null => "null",
-        Value::Bool(_) => "boolean",
-        Value::Number(number) if number.is_f64() => "number",
-        Value::Number(_) => "integer",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
-    };
-    assert!(
-        types.contains(&is) || (is == "integer" && types.contains(&"number")),
-        "{at}: {is} is none of {types:?}"
-    );
-    if let Some(required) = schema["required"].as_array() {
-        required.iter().for_each(|name| {
-            assert!(
-                value.get(name.as_str().unwrap()).is_some(),
-                "{at}: no {name}"
-            );
-        });
-    }
-    for (name, member) in value.as_object().into_iter().flatten() {
-        match (
-            schema["properties"].get(name),
-            schema.get("additionalProperties"),
-        ) {
-            (Some(shape), _) | (None, Some(shape)) => {
-                assert_matches_schema(shape, root, member, &format!("{at}/{name}"));
-            }
-            (None, None) => panic!("{at}/{name} is not in the schema"),
-        }
-    }
-    for member in value.as_array().into_iter().flatten() {
-        assert_matches_schema(&schema["items"], root, member, &format!("{at}[]"));
+    let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
+    compiler
+        .add_resource("file:///schema.json", schema)
+        .unwrap();
+    let index = compiler
+        .compile("file:///schema.json", &mut schemas)
+        .unwrap();
+    let error = schemas.validate(value, index).err()?;
+    Some(format!("{error:#}"))
+}
+
+pub fn assert_matches_schema(schema: &Value, value: &Value, name: &str) {
+    assert_eq!(schema_error(schema, value), None, "{name}");
+}
+
+#[test]
+fn a_report_that_breaks_its_schema_is_noticed() {
+    let schema = report_schema().to_value();
+    let output = std::process::Command::new(crate::binary())
+        .args(["backup", "inspect", "--json", &recorded(POPULATED)])
+        .output()
+        .unwrap();
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_matches_schema(&schema, &report, POPULATED);
+    for (member, wrong) in [
+        ("verdict", json!("no such verdict")),
+        ("written_by", json!(7)),
+        ("undeclared", json!(true)),
+    ] {
+        let mut report = report.clone();
+        report[member] = wrong;
+        assert!(schema_error(&schema, &report).is_some(), "{member}");
     }
 }
 
@@ -199,7 +181,7 @@ fn every_recorded_backup_gets_its_report_and_exit_code() {
         let output = run(&["inspect", &path, "--json"]);
         assert_eq!(code(&output), exit, "{name}");
         let report = json_of(&output);
-        assert_matches_schema(&schema, &schema, &report, name);
+        assert_matches_schema(&schema, &report, name);
         assert_eq!(report["fit"], json!(exit == 0), "{name}");
         assert_eq!(
             report["problems"][0]["code"].as_str(),
@@ -399,7 +381,7 @@ fn directories_are_listed_newest_first() {
     assert_eq!(code(&output), 0);
     let list = json_of(&output);
     let schema = list_schema().to_value();
-    assert_matches_schema(&schema, &schema, &list, "list");
+    assert_matches_schema(&schema, &list, "list");
     let times: Vec<_> = list["backups"]
         .as_array()
         .unwrap()
@@ -494,7 +476,7 @@ fn two_backups_are_compared() {
     assert_eq!(code(&output), 14);
     let found = json_of(&output);
     let schema = diff_schema().to_value();
-    assert_matches_schema(&schema, &schema, &found, "diff");
+    assert_matches_schema(&schema, &found, "diff");
     assert_eq!(
         (
             &found["tasks"]["added"]["count"],

@@ -1,4 +1,5 @@
-//! The scripts behind `tests/run`: `own-process` for a machine without nextest, and `left-out` for CI.
+//! The scripts behind `tests/run`: `own-process` for a machine without nextest, `left-out` for CI, and `shell-scripts`
+//! for the lints.
 
 use std::{collections::BTreeSet, fs, os::unix::fs::PermissionsExt as _, process::Command};
 
@@ -82,4 +83,31 @@ fn ci_leaves_out_the_unlisted_long_tests_and_refuses_an_unknown_name() {
     let renamed = left_out("a::one\nb::tw\n");
     assert_eq!(renamed.status.code(), Some(1));
     assert!(renamed.stderr.ends_with(b":\nb::tw\n"), "{renamed:?}");
+}
+
+#[test]
+fn a_script_in_a_new_folder_is_linted() {
+    let dir = tempfile::tempdir().unwrap();
+    for (file, text) in [
+        ("src/new/folder/part.sh", "echo\n"),
+        ("assets/tool", "#!/usr/bin/env bash\n"),
+        ("assets/notes", "text\n#!/bin/sh\n"),
+        ("assets/other", "#!/usr/bin/python3\n"),
+        ("tests/fuzz/run", "#!/bin/sh\n"),
+        ("target/built.sh", "echo\n"),
+    ] {
+        let path = dir.path().join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    let output = Command::new("bash")
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/shell-scripts"))
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        "./assets/tool\n./src/new/folder/part.sh\n",
+        "{output:?}"
+    );
 }

@@ -899,7 +899,7 @@ fn the_json_of_inspect_matches_its_schema() {
         &[&good, &bad, &missing],
     ] {
         let found = json_of(&log(&[&["inspect", "--json"], dirs].concat()));
-        crate::aurora::backup_cli::assert_matches_schema(&schema, &schema, &found, "log");
+        crate::aurora::backup_cli::assert_matches_schema(&schema, &found, "log");
     }
 }
 

@@ -90,9 +90,7 @@ fn exit_codes_and_output_formats_are_right_for_recorded_logs() {
         assert!(text.lines().all(|line| line.width() <= 80), "{text}");
         let (code, value) = json(&paths);
         assert_eq!(code, Some(want));
-        crate::aurora::backup_cli::assert_matches_schema(
-            &committed, &committed, &value, "log-scan",
-        );
+        crate::aurora::backup_cli::assert_matches_schema(&committed, &value, "log-scan");
     }
     let printed = Command::new(crate::binary())
         .args(["schema", "log-scan"])
