@@ -17,8 +17,7 @@ mod schedulers;
 mod tasks;
 
 pub use backup_files::backups::{
-    decode_file, list_paths as backup_paths_in, read_report as backup_report_of, read_with_digest,
-    site_release,
+    backup_paths_in, decode_file, read_report as backup_report_of, read_with_digest, site_release,
 };
 pub use can_start::StartOutputs;
 pub use cluster_watch::ClusterWatch;

@@ -29,11 +29,6 @@ pub enum FrameworkFate {
 }
 
 impl FrameworkFate {
-    /// Returns whether this state alone forbids a restore. The verdict also considers other frameworks.
-    pub fn forbids_restore(self) -> bool {
-        self == Self::Removed
-    }
-
     /// Returns whether a restored scheduler registers, but gets no running task.
     pub fn adopts_nothing(self) -> bool {
         matches!(self, Self::NotListed | Self::NotInBackup)

@@ -330,7 +330,7 @@ pub async fn read_report(host: &dyn Host, path: &str) -> Result<BackupReport, Ho
 
 /// Returns the paths of the backups in a directory, the number of omitted backups and the number of other
 /// files. If there are too many, the newest are kept: their names sort last.
-pub async fn list_paths(
+pub async fn backup_paths_in(
     host: &dyn Host,
     directory: &str,
 ) -> Result<(Vec<String>, usize, usize), HostError> {
