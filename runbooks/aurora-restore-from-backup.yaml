@@ -28,7 +28,7 @@
 #
 # The files below run from top to bottom. One without `route` is on every route.
 # `firstlight manual procedure` compares the steps with Aurora's page, and
-# explains their keys.
+# `firstlight manual kinds` explains their keys.
 format: 1
 id: aurora-restore-from-backup
 title: Recover the Aurora schedulers

@@ -150,6 +150,8 @@ enum Command {
         /// The name of a page, or a word to search for. Without it, the pages are listed.
         #[arg(value_name = "PAGE|WORD", value_parser = manual::TopicParser)]
         topic: Option<String>,
+        /// Print only this section of the page, such as `dead-host` of `problems`.
+        section: Option<String>,
     },
     /// Print completions for your shell.
     Completions {
@@ -165,7 +167,7 @@ enum Command {
 
 fn after_help() -> String {
     format!(
-        "{}\n\nExit codes: `firstlight manual exit-codes`",
+        "{}\n\nExit codes: `firstlight manual reference exit-codes`",
         appearance::ENV_HELP.trim()
     )
 }
@@ -252,7 +254,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
         Command::New(args) => new::run(&args)?,
         Command::Lint { files } => exit = lint::run(&files)?,
         Command::Schema { of } => schema::run(&of)?,
-        Command::Manual { topic } => manual::run(topic.as_deref())?,
+        Command::Manual { topic, section } => manual::run(topic.as_deref(), section.as_deref())?,
         Command::Completions { shell } => completions::run(shell)?,
         Command::Man { dir } => man::run(&dir)?,
     }

@@ -4,7 +4,7 @@ use std::{ffi::OsString, fmt::Write as _, iter};
 
 use clap::{Arg, Command, CommandFactory as _, Subcommand as _, error::ErrorKind};
 
-use super::args::Cli;
+use super::{args::Cli, help_notes::NOTES};
 use crate::systems::ScriptedPractice;
 
 /// The commands of the first page, by what someone wants to do.
@@ -38,7 +38,7 @@ const FIRST_COMMANDS: &str = "
 pub fn command() -> Command {
     let command = Cli::command();
     let global: Vec<_> = command.get_arguments().cloned().collect();
-    let command = adjust_args(command, &global).term_width(80);
+    let command = add_notes(adjust_args(command, &global), "").term_width(80);
     let template = format!(
         "{{about}}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\n{{usage-heading}} {{usage}}\n\n{}Options:\n{{options}}{{after-help}}",
         render_groups(&command)
@@ -114,6 +114,21 @@ fn adjust_args(command: Command, global: &[Arg]) -> Command {
         .mut_subcommands(|subcommand| adjust_args(subcommand, global))
 }
 
+/// Adds its note to each subcommand. `path` has the words of this command, each followed by a space.
+fn add_notes(command: Command, path: &str) -> Command {
+    command.mut_subcommands(|mut subcommand| {
+        let path = format!("{path}{}", subcommand.get_name());
+        if let Some(note) = NOTES.iter().find(|note| note.about == path) {
+            let text = match subcommand.get_after_help() {
+                Some(own) => format!("{own}\n\n{}", note.text),
+                None => note.text.to_owned(),
+            };
+            subcommand = subcommand.after_help(text);
+        }
+        add_notes(subcommand, &format!("{path} "))
+    })
+}
+
 /// The derive macro drops the last full stop, which several sentences need.
 fn with_full_stop(arg: Arg) -> Arg {
     match arg.get_help().map(ToString::to_string) {
@@ -171,6 +186,47 @@ mod tests {
         );
         for line in help.lines() {
             assert!(line.chars().count() <= 80, "{line}");
+        }
+    }
+
+    fn help_of(words: &str) -> String {
+        let line = format!("firstlight {words} --help");
+        let error = command().try_get_matches_from(line.split(' ')).unwrap_err();
+        error.to_string()
+    }
+
+    #[test]
+    fn every_note_is_in_the_help_of_its_command() {
+        let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+        for note in NOTES {
+            let help = help_of(note.about);
+            assert!(words(&help).contains(&words(note.text)), "{help}");
+            // An indented line is a row of a table, which must not wrap.
+            for row in note
+                .text
+                .lines()
+                .filter(|line| line.starts_with("  ") && !line.starts_with("      "))
+            {
+                assert!(help.contains(row), "{row}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_examples_in_the_help_are_accepted() {
+        for name in ["start", "resume", "discover", "log scan"] {
+            let help = help_of(name);
+            let (_, examples) = help.split_once("Examples:\n").unwrap();
+            for line in examples.lines().take_while(|line| !line.is_empty()) {
+                let example = &line[line.find("firstlight").unwrap()..];
+                let example = example
+                    .split("  ")
+                    .next()
+                    .unwrap()
+                    .replace("FILE", "Cargo.toml");
+                let parsed = command().try_get_matches_from(example.split(' '));
+                assert!(parsed.is_ok(), "{line}: {parsed:?}");
+            }
         }
     }
 

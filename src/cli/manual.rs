@@ -9,64 +9,12 @@ use clap::{
 };
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 
-use crate::{
-    system::{Document, documents},
-    systems::SYSTEMS,
+use super::{
+    help_notes::NOTES,
+    manual_pages::{OLD_NAMES, pages, pages_by_reader},
 };
+use crate::system::Document;
 use driver::{exit::Exit, output::print, page::TextPage};
-
-/// The pages of the systems follow these. Each reader begins with the first page of a list.
-const IN_AN_OUTAGE: &[Document] = documents! {
-    "manual/", ".md";
-    "quickstart": "Your cluster is down: begin here",
-    "sessions": "Leave, resume, abort, take over; dead hosts",
-    "troubleshooting": "Frequent problems and their solutions",
-    "direct": "Restore a backup with one start, and without changed flags",
-    "glossary": "Words that Firstlight uses",
-};
-
-const TO_PREPARE: &[Document] = documents! {
-    "manual/", ".md";
-    "prepare": "Install, check and practise: begin here",
-    "clusters": "Find a cluster, check it, describe it",
-    "hosts": "ssh, services, flags, firewall",
-    "readiness": "What losing the log now would cost, and alerts",
-    "drills": "Practise with a hidden fault, and compare drills",
-    "training": "An exercise on your real cluster",
-    "team": "Add your own steps: chat, pager, a last check",
-    "unattended": "Recover without a terminal",
-    "exit-codes": "The meaning of each exit code",
-    "procedure": "Aurora's own procedure, and where ours differs",
-    "changes": "Files that Firstlight writes on hosts, and how to remove them",
-    "security": "Root access, trust, and stored data",
-    "measurements": "How fast Firstlight is, and how to measure it",
-};
-
-const FOR_AUTHORS: &[Document] = documents! {
-    "manual/", ".md";
-    "runbooks": "Write your own runbook: begin here",
-    "advanced": "Routes, decisions, shared parts and rehearsals",
-    "kinds": "Every key and kind of a runbook",
-};
-
-fn pages_by_reader() -> [(&'static str, Vec<&'static Document>); 3] {
-    let of_systems = SYSTEMS
-        .iter()
-        .rev()
-        .flat_map(|system| system.manual_pages());
-    [
-        (
-            "In an outage:",
-            IN_AN_OUTAGE.iter().chain(of_systems).collect(),
-        ),
-        ("To prepare:", TO_PREPARE.iter().collect()),
-        ("To write a runbook:", FOR_AUTHORS.iter().collect()),
-    ]
-}
-
-fn pages() -> impl Iterator<Item = &'static Document> {
-    pages_by_reader().into_iter().flat_map(|(_, pages)| pages)
-}
 
 /// Accepts any word, and offers the names of the pages in help and completions.
 #[derive(Clone)]
@@ -91,51 +39,117 @@ impl TypedValueParser for TopicParser {
     }
 }
 
-pub fn run(topic: Option<&str>) -> anyhow::Result<()> {
-    let why = "no page of the manual contains this; `firstlight manual` lists the pages";
-    print(&render(topic).ok_or_else(|| Exit::Usage.error(why))?)
+pub fn run(topic: Option<&str>, section: Option<&str>) -> anyhow::Result<()> {
+    print(&render(topic, section)?)
 }
 
-/// Lists the pages, prints one, or prints the passages that contain a word. `None` if no page contains it.
-fn render(topic: Option<&str>) -> Option<String> {
+/// Lists the pages, prints a page or one of its sections, or prints the passages that contain a word.
+fn render(topic: Option<&str>, section: Option<&str>) -> anyhow::Result<String> {
     let mut text = TextPage::default();
-    match topic {
-        None => {
-            text.line("firstlight manual PAGE prints a page. Any other word searches all of them.");
-            for (reader, pages) in pages_by_reader() {
-                text.blank();
-                text.line(reader);
-                for page in pages {
-                    text.hanging(&format!("  {:<17}", page.name), page.about);
-                }
+    let Some(topic) = topic else {
+        text.paragraph("firstlight manual PAGE prints a page, and PAGE SECTION a part of it. Any other word searches all pages and the help.");
+        for (reader, pages) in pages_by_reader() {
+            text.blank();
+            text.line(reader);
+            for page in pages {
+                text.hanging(&format!("  {:<17}", page.name), page.about);
             }
         }
-        Some(name)
-            if let Some(page) = pages().find(|page| page.name.eq_ignore_ascii_case(name)) =>
-        {
-            for block in parse_blocks(page.text) {
-                block.print(&mut text);
+        return Ok(text.text().to_owned());
+    };
+    let name = topic.to_lowercase();
+    if let Some(page) = pages().find(|page| page.name == name) {
+        print_page(page, section, &mut text)?;
+    } else if let Some((_, places)) = OLD_NAMES.iter().find(|(old, _)| *old == name) {
+        for place in *places {
+            let mut words = place.split(' ');
+            let (name, section) = (words.next(), words.next());
+            text.blank();
+            text.line(&format!("== firstlight manual {place}"));
+            text.blank();
+            for page in pages().filter(|page| Some(page.name) == name) {
+                print_page(page, section, &mut text)?;
             }
         }
-        Some(word) => {
-            for page in pages() {
-                print_passages(page, word, &mut text);
+    } else {
+        let phrase = section.map_or(name, |second| format!("{topic} {second}").to_lowercase());
+        pages().for_each(|page| print_passages(page, &phrase, &mut text));
+        NOTES
+            .iter()
+            .for_each(|note| print_note_passages(note, &phrase, &mut text));
+    }
+    if text.text().is_empty() {
+        let why = "no page of the manual contains this; `firstlight manual` lists the pages";
+        return Err(Exit::Usage.error(why));
+    }
+    Ok(text.text().to_owned())
+}
+
+/// Returns the name of a section, as a link has it.
+fn anchor(heading: &str) -> String {
+    let mut name = heading.to_lowercase();
+    name.retain(|letter| letter.is_alphanumeric() || " -_".contains(letter));
+    name.replace(' ', "-")
+}
+
+/// Prints a page, or one of its sections with the subsections.
+fn print_page(page: &Document, section: Option<&str>, text: &mut TextPage) -> anyhow::Result<()> {
+    let blocks = parse_blocks(page.text);
+    let Some(section) = section else {
+        blocks.iter().for_each(|block| block.print(text));
+        return Ok(());
+    };
+    let mut from_heading = blocks.iter().skip_while(
+        |block| !matches!(block, Block::Heading(_, title) if anchor(title) == anchor(section)),
+    );
+    let Some(heading @ Block::Heading(level, _)) = from_heading.next() else {
+        let names = blocks.iter().filter_map(|block| match block {
+            Block::Heading(2, title) => Some(anchor(title)),
+            _ => None,
+        });
+        let names = names.collect::<Vec<_>>().join(", ");
+        return Err(Exit::Usage.error(format!(
+            "{} has no section {section}. It has: {names}",
+            page.name
+        )));
+    };
+    heading.print(text);
+    from_heading
+        .take_while(|block| !matches!(block, Block::Heading(next, _) if next <= level))
+        .for_each(|block| block.print(text));
+    Ok(())
+}
+
+/// Prints the paragraphs of a command's help that contain `needle`.
+fn print_note_passages(note: &Document, needle: &str, text: &mut TextPage) {
+    for paragraph in note.text.split("\n\n") {
+        if !paragraph.to_lowercase().contains(needle) {
+            continue;
+        }
+        text.blank();
+        text.line(&format!("== firstlight {} --help", note.about));
+        for line in paragraph.lines() {
+            let words = line.trim_start();
+            if words.len() == line.len() {
+                text.paragraph(line);
+            } else if line.chars().count() <= 80 {
+                text.line(line);
+            } else {
+                text.hanging(&line[..line.len() - words.len()], words);
             }
         }
     }
-    Some(text.text().to_owned()).filter(|text| !text.is_empty())
 }
 
-/// Prints the passages of a page that contain `word`, below the name of the page and the nearest heading. If that
-/// heading contains the word, prints its whole section.
-fn print_passages(page: &Document, word: &str, text: &mut TextPage) {
-    let needle = word.to_lowercase();
+/// Prints the passages of a page that contain `needle`, below the name of the page and the nearest heading. If that
+/// heading contains it, prints its whole section.
+fn print_passages(page: &Document, needle: &str, text: &mut TextPage) {
     let (mut heading, mut printed) = ("", "");
     for block in parse_blocks(page.text) {
-        if let Block::Heading(title) = block {
+        if let Block::Heading(_, title) = block {
             heading = title;
         }
-        if !block.contains(&needle) && !heading.to_lowercase().contains(&needle) {
+        if !block.contains(needle) && !heading.to_lowercase().contains(needle) {
             continue;
         }
         if printed != heading {
@@ -143,7 +157,7 @@ fn print_passages(page: &Document, word: &str, text: &mut TextPage) {
             text.paragraph(&format!("== {}: {}", page.name, plain(heading)));
             printed = heading;
         }
-        if !matches!(block, Block::Heading(_)) {
+        if !matches!(block, Block::Heading(..)) {
             block.print(text);
         }
     }
@@ -151,11 +165,14 @@ fn print_passages(page: &Document, word: &str, text: &mut TextPage) {
 
 /// A part of a page that is printed in one way.
 enum Block<'a> {
-    Heading(&'a str),
+    /// With its level: 1 for the title of the page.
+    Heading(usize, &'a str),
     Paragraph(&'a str),
     /// With its dash or its number.
     Item(&'a str, &'a str),
     Code(Vec<&'a str>),
+    /// A screen, or a command with its output. Lines above and below keep it apart from the manual's own words.
+    Example(Vec<&'a str>),
     /// A row of a table, each cell with the title of its column.
     Row(Vec<(String, String)>),
     Blank,
@@ -165,8 +182,8 @@ impl Block<'_> {
     fn contains(&self, word: &str) -> bool {
         let has = |text: &str| text.to_lowercase().contains(word);
         match self {
-            Self::Heading(text) | Self::Paragraph(text) | Self::Item(_, text) => has(text),
-            Self::Code(lines) => lines.iter().copied().any(has),
+            Self::Heading(_, text) | Self::Paragraph(text) | Self::Item(_, text) => has(text),
+            Self::Code(lines) | Self::Example(lines) => lines.iter().copied().any(has),
             Self::Row(cells) => cells.iter().any(|(_, cell)| has(cell)),
             Self::Blank => false,
         }
@@ -174,7 +191,7 @@ impl Block<'_> {
 
     fn print(&self, text: &mut TextPage) {
         match self {
-            Self::Heading(line) => {
+            Self::Heading(_, line) => {
                 let line = plain(line);
                 text.paragraph(&line);
                 text.line(&"─".repeat(line.chars().count()));
@@ -182,6 +199,11 @@ impl Block<'_> {
             Self::Paragraph(line) => text.paragraph(&plain(line)),
             Self::Item(mark, line) => text.hanging(&format!("{mark} "), &plain(line)),
             Self::Code(lines) => lines.iter().for_each(|line| text.code(line)),
+            Self::Example(lines) => {
+                text.line(&format!("{:┄<80}", "┄┄ example "));
+                lines.iter().for_each(|line| text.code(line));
+                text.line(&"┄".repeat(80));
+            }
             Self::Row(cells) => {
                 let mut cells = cells.iter().filter(|(_, cell)| !cell.is_empty());
                 if let Some((_, cell)) = cells.next() {
@@ -209,17 +231,17 @@ fn parse_blocks(markdown: &str) -> Vec<Block<'_>> {
         if !line.starts_with('|') {
             titles = None;
         }
-        blocks.push(if line.starts_with("```") {
-            Block::Code(
-                lines
-                    .by_ref()
-                    .take_while(|line| !line.starts_with("```"))
-                    .collect(),
-            )
+        blocks.push(if let Some(language) = line.strip_prefix("```") {
+            let code = lines.by_ref().take_while(|line| !line.starts_with("```"));
+            match language {
+                "text screen" | "console" => Block::Example(code.collect()),
+                _ => Block::Code(code.collect()),
+            }
         } else if line.is_empty() {
             Block::Blank
         } else if line.starts_with('#') {
-            Block::Heading(line.trim_start_matches(['#', ' ']))
+            let title = line.trim_start_matches('#');
+            Block::Heading(line.len() - title.len(), title.trim_start())
         } else if let Some((mark, item)) = line.split_once(' ')
             && (mark == "-"
                 || mark
@@ -243,7 +265,7 @@ fn parse_blocks(markdown: &str) -> Vec<Block<'_>> {
     blocks
 }
 
-/// Returns a line without its markup. A link names its page.
+/// Returns a line without its markup. A link names its page and its section.
 fn plain(line: &str) -> String {
     let mut text = String::new();
     let mut target = String::new();
@@ -255,8 +277,11 @@ fn plain(line: &str) -> String {
             Event::Start(Tag::Link { dest_url, .. }) => {
                 target = match dest_url.split_once(".md") {
                     _ if dest_url.starts_with('#') => String::new(),
-                    Some((page, _)) if !page.contains('/') => {
-                        format!(" (see ‘firstlight manual {page}’)")
+                    Some((page, section)) if !page.contains('/') => {
+                        format!(
+                            " (see ‘firstlight manual {page}{}’)",
+                            section.replace('#', " ")
+                        )
                     }
                     _ => format!(" ({dest_url})"),
                 };
@@ -282,10 +307,10 @@ mod tests {
 
     #[test]
     fn every_page_is_printed_completely() {
-        let pages = render(None).unwrap();
+        let pages = render(None, None).unwrap();
         for page in super::pages() {
             assert!(pages.contains(&format!("\n  {} ", page.name)), "{pages}");
-            let printed = render(Some(page.name)).unwrap();
+            let printed = render(Some(page.name), None).unwrap();
             let words = |text: &str| -> Vec<String> {
                 text.split(|c: char| !c.is_alphanumeric())
                     .filter(|word| !word.is_empty())
@@ -339,20 +364,81 @@ mod tests {
                 .parse_ref(&clap::Command::new("manual"), None, OsStr::new(word))
                 .unwrap()
         };
-        let page = render(Some(&parse("hosts"))).unwrap();
-        assert!(page.starts_with("Hosts"), "{page}");
-        let passages = render(Some(&parse("Known_Hosts"))).unwrap();
-        assert!(passages.contains("== prepare: 2. Test ssh"), "{passages}");
-        assert!(passages.contains("== hosts: Over ssh"), "{passages}");
+        let search = |word| render(Some(&parse(word)), None);
+        let passages = search("Known_Hosts").unwrap();
         assert!(
-            passages.contains("== security: What is trusted"),
+            passages.contains("== setup: Check your cluster"),
             "{passages}"
         );
-        let section = render(Some(&parse("test ssh"))).unwrap();
+        let section = search("repair a returned").unwrap();
+        assert!(section.contains("firstlight settle s3"), "{section}");
+        let help = render(Some("sticky"), Some("bit")).unwrap();
         assert!(
-            section.contains("only if you do not log in as root"),
+            help.contains("== firstlight sessions --help\nIf all users"),
+            "{help}"
+        );
+        assert!(search("no-such-word").is_err());
+    }
+
+    #[test]
+    fn a_screen_is_set_apart_from_the_text() {
+        let section = render(Some("outage"), Some("resume")).unwrap();
+        assert!(
+            section.contains("┄\nResumed. ") && section.contains(".\n┄┄┄"),
             "{section}"
         );
-        assert_eq!(render(Some(&parse("no-such-word"))), None);
+    }
+
+    #[test]
+    fn a_section_has_its_subsections_and_ends_at_the_next_one() {
+        let section = render(Some("problems"), Some("dead-host")).unwrap();
+        assert!(
+            section.starts_with("Dead host\n") && section.contains("Repair a returned host"),
+            "{section}"
+        );
+        assert!(!section.contains("Wrong inventory"), "{section}");
+        let error = render(Some("problems"), Some("dead")).unwrap_err();
+        assert!(
+            error
+                .to_string()
+                .contains("It has: dead-host, wrong-inventory"),
+            "{error}"
+        );
+    }
+
+    #[test]
+    fn every_released_name_leads_to_its_topic() {
+        for (name, topic) in [
+            ("advanced", "A complete example"),
+            ("backups", "backup verify"),
+            ("changes", "LOG_DIR.aside-"),
+            ("clusters", "firstlight discover"),
+            ("direct", "direct route"),
+            ("drills", "debrief"),
+            ("etcd", "Keys of the v2 API"),
+            ("exit-codes", "23  the session is over"),
+            ("glossary", "quorum"),
+            ("hosts", "Containers"),
+            ("kinds", "files: move_aside"),
+            ("logs", "log inspect"),
+            ("measurements", "Large clusters"),
+            ("prepare", "cargo static"),
+            ("procedure", "Instruction by instruction"),
+            ("quickstart", "start --host"),
+            ("readiness", "NoRecentBackup"),
+            ("runbooks", "Start with ten lines"),
+            ("security", "What is trusted"),
+            ("sessions", "resume --from"),
+            ("team", "before_stop"),
+            ("training", "--mode training"),
+            ("troubleshooting", "Orphaned tasks"),
+            ("unattended", "--dry-run"),
+        ] {
+            let printed = render(Some(name), None).unwrap();
+            // A search would begin with `== PAGE: SECTION`.
+            let is_search =
+                printed.starts_with("== ") && !printed.starts_with("== firstlight manual");
+            assert!(!is_search && printed.contains(topic), "{name}: {printed}");
+        }
     }
 }

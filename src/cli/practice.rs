@@ -87,9 +87,9 @@ fn run_scripted(system: &PracticeSystem, args: &SystemArgs) -> Result<Exit> {
 
 /// Practise your own procedure on your own practice system.
 #[derive(clap::Parser)]
-#[command(name = "firstlight practice", term_width = 80)]
+#[command(name = "firstlight practice", term_width = 80, after_help = include_str!("../../assets/help/own-practice.txt"))]
 struct OwnSystemArgs {
-    /// The directory of the practice system. `firstlight manual advanced` explains it.
+    /// The directory of the practice system. `firstlight manual runbooks rehearse` explains it.
     #[arg(value_name = "DIR")]
     system: PathBuf,
     #[command(flatten)]

@@ -39,7 +39,7 @@ const FIRST_COMMANDS: &str = "
 Other commands:
   firstlight resume --from HOST   take over a session whose machine is lost
   firstlight practice             practise on a small cluster on this machine
-  firstlight manual prepare       what to do on a normal day
+  firstlight manual setup         what to do on a normal day
   firstlight --help               all commands
 ";
 

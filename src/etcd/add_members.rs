@@ -31,7 +31,7 @@ pub fn after(state: &State) -> Option<Result<Inventory>> {
     let added = add(state, &found.unlisted.with(|_| true));
     Some(added.map_err(|error| {
         anyhow::anyhow!(
-            "no member was added: {error:#}. Copy a host's entry in {} for each of them, and correct its values: `firstlight manual etcd` \
+            "no member was added: {error:#}. Copy a host's entry in {} for each of them, and correct its values: `firstlight manual etcd inventory` \
              explains them. Then start again",
             state.session.opened.inventory_name
         )

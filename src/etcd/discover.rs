@@ -75,7 +75,7 @@ impl FoundMembers {
             self.notes.push(format!(
                 "no etcd is running on {name}, and no file that starts one was found. Firstlight has looked for units etcd*.service, \
                  /etc/default/etcd, /etc/etcd/etcd.conf, /etc/etcd.env, and for etcd.yaml in /etc/kubernetes, /root, /home and /tmp. \
-                 Run it as root, or write the inventory by hand: `firstlight manual etcd`"
+                 Run it as root, or write the inventory by hand: `firstlight manual etcd inventory`"
             ));
         }
     }

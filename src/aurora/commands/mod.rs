@@ -57,8 +57,7 @@ impl System for Aurora {
     fn manual_pages(&self) -> &'static [Document] {
         documents! {
             "manual/", ".md";
-            "backups": "Are backups safe, and which tasks would they kill?",
-            "logs": "The replicated log, and the schedulers' log files",
+            "plans": "What a restore of Aurora loses, and which plan to choose",
         }
     }
 

@@ -122,7 +122,7 @@ struct Import<'a> {
 
 impl<'a> Import<'a> {
     fn write_cluster(&mut self) -> Result<()> {
-        self.yaml.line("# Written by `firstlight discover --ansible`. `firstlight manual hosts` shows how to add services.");
+        self.yaml.line("# Written by `firstlight discover --ansible`. `firstlight manual setup services` shows how to add services.");
         self.yaml.line("format: 1\ncluster:");
         self.yaml.value(2, "name", &self.args.cluster, "");
         self.yaml.line("  vars:");

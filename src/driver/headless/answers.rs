@@ -29,20 +29,22 @@ The format:
   format: 1
   runbook: aurora-restore-from-backup
   mode: recovery
-  plan: DIGEST                    printed by `firstlight plan --digest --mode MODE`
-  acknowledge: { all: true }      or { only: [id, …] }
-  run: { all: true }              steps that may run without a phrase
+  plan: DIGEST                from `firstlight plan --digest --mode MODE`
+  acknowledge: { all: true }  or { only: [id, …] }
+  run: { all: true }          steps that may run without a phrase
   inputs: { input: answer }
-  secrets: { input: { env: VARIABLE } }   or { file: PATH }, readable only by its owner
-  tick: { all: true }             checklist items that are true
+  secrets: { input: { env: VARIABLE } }  or { file: PATH }, with mode 600
+  tick: { all: true }         checklist items that are true
   type: { step: the phrase that it asks for }
   skip: { step: the reason }
   override: { step: the reason why its failed checks count as passed }
-  leave_out: { host: the reason }  dead hosts to exclude
-  kill: { host: the reason }       hosts where SIGKILL may end a service that ignores its stop command
-  abort_after: step               abort once this step is over, to test the undo
-  retries: 1                      how often a failed action runs again
-  wait: 10min                     longest wait for the checks of one step, even if a check allows more";
+  leave_out: { host: reason } dead hosts to exclude
+  kill: { host: reason }      allows SIGKILL if a service ignores its stop
+  abort_after: step           abort after this step, to test the undo. The
+                              steps that it leaves out need no answers
+  retries: 1                  how often a failed action runs again
+  wait: 10min                 longest wait for the checks of one step, even
+                              if a check allows more";
 
 /// The `plan` of answers that count for any plan, but only on a practice cluster.
 pub const PRACTICE_PLAN: &str = "practice";

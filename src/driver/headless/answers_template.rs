@@ -15,6 +15,20 @@ const HEAD: &str = "\
 This file answers all questions of the session in advance. Read every line, and delete what is not true. If an answer is empty, \
 its default counts. Values in <>, and a number N, are known only during the session.";
 
+const PHRASES: &str = "\
+Confirmation phrases. Type each one yourself. If a phrase is missing, the run stops at its step, or does not start if it is \
+sure to need it.";
+
+/// Follows `PHRASES` if a phrase has a count.
+const COUNTS: &str = "\
+If your number differs from the prediction before the stop, you get a warning. If the run can count exactly, it ends before \
+the stop at a phrase with \u{201c}at least\u{201d} or \u{201c}an unknown number\u{201d}. If it cannot count at all, it ends at a phrase \
+with a number. In both cases, it prints the right phrase.";
+
+const RETRIES: &str = "\
+How often a failed action runs again, and the longest wait for the checks of one step. After a resume, a failed action gets one \
+more attempt. If a service is slow to start, each attempt waits this long, and does not restart it.";
+
 /// The answers file for a session that has not started. It is valid only for the plan with this digest.
 pub fn answers_template(state: &State, digest: &str) -> String {
     let mut walk = Walk::new(state, Basis::Answers, Later::Unknown);
@@ -60,7 +74,7 @@ pub fn answers_template(state: &State, digest: &str) -> String {
     );
     let mode = state.session.opened.mode.as_str();
     out.line(&format!("format: 1\nrunbook: {}\nmode: {mode}", runbook.id));
-    out.comment("", "This file is valid only for this plan.");
+    out.comment("", "This file is valid only for this plan. `firstlight plan --digest` prints the current digest.");
     out.line(&format!("plan: {digest}"));
 
     let consequences = runbook
@@ -80,11 +94,12 @@ pub fn answers_template(state: &State, digest: &str) -> String {
     out.map("inputs", "Answers.", inputs.collect());
     out.list("run", "Steps that may run without a phrase.", by_key);
     out.list("tick", "Checklist items that are true.", ticks);
-    out.map(
-        "type",
-        "Confirmation phrases. Type each one yourself.",
-        phrases,
-    );
+    let mut planned = turns.iter().flat_map(|turn| &turn.step.planned);
+    if planned.any(|plan| plan.count.is_some()) {
+        out.map("type", &format!("{PHRASES} {COUNTS}"), phrases);
+    } else {
+        out.map("type", PHRASES, phrases);
+    }
     let skip = match may_skip.as_slice() {
         [] => "Steps to skip, with the reason. This runbook allows none.".to_owned(),
         ids => format!(
@@ -96,11 +111,13 @@ pub fn answers_template(state: &State, digest: &str) -> String {
         ("skip", skip.as_str()),
         (
             "override",
-            "Steps whose failed checks count as passed, as in { step: the reason }.",
+            "Steps whose failed checks count as passed, as in { step: the reason }. A reason here or in `skip` also \
+             counts for the check that predicts the failure. It cannot waive a safety check.",
         ),
         (
             "leave_out",
-            "Dead hosts, as in { host: the reason }. The session excludes them if enough others remain.",
+            "Dead hosts, as in { host: the reason }. The session excludes them if enough others remain. Also name \
+             silent members of the cluster that the inventory lacks.",
         ),
         (
             "kill",
@@ -109,9 +126,7 @@ pub fn answers_template(state: &State, digest: &str) -> String {
     ] {
         out.map(key, about, Vec::new());
     }
-    out.section(
-        "How often a failed action runs again, and the longest wait for the checks of one step.",
-    );
+    out.section(RETRIES);
     out.line("retries: 0\nwait: 10min");
     out.0
 }
@@ -131,7 +146,9 @@ fn describe_input<'a>(
         InputKind::Text(None) => "any text".to_owned(),
         InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
         InputKind::Pick { value, .. } => {
-            format!("the {value} of an entry that the session finds, or `first` for the first one")
+            format!(
+                "the {value} of an entry that the session finds, `first` for the first one, or `recommended` for the best one"
+            )
         }
         InputKind::Rows { .. } => "row ids separated by commas, or a query".to_owned(),
         InputKind::Duration => "a duration, such as 2h".to_owned(),

@@ -257,7 +257,7 @@ impl PracticeSystem {
         }
         let why = format!(
             "{} does not exist, and neither does {damage}.{ANSWERS}. Without a terminal, the answers come from there: `firstlight \
-             manual unattended` explains them. Write `plan: practice`",
+             manual automate` explains them. Write `plan: practice`",
             self.display_path(ANSWERS)
         );
         Err(Exit::MissingAnswer.error(why))
@@ -358,7 +358,7 @@ pub fn create_from_template(dir: &str) -> Result<()> {
         format!("./{dir}")
     };
     tell!(
-        "{dir}\nPractise on it with `{}`. `firstlight manual advanced` explains its files.",
+        "{dir}\nPractise on it with `{}`. The comments in its files say what to change.",
         page::shell_command(&["firstlight", "practice", &dir])
     );
     Ok(())

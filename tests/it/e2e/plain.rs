@@ -179,7 +179,10 @@ fn cluster_is_found_through_clusters_json() {
 #[test]
 fn the_help_leads_to_the_table_of_exit_codes() {
     let help = Rig::bare().run(&["--help"]).expect(0).out;
-    assert!(help.contains("firstlight manual exit-codes"), "{help}");
+    assert!(
+        help.contains("firstlight manual reference exit-codes"),
+        "{help}"
+    );
     let help = Rig::bare().run(&["manual", "exit-codes"]).expect(0).out;
     for (exit, _) in Exit::ALL {
         let line = format!("{:>2}  {}", exit.code(), exit.meaning());

@@ -369,6 +369,19 @@ impl Rig {
         self.start(args).wait(RECOVERY_TIMEOUT)
     }
 
+    /// Runs a script in its directory, with the program on the `PATH`. All that it prints is in `out`.
+    #[track_caller]
+    pub fn shell(&self, script: &str) -> Ran {
+        let programs = Path::new(crate::binary()).parent().unwrap().display();
+        let mut shell = Command::new("sh");
+        shell.current_dir(self.path("")).env(
+            "PATH",
+            format!("{programs}:{}", std::env::var("PATH").unwrap()),
+        );
+        self.start_with(shell, &["-e", "-c", &format!("exec 2>&1\n{script}")])
+            .wait(RECOVERY_TIMEOUT)
+    }
+
     /// The cluster's inventory.
     pub fn inventory(&self) -> String {
         self.cluster().inventory_path().display().to_string()

@@ -21,7 +21,7 @@ const RECOVERED: i32 = 9;
 const TOKEN: &str = "the-token-of-the-webhook";
 const SENT: [&str; 5] = [
     "a recovery of practice is under way",
-    r#"POST /silences {"cluster":"practice"}"#,
+    r#"POST /silences {"cluster":"practice","duration":"2h"}"#,
     "GET /health",
     "DELETE /silences/7",
     "practice is ",

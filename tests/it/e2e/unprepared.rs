@@ -93,7 +93,7 @@ fn an_old_release_ends_well_while_its_unknown_tasks_still_run() {
 fn the_manual_s_inventory_restores_a_container() {
     let rig = Rig::up(Scenario::WipedLog, 1);
     let (before, home) = (Before::of(&rig), rig.cluster().layout().home("s1"));
-    let manual = include_str!("../../../assets/manual/hosts.md")
+    let manual = include_str!("../../../assets/manual/setup.md")
         .split_once("## Containers")
         .unwrap()
         .1;

@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use serde_json::{Value, json};
 use testing::needs;
 
-const MANUAL: &str = include_str!("../../../assets/manual/readiness.md");
+const MANUAL: &str = include_str!("../../../assets/manual/setup.md");
 const CHECKED: &str = "firstlight_check_up_timestamp_seconds{cluster='west'}";
 const BACKUP: &str = "firstlight_usable_backup_timestamp_seconds{cluster='west'}";
 const BAD: &str = "firstlight_checks{cluster='west',result='bad'}";
@@ -40,7 +40,8 @@ fn the_alerts_fire_for_old_or_missing_backups_and_for_failed_checks() {
     if !needs::programs(&["promtool"]) {
         return;
     }
-    let (_, rules) = MANUAL.split_once("```yaml\n").unwrap();
+    let (_, section) = MANUAL.split_once("## Alerts").unwrap();
+    let (_, rules) = section.split_once("```yaml\n").unwrap();
     let (rules, _) = rules.split_once("```").unwrap();
     let exported = |series: &str| series.replace("{cluster", "{cluster='other',exported_cluster");
     let tests = [

@@ -1,51 +1,31 @@
 //! The runbook author's guide: its examples run exactly as printed.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, process::Command};
+
+use super::shown::{assert_console, blocks, section};
+use crate::e2e::rig::Rig;
 
 const GUIDE: &str = include_str!("../../../assets/manual/runbooks.md");
 const ADVANCED: &str = include_str!("../../../assets/manual/advanced.md");
-/// The section that develops one runbook from an empty file to its run.
-const EXAMPLE: &str = "## A complete example";
-
-/// The code of a section, each block with its language, in order.
-fn blocks(section: &str) -> Vec<(String, String)> {
-    let mut blocks = Vec::new();
-    let mut open: Option<(String, String)> = None;
-    for line in section.lines() {
-        match (line.strip_prefix("```"), open.take()) {
-            (Some(language), None) => open = Some((language.to_owned(), String::new())),
-            (Some(_), Some(block)) => blocks.push(block),
-            (None, Some((language, text))) => open = Some((language, text + line + "\n")),
-            (None, None) => {}
-        }
-    }
-    blocks
-}
 
 /// Each piece of YAML replaces the step with its title, and the runbook passes `lint` after each one.
 #[test]
 fn the_first_runbook_has_ten_lines_and_grows() {
-    let home = tempfile::tempdir().unwrap();
-    let mut blocks = blocks(GUIDE.split("\n## ").nth(1).unwrap()).into_iter();
+    let rig = Rig::bare();
+    let mut blocks = blocks(section(GUIDE, "Start with ten lines")).into_iter();
     let (_, first) = blocks.next().unwrap();
     let mut pieces: Vec<String> = first.split_inclusive('\n').map(str::to_owned).collect();
     assert_eq!(pieces.len(), 10);
     for (language, text) in blocks {
-        if language == "yaml" {
-            let title = text.lines().next().unwrap();
-            *pieces
-                .iter_mut()
-                .find(|piece| piece.starts_with(title))
-                .unwrap() = text.clone();
-        } else {
-            fs::write(home.path().join("sale.yaml"), pieces.concat()).unwrap();
-            let script = text.replace("firstlight", crate::binary());
-            let ended = Command::new("sh")
-                .args(["-e", "-c", &script])
-                .current_dir(&home)
-                .output()
-                .unwrap();
-            assert!(ended.status.success(), "{ended:?}");
+        rig.file("sale.yaml", &pieces.concat());
+        match language {
+            "yaml" => {
+                let title = text.lines().next().unwrap();
+                let piece = pieces.iter_mut().find(|piece| piece.starts_with(title));
+                text.clone_into(piece.unwrap());
+            }
+            "console" => assert_console(&rig, text),
+            _ => drop(rig.shell(text).expect(0)),
         }
         assert_eq!(
             runbook::lint::lint_source("sale", pieces.concat().as_bytes()).to_string(),
@@ -56,95 +36,43 @@ fn the_first_runbook_has_ten_lines_and_grows() {
 
 #[test]
 fn the_example_runs_as_the_page_prints_it() {
-    let home = tempfile::tempdir().unwrap();
-    let section = ADVANCED
-        .split(EXAMPLE)
-        .nth(1)
-        .unwrap()
-        .split("\n## ")
-        .next()
-        .unwrap();
-    let programs = Path::new(crate::binary())
-        .parent()
-        .unwrap()
-        .display()
-        .to_string();
-    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
+    let rig = Rig::bare();
     let mut runbook = String::new();
-    for (language, text) in blocks(section) {
-        if language == "yaml" {
-            runbook.push_str(&text);
-            fs::write(home.path().join("prices.yaml"), &runbook).unwrap();
-            continue;
+    for (language, text) in blocks(section(ADVANCED, "A complete example")) {
+        match language {
+            "yaml" => {
+                runbook.push_str(text);
+                rig.file("prices.yaml", &runbook);
+            }
+            "console" => assert_console(&rig, text),
+            _ => drop(rig.shell(text).expect(0)),
         }
-        let mut shell = Command::new("sh");
-        shell
-            .args(["-e", "-c", &text])
-            .current_dir(&home)
-            .env("HOME", home.path())
-            .env("PATH", &path);
-        let ended = shell
-            .env_remove("XDG_STATE_HOME")
-            .env_remove("XDG_CONFIG_HOME")
-            .output()
-            .unwrap();
-        let said = String::from_utf8_lossy(&ended.stderr) + String::from_utf8_lossy(&ended.stdout);
-        assert!(ended.status.success(), "{text}\n{said}");
-        // A dry run passes its findings on to later steps.
-        assert!(
-            !text.contains("--dry-run") || said.contains("now: b has the highest revision: 9"),
-            "{said}"
-        );
     }
+    rig.shell("firstlight run prices.yaml --cluster ./shop.yaml --answers prices.answers.yaml")
+        .expect(0);
     for server in ["a", "b", "c"] {
         assert_eq!(
-            fs::read_to_string(home.path().join(server).join("prices")).unwrap(),
+            fs::read_to_string(rig.path(server).join("prices")).unwrap(),
             "revision 9\n"
         );
     }
-    let beside = fs::read_dir(home.path().join("a")).unwrap().count();
+    let beside = fs::read_dir(rig.path("a")).unwrap().count();
     assert!(beside > 1, "the old list is kept");
 }
 
-/// The practice system of the page is the one that `new --practice` writes, and it runs without any change.
 #[test]
 #[ignore = "long"]
 fn the_practice_system_runs_as_the_page_prints_it() {
-    let home = tempfile::tempdir().unwrap();
-    let section = ADVANCED.split("## How do I rehearse it?").nth(1).unwrap();
-    let section = section.split("\n## ").next().unwrap();
-    let programs = Path::new(crate::binary())
-        .parent()
-        .unwrap()
-        .display()
-        .to_string();
-    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
-    let (commands, files): (Vec<_>, Vec<_>) = blocks(section)
-        .into_iter()
-        .partition(|(language, _)| language == "sh");
-    for (_, text) in &commands {
-        let mut shell = Command::new("sh");
-        shell
-            .args(["-e", "-c", text])
-            .current_dir(&home)
-            .env("HOME", home.path())
-            .env("PATH", &path)
-            .env_remove("XDG_STATE_HOME")
-            .env_remove("XDG_CONFIG_HOME");
-        let ended = shell.output().unwrap();
-        let said = String::from_utf8_lossy(&ended.stderr) + String::from_utf8_lossy(&ended.stdout);
-        assert!(ended.status.success(), "{said}");
-        assert_eq!(said.matches("clocks is UP").count(), 4, "{said}");
-        assert!(said.contains("DEBRIEF"), "{said}");
-    }
-    let written: Vec<String> = fs::read_dir(home.path().join("clocks"))
-        .unwrap()
-        .map(|file| fs::read_to_string(file.unwrap().path()).unwrap())
-        .collect();
-    assert_eq!(files.len(), 4);
-    for (_, text) in files {
-        assert!(written.contains(&text), "{text}");
-    }
+    let rig = Rig::bare();
+    let [(_, commands), (_, aborts)] = blocks(section(GUIDE, "Rehearse"))[..] else {
+        panic!("the section has other examples");
+    };
+    let said = rig.shell(commands).expect(0).out;
+    assert!(
+        said.contains("clocks is UP") && said.contains("DEBRIEF"),
+        "{said}"
+    );
+    assert_console(&rig, aborts);
 }
 
 /// A runbook that was begun with `new` lints clean, is listed, and its name works where a path does.

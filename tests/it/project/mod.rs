@@ -8,6 +8,7 @@ pub mod guide;
 mod links;
 pub mod runbook_reference;
 pub mod schemas;
+mod shown;
 pub mod static_names;
 mod test_runner;
 pub mod tidy;

@@ -1,11 +1,11 @@
-//! Writes the manual page with every key and kind of a runbook. Its texts are the comments of the types, from the
+//! Writes the manual page with every key of a runbook and of an inventory. Its texts are the comments of the types, from the
 //! schema.
 
 use std::fmt::Write as _;
 
 use serde_json::{Map, Value};
 
-use crate::project::schemas::{assert_committed, runbook};
+use crate::project::schemas::{assert_committed, inventory, runbook};
 use runbook::{
     kind::{KindType, catalog},
     schema::NEEDED_KEYWORD,
@@ -30,7 +30,20 @@ const PARTS: &[(&str, &str)] = &[
     ("Route", "A route (`routes`, advanced)"),
     ("Input", "A question (`inputs`, advanced)"),
     ("Choice", "An answer of a choice (`choices`, advanced)"),
+    (
+        "Agreed",
+        "An answer that was already agreed (`agreed`, advanced)",
+    ),
     ("Decision", "A decision (`decision`, advanced)"),
+    ("DecisionFact", "A row of a decision (`facts`, advanced)"),
+    (
+        "Evidence",
+        "Earlier results in a decision (`proof`, `evidence`, advanced)",
+    ),
+    (
+        "PlannedPhrase",
+        "A plan that needs a phrase (`planned`, advanced)",
+    ),
     ("ConditionKeys", "A condition (`when`)"),
     (
         "GroupNeeds",
@@ -43,15 +56,38 @@ const PARTS: &[(&str, &str)] = &[
         "An item of the checklist (`outline`, advanced)",
     ),
     ("Clock", "A clock (`clocks`, advanced)"),
+    ("Branch", "A condition in words (`branches`, advanced)"),
+    (
+        "HostColumn",
+        "A column of the hosts (`host_columns`, advanced)",
+    ),
+    ("OnLeave", "Leaving during a watch (`on_leave`, advanced)"),
 ];
 /// The keys next to the kind in an entry of `do` and of `gates`.
 const ENTRIES: &[(&str, &str)] = &[
     ("Action", "An entry of `do`"),
     ("Guard", "An entry of `guard`"),
     ("Gate", "An entry of `gates`"),
+    ("Watch", "A check that goes on (`watch`, advanced)"),
+    (
+        "OfferedAction",
+        "An action for the key P (`offer`, advanced)",
+    ),
+];
+/// The parts of an inventory below its top level.
+const INVENTORY: &[(&str, &str)] = &[
+    ("RawCluster", "cluster"),
+    ("Api", "cluster: api"),
+    ("Ssh", "ssh"),
+    ("RawService", "services"),
+    ("FlagCommands", "services: flags"),
+    ("RawFirewall", "firewall (inventory)"),
+    ("Group", "groups"),
+    ("HostKeys", "groups: hosts"),
+    ("SshReach", "groups: hosts: reach: ssh"),
 ];
 
-const HEAD: &str = "# Reference: every key and kind of a runbook
+const HEAD: &str = "# Kinds: every key of a runbook and of an inventory
 
 `firstlight manual runbooks` shows how to write a runbook. `firstlight schema` prints this reference for editors. A key is \
                     optional unless it is marked *needed*.
@@ -59,7 +95,21 @@ const HEAD: &str = "# Reference: every key and kind of a runbook
 
 #[test]
 fn the_committed_reference_matches_the_types() {
-    assert_committed("assets/manual/kinds.md", &page(&runbook()));
+    let text = page(&runbook()) + &inventory_part(&inventory());
+    assert_committed("assets/manual/kinds.md", &text.replace("\n\n\n", "\n\n"));
+}
+
+fn inventory_part(schema: &Value) -> String {
+    let mut page = Page {
+        root: schema,
+        text: String::new(),
+    };
+    page.part("An inventory", schema, &|_| true);
+    for (name, title) in INVENTORY {
+        page.heading(title, &description(page.definition(name)));
+        page.keys(page.definition(name), &|_| true);
+    }
+    page.text
 }
 
 fn page(schema: &Value) -> String {
@@ -82,14 +132,14 @@ fn page(schema: &Value) -> String {
         page.part(title, page.definition(name), &|_| true);
     }
     for (name, title) in ENTRIES {
-        page.part(title, page.definition(name), &|key| {
-            catalog().by_name(key).is_none()
-        });
+        let entry = page.definition(name);
+        page.line(&format!("\n## {title}\n\n{}\n", description(entry)));
+        page.keys(entry, &|key| catalog().by_name(key).is_none());
     }
     for kinds in catalog().kinds.chunk_by(|a, b| a.system == b.system) {
         page.kinds(kinds);
     }
-    page.text.replace("\n\n\n", "\n\n")
+    page.text
 }
 
 struct Page<'a> {

@@ -229,7 +229,7 @@ fn allow_defaults(kind: &mut Value) {
         .for_each(allow_defaults);
 }
 
-fn inventory() -> Value {
+pub fn inventory() -> Value {
     let mut schema = generator()
         .into_root_schema_for::<RawInventory>()
         .to_value();

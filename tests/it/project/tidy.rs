@@ -94,10 +94,10 @@ const IMPURE: &[&str] = &[
 /// Most lines of a file outside its tests.
 const LINES_MAX: usize = 910;
 
-struct Source {
+pub struct Source {
     /// Relative to the listed directory, with slashes.
-    path: String,
-    text: String,
+    pub path: String,
+    pub text: String,
 }
 
 impl Source {
@@ -214,7 +214,7 @@ fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn sources(dir: &str, ends: &[&str]) -> Vec<Source> {
+pub fn sources(dir: &str, ends: &[&str]) -> Vec<Source> {
     let base = root().join(dir);
     let mut found = Vec::new();
     let mut dirs = vec![base.clone()];

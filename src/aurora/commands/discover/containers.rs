@@ -118,7 +118,7 @@ impl Container {
         };
         format!(
             "the scheduler on {host} is in the {state} container {name}. Do NOT remove it or create it again: that can delete the \
-             log and the backups. {data}. It needs an inventory by hand: see “Containers” in `firstlight manual hosts`"
+             log and the backups. {data}. It needs an inventory by hand: see `firstlight manual setup containers`"
         )
     }
 }

@@ -378,7 +378,7 @@ fn write_firewall(lines: &mut YamlWriter, survey: &ClusterSurvey) {
         let manager = manager
             .as_deref()
             .unwrap_or("nftables, iptables, firewalld or custom");
-        lines.line("# To block users during a restore, uncomment the next line. See `firstlight manual hosts`.");
+        lines.line("# To block users during a restore, uncomment the next line. See `firstlight manual setup firewall`.");
         lines.comment(0, &format!("firewall: {{ manager: {manager} }}"));
     }
 }

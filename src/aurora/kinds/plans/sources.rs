@@ -33,7 +33,7 @@ const SUPPORTED_TASKS: u64 = 500_000;
 pub fn size_warning(bytes: Option<u64>, tasks: Option<u64>) -> Option<&'static str> {
     if tasks > Some(SUPPORTED_TASKS) {
         Some(
-            "The backup has more than the supported 500,000 tasks: read the limits in `firstlight manual backups`.",
+            "The backup has more than the supported 500,000 tasks: see `firstlight manual reference limits`.",
         )
     } else {
         (bytes > Some(BACKUP_BYTES_MAX)).then_some("The backup has more than 512 MiB, so only `firstlight backup replay` can add later changes.")

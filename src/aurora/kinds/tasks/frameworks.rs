@@ -184,10 +184,10 @@ impl Orphans {
         match self.share {
             OrphanShare::Most => "Restore a backup of that framework",
             OrphanShare::Many => {
-                "Find out which framework should stay: see “Orphaned tasks” in `firstlight manual troubleshooting`"
+                "Find out which framework should stay: see `firstlight manual problems orphaned-tasks`"
             }
             OrphanShare::Few => {
-                "Create their jobs again, and then end that framework: see “Orphaned tasks” in `firstlight manual troubleshooting`"
+                "Create their jobs again, and then end that framework: see `firstlight manual problems orphaned-tasks`"
             }
         }
     }

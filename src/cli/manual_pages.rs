@@ -1,0 +1,103 @@
+//! The pages of the manual, and the names under which earlier releases had their topics.
+
+use crate::{
+    system::{Document, documents},
+    systems::SYSTEMS,
+};
+
+/// The pages of the systems follow these.
+const IN_AN_OUTAGE: &[Document] = documents! {
+    "manual/", ".md";
+    "outage": "Recover, resume, abort and take over: begin here",
+    "problems": "A dead host, a failed check, a wrong inventory",
+};
+
+const TO_PREPARE: &[Document] = documents! {
+    "manual/", ".md";
+    "setup": "Install, describe and check your cluster: begin here",
+    "practice": "Practise, hold a drill, or train on the real cluster",
+    "team": "Add your own steps: chat, pager, a last check",
+    "automate": "Recover without a terminal",
+};
+
+const FOR_AUTHORS: &[Document] = documents! {
+    "manual/", ".md";
+    "runbooks": "Write and rehearse your own runbook: begin here",
+    "advanced": "Decisions, routes and long runbooks",
+};
+
+const TO_LOOK_UP: &[Document] = documents! {
+    "manual/", ".md";
+    "reference": "Exit codes, releases, limits, files, security, glossary",
+    "kinds": "Every key of a runbook and of an inventory",
+    "procedure": "Aurora's own procedure, and where ours differs",
+    "measurements": "How fast Firstlight is, and how to measure it",
+};
+
+/// Released names stay. Each stands for whole pages, or for sections as `PAGE SECTION`.
+pub const OLD_NAMES: &[(&str, &[&str])] = &[
+    ("quickstart", &["outage"]),
+    (
+        "sessions",
+        &[
+            "outage resume",
+            "outage abort",
+            "outage take-over",
+            "outage report",
+            "problems dead-host",
+        ],
+    ),
+    ("troubleshooting", &["problems"]),
+    ("backups", &["plans", "reference limits"]),
+    ("direct", &["plans routes"]),
+    ("logs", &["problems logs-by-hand"]),
+    ("prepare", &["setup"]),
+    (
+        "clusters",
+        &[
+            "setup check-your-cluster",
+            "setup inventory",
+            "setup logins",
+        ],
+    ),
+    (
+        "hosts",
+        &[
+            "reference requirements",
+            "setup ssh",
+            "setup the-helper",
+            "setup services",
+            "setup flags",
+            "setup firewall",
+            "setup containers",
+        ],
+    ),
+    ("readiness", &["setup check-your-cluster", "setup alerts"]),
+    ("drills", &["practice drill"]),
+    ("training", &["practice training"]),
+    ("unattended", &["automate"]),
+    ("exit-codes", &["reference exit-codes"]),
+    ("changes", &["reference files"]),
+    ("security", &["reference security"]),
+    ("glossary", &["reference glossary"]),
+];
+
+pub fn pages_by_reader() -> [(&'static str, Vec<&'static Document>); 4] {
+    let of_systems = SYSTEMS
+        .iter()
+        .rev()
+        .flat_map(|system| system.manual_pages());
+    [
+        (
+            "In an outage:",
+            IN_AN_OUTAGE.iter().chain(of_systems).collect(),
+        ),
+        ("To prepare:", TO_PREPARE.iter().collect()),
+        ("To write a runbook:", FOR_AUTHORS.iter().collect()),
+        ("To look up:", TO_LOOK_UP.iter().collect()),
+    ]
+}
+
+pub fn pages() -> impl Iterator<Item = &'static Document> {
+    pages_by_reader().into_iter().flat_map(|(_, pages)| pages)
+}
