@@ -78,8 +78,8 @@ pub struct DrillArgs {
     /// The people who take part, separated by commas. Without it, you are asked.
     #[arg(long)]
     names: Option<String>,
-    /// More things that go wrong: a file, or host-dies, helpful-colleague, damaged-backup, full-disk, next-person, bad-day.
-    /// `any` draws one of these, and `random` one of the first two. Join several names with commas.
+    /// More things that go wrong: a file, or names from the list below, joined with commas. `any` draws one of the
+    /// list, and `random` one of its first two.
     #[arg(long, value_name = "FILE|NAME")]
     surprises: Option<String>,
     /// Start nothing, and print a command for the trainee that names neither the fault nor an included surprise.

@@ -224,6 +224,7 @@ pub struct PlannedPhrase {
     pub numbers: Option<Text>,
     /// A check that runs on this machine before the first change and the first stop of an unattended run. Its output
     /// `forms` lists how the count in the phrase can begin, such as `at least N`. A file with another form is refused.
+    /// Its output `total` has the whole count, if it is known.
     pub count: Option<Kind>,
 }
 

@@ -23,7 +23,9 @@ use session::Stream;
 fields! {
     /// One HTTP request. Redirects are not followed.
     pub struct Http {
-        /// `http://host:port/path` or `https://…`. The server's certificate is always checked.
+        /// `http://host:port/path` or `https://…`. The server's certificate is always checked. In the path, a captured
+        /// value must not be empty, `.` or `..`, so that an undo cannot delete a whole collection. A value's `#` is encoded
+        /// there, but `/` and `?` are not.
         pub url: Text,
         /// With `https`: a PEM file with certificate authorities on your machine, instead of the ones that it trusts.
         pub ca: Option<Text> = default,

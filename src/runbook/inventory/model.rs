@@ -213,7 +213,8 @@ impl ApiConfig {
 #[schemars(deny_unknown_fields)]
 #[schemars(rename = "Group")]
 pub struct HostGroup {
-    /// Variables of every host in the group. They can use `{{ host.name }}` and other variables.
+    /// Variables of every host in the group. They can use `{{ host.name }}` and other variables. A host has the variables
+    /// of all its groups. If two of them disagree, give the host its own value.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, raw::Scalar>")]
     pub vars: InventoryVars,

@@ -30,7 +30,8 @@ fields! {
             file: Text,
             /// The beginning of each line, and the text after it.
             lines: BTreeMap<String, Text>,
-            /// The path of the saved original. Without it, `.NAME.before-…~` next to the file.
+            /// The path of the saved original. Without it, `.NAME.before-…~` next to the file. If your server reads
+            /// even such names, choose another directory.
             keep: Option<Text> = default,
             /// A section of an INI file, such as `mysqld`. The keys of `lines` are then names of settings in it:
             /// `{ port: "3307" }` also changes `port = 3306`. A comment after the old value goes with it.
@@ -47,7 +48,8 @@ fields! {
             text: Text,
             /// The permissions of a new file, such as `"600"`. Without it, `"644"`.
             mode: Option<String> = default,
-            /// The path of the saved original. Without it, `.NAME.before-…~` next to the file.
+            /// The path of the saved original. Without it, `.NAME.before-…~` next to the file. If your server reads
+            /// even such names, choose another directory.
             keep: Option<Text> = default,
         },
         /// Restore the original, unless someone else changed the file since.

@@ -40,7 +40,7 @@ fields! {
         /// Start it.
         Start(Text),
         /// Start it with another command than the inventory's, for example to bootstrap a cluster. The inventory's
-        /// commands still stop and check it. This is refused if the service already runs.
+        /// commands still stop and check it, also for the undo. This is refused if the service already runs.
         StartWith {
             /// The service.
             service: Text,
