@@ -1,5 +1,7 @@
 //! Writes an answers file to fill in, with an explanation for each question.
 
+use std::fmt::Write as _;
+
 use runbook::{
     model::{Confirm, Input, InputKind, Step},
     problem::one_of,
@@ -146,9 +148,12 @@ fn describe_input<'a>(
         InputKind::Text(None) => "any text".to_owned(),
         InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
         InputKind::Pick { value, .. } => {
-            format!(
-                "the {value} of an entry that the session finds, `first` for the first one, or `recommended` for the best one"
-            )
+            let words = if input.agreed.is_some() {
+                "`first` for the first one, or `recommended` for the best one"
+            } else {
+                "or `first` for the first one"
+            };
+            format!("the {value} of an entry that the session finds, {words}")
         }
         InputKind::Rows { .. } => "row ids separated by commas, or a query".to_owned(),
         InputKind::Duration => "a duration, such as 2h".to_owned(),
@@ -178,10 +183,31 @@ fn describe_input<'a>(
             .and_then(|default| render(default, known).ok()),
     };
     (
-        format!("{step_title}{} [{accepts}; {fallback}]", input.title),
+        format!(
+            "{step_title}{} [{accepts}; {fallback}]{}",
+            input.title,
+            describe_choices(input, known)
+        ),
         input.id.as_str(),
         value.unwrap_or_default(),
     )
+}
+
+/// Says what each answer of a choice means, as far as that is known before the session.
+fn describe_choices(input: &Input, known: &dyn Lookup) -> String {
+    let InputKind::Choice(choices) = &input.kind else {
+        return String::new();
+    };
+    let mut text = String::new();
+    for choice in choices.iter().filter(|choice| !choice.waits) {
+        let mut texts = choice.shown.iter().chain(&choice.means);
+        if let Some(meaning) = texts.find_map(|text| render(text, known).ok())
+            && !meaning.is_empty()
+        {
+            let _ = write!(text, " `{}`: {meaning}.", choice.value);
+        }
+    }
+    text
 }
 
 struct TemplateWriter(String);

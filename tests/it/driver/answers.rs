@@ -281,3 +281,20 @@ fn a_dry_run_ends_with_its_findings_and_only_warns_of_an_unlikely_question() {
         );
     }
 }
+
+#[test]
+fn the_template_explains_answers_and_counts() {
+    let text = answers_template(&begins(Mode::Recovery), &"0".repeat(64));
+    let words: Vec<_> = text
+        .split_whitespace()
+        .filter(|word| *word != "#")
+        .collect();
+    for said in [
+        "`copy`: recover the log.",
+        "or `recommended` for the best one",
+        "If your number differs from the prediction",
+    ] {
+        assert!(words.join(" ").contains(said), "{said}: {text}");
+    }
+    assert!(!text.contains("`wait`"), "no file can give that answer");
+}
