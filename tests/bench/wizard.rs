@@ -256,7 +256,7 @@ fn keys(place: &Path) -> Result<()> {
     // A read-only step runs without confirmation.
     pty.send("r")?;
     pty.shows("11.2 Write to the output for the 501th time")?;
-    pty.shows("l shows all")?;
+    pty.shows("[Output]")?;
     let mut times = Vec::new();
     let mut worst = (Duration::ZERO, "");
     for _ in 0..ROUNDS {
@@ -301,7 +301,7 @@ fn search(pty: &mut Pty) -> Result<()> {
         ours.judged(KEY_AIM)
     );
     pty.send("q")?;
-    pty.shows("l shows all")?;
+    pty.shows("[Output]")?;
     Ok(())
 }
 
