@@ -11,10 +11,18 @@ const EARLIER_ERROR: &str = "Error: Could not find or load main class Earlier";
 
 /// Runs a recovery. On these hosts, a launcher first runs `line` once this step has begun. No earlier check sees that.
 fn recover(hosts: &[&str], step: &str, line: &str, answers: &str) -> (Rig, Ran) {
-    recover_on(Rig::up(Scenario::WipedLog, 3), hosts, step, line, answers)
+    recover_from(Scenario::WipedLog, hosts, step, line, answers)
 }
 
-fn recover_on(rig: Rig, hosts: &[&str], step: &str, line: &str, answers: &str) -> (Rig, Ran) {
+fn recover_from(
+    scenario: Scenario,
+    hosts: &[&str],
+    step: &str,
+    line: &str,
+    answers: &str,
+) -> (Rig, Ran) {
+    // The cluster starts last, because Linux refuses to write to a script while it starts that script.
+    let rig = Rig::created(scenario, 3);
     let (state, program) = (rig.state().display(), crate::binary());
     let has_begun =
         format!(r#"grep -rqs --include=journal.jsonl '"step_started":{{"step":"{step}"' {state}"#);
@@ -28,6 +36,7 @@ fn recover_on(rig: Rig, hosts: &[&str], step: &str, line: &str, answers: &str) -
         let text = fs::read_to_string(&script).unwrap();
         fs::write(script, text.replace(program, &launcher)).unwrap();
     }
+    let rig = rig.started();
     let running = rig.start_recovery(&rig.file("answers.yaml", answers));
     let ran = running.wait(RECOVERY_TIMEOUT);
     (rig, ran)
@@ -86,8 +95,13 @@ fn the_direct_route_goes_on_with_a_quorum_and_shows_the_error() {
 #[ignore = "long"]
 fn the_start_with_a_recovered_log_shows_the_error() {
     let answers = answers_text(Scenario::LostQuorum).replace("retries: 2\nwait: 3min", "");
-    let rig = Rig::up(Scenario::LostQuorum, 3);
-    let (_rig, ran) = recover_on(rig, &["s2", "s3"], "start-normal", FAILS, &answers);
+    let (_rig, ran) = recover_from(
+        Scenario::LostQuorum,
+        &["s2", "s3"],
+        "start-normal",
+        FAILS,
+        &answers,
+    );
     assert_shows_error(&ran, "step `start-normal`");
 }
 
