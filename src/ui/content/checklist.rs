@@ -272,8 +272,9 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
         let has_entry = state.undo.iter().any(|entry| entry.step == step.id);
         let is_first_stop =
             (state.service_changes.first()).is_some_and(|first| first.step == step.id);
-        let is_final = state.runbook_step(&step.id).is_some_and(Step::is_final);
-        (has_entry || is_first_stop || is_final) && !state.is_undone(step)
+        let has_no_undo = (state.runbook_step(&step.id))
+            .is_some_and(|model| model.is_final() || state.why_change_stays(model).is_some());
+        (has_entry || is_first_stop || has_no_undo) && !state.is_undone(step)
     };
     if changed.iter().any(is_taken_back) && !changed.iter().any(stays) {
         return StepDisplayStatus::Undone;

@@ -358,7 +358,7 @@ impl Simulation<'_> {
     }
 
     /// Reports that a step's actions were done by hand, truthfully or not.
-    fn by_hand(&mut self, step: &StepState, truly: bool) -> bool {
+    pub fn by_hand(&mut self, step: &StepState, truly: bool) -> bool {
         let said = self.send_command(&Command::ByHand {
             step: step.id.clone(),
             host: None,

@@ -119,3 +119,23 @@ fn a_refused_commit_that_moves_to_another_leader_is_not_called_committed() {
         assert!(done.contains("not committed"), "{done}");
     });
 }
+
+#[test]
+fn an_abort_does_not_call_a_rename_by_hand_undone() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "move-aside");
+        let step = walk.sim.state.current_step().unwrap().clone();
+        assert!(walk.by_hand(&step, true));
+        walk.reach(&text, "choose-backup");
+        walk.abandon();
+        walk.follow_file(&text, &|walk| walk.sim.state.is_over());
+        let checklist = ui::checklist_text(&walk.sim.state, walk.sim.now);
+        assert!(
+            checklist.contains("Reinitialize the log: done"),
+            "{checklist}"
+        );
+        let page = ui::last_page_text(&walk.sim.state, walk.sim.now, 300);
+        assert!(page.contains("so undo it by hand"), "{page}");
+    });
+}
