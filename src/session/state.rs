@@ -229,6 +229,8 @@ pub struct StepState {
     pub reopen_reason: Option<String>,
     /// True if it was completed before it had to run again. A step can also begin again after a refusal.
     pub was_done: bool,
+    /// True if it had changed the cluster before it had to run again. Its rows no longer show that.
+    pub acted_before_reopening: bool,
     /// The last earlier step that ran again after that reason was found.
     pub reopened_before: Option<StepId>,
     /// True once someone has confirmed that Firstlight runs it.
@@ -852,6 +854,7 @@ impl StepState {
             is_cut_off: false,
             reopen_reason: None,
             was_done: false,
+            acted_before_reopening: false,
             reopened_before: None,
             confirmed: false,
             phrase_predates_resume: false,
@@ -876,6 +879,11 @@ impl StepState {
     /// True if it has run an action that changes the cluster. The steps of a team change their own services.
     pub fn has_acted(&self) -> bool {
         !self.id.is_of_team() && self.rows.iter().any(|row| row.has_acted)
+    }
+
+    /// [`Self::has_acted`], now or before it had to run again.
+    pub(crate) fn has_ever_acted(&self) -> bool {
+        self.acted_before_reopening || self.has_acted()
     }
 
     /// True if it runs or ran without this excluded host.

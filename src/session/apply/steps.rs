@@ -74,6 +74,7 @@ impl State {
             if position == reopened {
                 let step = Arc::make_mut(step);
                 step.was_done |= step.is_done();
+                step.acted_before_reopening |= step.has_acted();
                 step.status = StepStatus::Ready;
                 match hosts {
                     [] => step.rows.clear(),

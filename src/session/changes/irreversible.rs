@@ -109,7 +109,8 @@ impl State {
 
     /// True once an action of this session may have changed the cluster.
     pub(crate) fn has_run_a_change(&self) -> bool {
-        self.steps.iter().any(|step| step.has_acted()) || self.changes_by_watches().next().is_some()
+        self.steps.iter().any(|step| step.has_ever_acted())
+            || self.changes_by_watches().next().is_some()
     }
 
     /// True once a step that stops a service has begun to act.

@@ -212,9 +212,10 @@ pub fn why_cannot_go_back(state: &State, id: &StepId) -> Option<String> {
             "an action is running, has an unknown result, or has to run again first".to_owned(),
         );
     }
-    let since = state.steps.get(position..=current).unwrap_or_default();
+    // If the current step has to run again, later ones may have acted, too.
+    let since = state.steps.get(position..).unwrap_or_default();
     let mut before = state.steps.get(..position).unwrap_or_default().iter();
-    let has_acted_before = before.any(|step| step.has_acted());
+    let has_acted_before = before.any(|step| step.has_ever_acted());
     let changed = since
         .iter()
         .filter(|step| !(has_acted_before && state.reruns_with(id, &step.id)))
@@ -228,7 +229,7 @@ pub fn why_cannot_go_back(state: &State, id: &StepId) -> Option<String> {
                     model.danger == Danger::Reads
                         || is_cleanup && !state.open_changes().any(|entry| entry.step == step.id)
                 });
-            !can_repeat && step.has_acted()
+            !can_repeat && step.has_ever_acted()
         });
     changed.map(|step| {
         format!(

@@ -5,6 +5,7 @@ use super::{
     stories::{HEALTHY, answers, story, story_in},
     walk::Simulation,
 };
+use driver::exit::Exit;
 use practice::Scenario;
 use ratatui::crossterm::event::KeyCode;
 use runbook::Mode;
@@ -138,4 +139,29 @@ fn an_abort_does_not_call_a_rename_by_hand_undone() {
         let page = ui::last_page_text(&walk.sim.state, walk.sim.now, 300);
         assert!(page.contains("so undo it by hand"), "{page}");
     });
+}
+
+#[test]
+fn a_stop_that_has_to_run_again_still_counts_as_a_change() {
+    for step in ["hold", "move-aside"] {
+        story([Some(Damaged); 3], |walk| {
+            let text = answers(Scenario::CorruptLog);
+            walk.reach(&text, step);
+            (0..3).for_each(|at| walk.sim.world.start(at));
+            walk.kill_and_resume();
+            walk.reach(&text, "stop-schedulers");
+            let (state, now) = (&walk.sim.state, walk.sim.now);
+            let said = report::brief(state, now, false) + &ui::abandon_text(state, 200);
+            for claim in ["no changes yet", "Nothing was changed"] {
+                assert!(!said.contains(claim), "{step}: {said}");
+            }
+            let back = Command::GoBack {
+                step: "logs".into(),
+                reason: "to read them again".to_owned(),
+            };
+            let refusal = walk.try_command(&back).unwrap_err().to_string();
+            assert!(refusal.contains("may have changed something"), "{refusal}");
+            walk.end_with(&text, Exit::Done);
+        });
+    }
 }
