@@ -168,6 +168,11 @@ impl State {
         !self.has_prepared_flags() && self.last_stops().any(|stop| self.may_be_reversed(stop))
     }
 
+    /// True if a service that this session has stopped has to be stopped again.
+    pub(crate) fn has_outdated_stop(&self) -> bool {
+        self.last_stops().any(|stop| stop.must_repeat)
+    }
+
     /// The stops that no start has followed, on the included hosts.
     fn last_stops(&self) -> impl DoubleEndedIterator<Item = &ServiceChange> + Clone {
         let changes = self.service_changes.iter().enumerate();
@@ -242,7 +247,8 @@ impl State {
         let service = &stops.clone().rfind(was_running)?.service;
         let hosts = |may_run: bool| {
             let own = stops.clone().filter(|stop| &stop.service == service);
-            let own = own.filter(|stop| self.may_be_reversed(stop) == may_run);
+            let own =
+                own.filter(|stop| (stop.must_repeat || self.may_be_reversed(stop)) == may_run);
             let names: BTreeSet<_> = own.map(|stop| stop.host.as_str()).collect();
             Vec::from_iter(names).join(", ")
         };

@@ -51,7 +51,7 @@ impl State {
     }
 
     /// Says how far the changes have come, by the `leaves` of the last step that has one, and of the step without an undo.
-    /// A step that has begun may have made the last `leaves` untrue, and so may an undo.
+    /// A step that has begun may have made the last `leaves` untrue, and so may an undo, or a start by someone else.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
         let reached = self
@@ -64,6 +64,7 @@ impl State {
             .steps_with_models()
             .skip_while(|(step, _)| step.id != last.id);
         let holds = !self.has_begun_undo(&last.id)
+            && !self.has_outdated_stop()
             && !later.any(|(step, model)| model.leaves.is_some() && self.is_half_done(step));
         let point = self.point_of_no_return();
         let permanent = point.and_then(|(model, happened)| match happened {

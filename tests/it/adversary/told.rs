@@ -152,7 +152,13 @@ fn a_stop_that_has_to_run_again_still_counts_as_a_change() {
             walk.reach(&text, "stop-schedulers");
             let (state, now) = (&walk.sim.state, walk.sim.now);
             let said = report::brief(state, now, false) + &ui::abandon_text(state, 200);
-            for claim in ["no changes yet", "Nothing was changed"] {
+            assert!(said.contains("MAY RUN"), "{step}: {said}");
+            for claim in [
+                "no changes yet",
+                "Nothing was changed",
+                "are stopped",
+                "stays stopped",
+            ] {
                 assert!(!said.contains(claim), "{step}: {said}");
             }
             let back = Command::GoBack {
