@@ -116,6 +116,8 @@ fn an_interrupted_start_is_undone() {
 fn mistakes_are_found_before_anything_starts() {
     let system = System::new();
     let inventory = fs::read_to_string(PathBuf::from(&system.dir).join("practice.yaml")).unwrap();
+    // The comments at its top name the same keys.
+    let inventory = &inventory[inventory.find("format: 1").unwrap()..];
     for (right, wrong, says) in [
         ("practice: true", "practice: false", "practice: true"),
         (
