@@ -4,6 +4,8 @@ pub mod files;
 pub mod line_numbers;
 pub mod recorded_sessions;
 pub mod sessions;
+mod stored;
+mod team_files;
 
 use std::{collections::BTreeSet, fs, io::Read as _};
 

@@ -1,11 +1,11 @@
 //! Replays sessions of the released versions and of real clusters. Their state and the facts of their reports must stay
 //! the same. Wording may change.
 
-use std::{collections::BTreeSet, fmt::Write as _, fs, io::Read as _, path::PathBuf};
+use std::{collections::BTreeSet, fmt::Write as _, fs, path::PathBuf};
 
 use serde_json::Value;
 
-use engine::journal::{FORMAT, JournalRecord, LineHash};
+use engine::journal::{FORMAT, JournalRecord, LineHash, read, utc_text};
 use runbook::{
     model::{ItemId, Step},
     output::{Output as _, Scalar, Shape},
@@ -13,7 +13,6 @@ use runbook::{
 use session::{
     CloseReason, Command, Event, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus, decide,
 };
-use text::units::Stamp;
 use ui::report;
 
 /// Each file has the events of one session. A line has the time on both clocks, and the event. The chain of hashes is
@@ -22,26 +21,55 @@ pub fn dir() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/sessions")
 }
 
-pub fn records(packed: &[u8]) -> Vec<JournalRecord> {
-    let mut text = String::new();
-    flate2::read::GzDecoder::new(packed)
-        .read_to_string(&mut text)
-        .unwrap();
-    let record = |(at, line): (usize, &str)| {
-        let mut parts = line.splitn(3, ' ');
-        let mut next = || parts.next().unwrap();
-        let at_time = Stamp {
-            utc_ms: next().parse().unwrap(),
-            mono_ms: next().parse().unwrap(),
+/// Returns the ids of all recorded sessions, the oldest first.
+pub fn ids() -> Vec<String> {
+    let names = fs::read_dir(dir())
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let mut ids: Vec<String> = names
+        .filter_map(|name| Some(name.strip_suffix(".gz")?.to_owned()))
+        .collect();
+    ids.sort();
+    ids
+}
+
+fn unpacked(packed: &[u8]) -> String {
+    std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap()
+}
+
+/// Returns the lines of a recorded session.
+pub fn lines_of(id: &str) -> String {
+    unpacked(&fs::read(dir().join(format!("{id}.gz"))).unwrap())
+}
+
+/// Adds the chain of hashes, so that the result is the journal as its release wrote it.
+pub fn journal(lines: &str) -> String {
+    let mut journal = String::new();
+    let mut prev = LineHash::NONE;
+    for (seq, line) in (1..).zip(lines.lines()) {
+        let [utc_ms, mono_ms, event] = line.splitn(3, ' ').collect::<Vec<_>>()[..] else {
+            panic!("{line}");
         };
-        JournalRecord {
-            seq: at as u64 + 1,
-            at: at_time,
-            event: serde_json::from_str(next()).unwrap(),
-            hash: LineHash::NONE,
-        }
-    };
-    text.lines().enumerate().map(record).collect()
+        let at = utc_text(utc_ms.parse().unwrap());
+        let covered = format!(
+            r#"{{"v":1,"seq":{seq},"at":"{at}","utc_ms":{utc_ms},"mono_ms":{mono_ms},"prev":"{prev}","event":{event}"#
+        );
+        let crc = crc32c::crc32c(covered.as_bytes());
+        let line = format!("{covered},\"crc\":\"{crc:08x}\"}}\n");
+        prev = LineHash::from_line(line.as_bytes());
+        journal.push_str(&line);
+    }
+    journal
+}
+
+pub fn records(packed: &[u8]) -> Vec<JournalRecord> {
+    let journal = journal(&unpacked(packed));
+    let (mut records, torn) = read(journal.as_bytes(), "journal.jsonl".as_ref()).unwrap();
+    assert_eq!(torn, None);
+    for record in &mut records {
+        record.hash = LineHash::NONE;
+    }
+    records
 }
 
 pub fn replayed(records: &[JournalRecord]) -> State {
@@ -280,18 +308,11 @@ fn the_last_event_names_the_loss_and_the_updates_once() {
 fn recorded_sessions_replay_to_the_same_state_and_report() {
     assert_eq!(FORMAT, 1);
     let (mut out, mut lost) = (String::new(), BTreeSet::new());
-    let mut files: Vec<PathBuf> = fs::read_dir(dir())
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|end| end == "gz"))
-        .collect();
-    files.sort();
-    assert!(files.len() >= 25);
-    for path in files {
-        let records = records(&fs::read(&path).unwrap());
+    assert!(ids().len() >= 128);
+    for name in ids() {
+        let records = records(&fs::read(dir().join(format!("{name}.gz"))).unwrap());
         let state = replayed(&records);
         lost.extend(lost_outputs(&state));
-        let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         let _ = writeln!(out, "== {name}, {} events", records.len());
         state_facts(&state, &mut out);
         report_facts(

@@ -12,6 +12,7 @@ const FIFTH: &str = "969f22da";
 const SIXTH: &str = "a9a3e022";
 const SEVENTH: &str = "5e5213f7";
 const EIGHTH: &str = "951719c6";
+const NINTH: &str = "38f4e33e";
 const UNSHARE: &str = "unshare --mount --net --pid --fork --kill-child --mount-proc";
 /// The program and the test's `PATH` may be in the real `/tmp`.
 const SET_UP: &str = r#"
@@ -259,4 +260,47 @@ fn etcd_is_restored_behind_a_link_and_keeps_the_files_of_others() {
     if let Some(keys) = resume_with_team(EIGHTH, id, "etcd-replay", true, &check) {
         assert_eq!(keys, "103\n");
     }
+}
+
+#[test]
+fn a_step_whose_block_has_run_is_confirmed() {
+    let id = "20270105-120754-depot-pg61";
+    if let Some(brief) = resume(NINTH, id, "count", &format!("firstlight brief {id}")) {
+        assert!(brief.contains("\nended "), "{brief}");
+    }
+}
+
+#[test]
+fn a_roll_is_completed_after_a_failed_check_in_its_second_turn() {
+    if let Some(files) = resume(NINTH, "20270105-120808-shop-4m1w", "roll", "ls shop/b") {
+        assert!(
+            files.contains("last-sign") && !files.contains("closed"),
+            "{files}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn etcd_is_restored_after_a_kill_during_the_renaming() {
+    if !needs::programs(&["etcd", "etcdctl"]) {
+        return;
+    }
+    let id = "20270105-121149-practice-etcd-vfnp";
+    if let Some(keys) = resume_with_team(NINTH, id, "etcd-replay", true, COUNT_KEYS) {
+        assert_eq!(keys, "103\n");
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_staged_backup_is_committed_after_a_signal() {
+    assert_staged_backup_is_committed(NINTH, "20270105-121706-practice-cz4k", false);
+}
+
+#[test]
+#[ignore = "long"]
+fn the_direct_route_is_completed_after_the_old_logs_were_renamed() {
+    let id = "20270105-122442-practice-3k1v";
+    assert_aurora_is_restored(NINTH, id, "direct", "7 tasks");
 }

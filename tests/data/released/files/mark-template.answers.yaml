@@ -1,0 +1,60 @@
+# What it does, in one line, on shop. This file answers all questions of the session in advance. Read
+# every line, and delete what is not true. If an answer is empty, its default counts. Values in <>,
+# and a number N, are known only during the session.
+format: 1
+runbook: mark
+mode: recovery
+# This file is valid only for this plan. `firstlight plan --digest` prints the current digest.
+plan: 72438a96743e5d2c0790f868fdb20f382517c8bb6cf9dfd2a2be4656022acada
+
+# Consequences that you accept.
+acknowledge:
+  only:
+    # What users of shop cannot do in the meantime.
+    - what-users-of-cluster-name-cannot-do-in
+
+# Answers.
+inputs:
+  # Continue?: What do you want to do? [`go on` or `stop here`; default: stop here] `go on`: marks each
+  # server. `stop here`: changes nothing.
+  go: "stop here"
+
+# Steps that may run without a phrase.
+run:
+  only:
+    # Tell the team
+    - tell-the-team
+    # Continue?
+    - decide
+    # Mark each server
+    - mark
+    # Undo the changes of this session
+    - put-back-changes
+
+# Checklist items that are true.
+tick:
+  only: []
+
+# Confirmation phrases. Type each one yourself. If a phrase is missing, the run stops at its step, or
+# does not start if it is sure to need it.
+type: {}
+
+# Steps to skip, with the reason. This runbook allows none.
+skip: {}
+
+# Steps whose failed checks count as passed, as in { step: the reason }. A reason here or in `skip`
+# also counts for the check that predicts the failure. It cannot waive a safety check.
+override: {}
+
+# Dead hosts, as in { host: the reason }. The session excludes them if enough others remain. Also
+# name silent members of the cluster that the inventory lacks.
+leave_out: {}
+
+# Hosts where SIGKILL may end a service that ignores its stop command, as in { host: the reason }.
+kill: {}
+
+# How often a failed action runs again, and the longest wait for the checks of one step. After a
+# resume, a failed action gets one more attempt. If a service is slow to start, each attempt waits
+# this long, and does not restart it.
+retries: 0
+wait: 10min

@@ -1,0 +1,3 @@
+- title: Look at the prices in the shop
+  danger: reads
+  settles: [write]

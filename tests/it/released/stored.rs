@@ -1,0 +1,112 @@
+//! The program opens the journals and the drill records of every release.
+
+use std::{collections::BTreeSet, fs};
+
+use serde_json::Value;
+
+use super::recorded_sessions::{dir, ids, journal, lines_of};
+use crate::e2e::rig::Rig;
+
+/// Each line has a command, and the members of the JSON that it printed.
+const OUTPUTS: &str = include_str!("../../data/released/outputs.txt");
+
+pub fn put_journal(rig: &Rig, id: &str, lines: &str) {
+    let session = rig.state().join("firstlight/sessions").join(id);
+    fs::create_dir_all(&session).unwrap();
+    fs::write(session.join("journal.jsonl"), journal(lines)).unwrap();
+}
+
+/// Gives the rig every recorded drill, and returns their ids.
+fn put_drills(rig: &Rig) -> Vec<String> {
+    let record = |id: &str| dir().join(format!("{id}.drill.json"));
+    let mut drills = ids();
+    drills.retain(|id| record(id).exists());
+    for id in &drills {
+        put_journal(rig, id, &lines_of(id));
+        let session = rig.state().join("firstlight/sessions").join(id);
+        fs::copy(record(id), session.join("drill.json")).unwrap();
+    }
+    drills
+}
+
+fn json_of(rig: &Rig, command: &str) -> Value {
+    let words: Vec<&str> = command.split(' ').collect();
+    serde_json::from_str(&rig.run(&words).expect(0).out).unwrap()
+}
+
+/// The head is the one in the report that the release wrote.
+#[test]
+fn a_recorded_session_gives_the_journal_of_its_release() {
+    let rig = Rig::bare();
+    let id = "20270105-120724-shop-b5vw";
+    put_journal(&rig, id, &lines_of(id));
+    let said = rig.run(&["journal", "verify", id]).expect(0).out;
+    let head = "head: e47f4b408c458c36cc7e70f41f3160aaf505e2a47656410c7d46b544abdc70bf";
+    assert!(said.contains(head), "{said}");
+}
+
+#[test]
+fn every_drill_record_opens_with_its_result() {
+    let rig = Rig::bare();
+    let drills = put_drills(&rig);
+    assert!(drills.len() >= 16);
+    let listed = json_of(&rig, "drills --format json");
+    for id in drills {
+        let record = fs::read(dir().join(format!("{id}.drill.json"))).unwrap();
+        let record: Value = serde_json::from_slice(&record).unwrap();
+        let mut rows = listed.as_array().unwrap().iter();
+        let row = rows.find(|row| row["session"] == id).expect(&id);
+        for fact in ["scenario", "took_ms", "outage_ms", "lost"] {
+            assert_eq!(row[fact], record["result"][fact], "{id}: {fact}");
+        }
+    }
+}
+
+/// The debrief of a team's own system needs that system's directory.
+#[test]
+#[ignore = "long"]
+fn every_drill_of_a_shipped_system_has_its_debrief() {
+    let rig = Rig::bare();
+    for id in put_drills(&rig).iter().filter(|id| id.contains("practice")) {
+        let debrief = rig.run(&["drills", id]).expect(0).out;
+        assert!(debrief.contains("DEBRIEF"), "{debrief}");
+    }
+}
+
+/// Adds the path of each member, such as `steps.status`.
+fn add_members(prefix: &str, value: &Value, found: &mut BTreeSet<String>) {
+    match value {
+        Value::Object(members) => {
+            for (name, member) in members {
+                found.insert(format!("{prefix}{name}"));
+                add_members(&format!("{prefix}{name}."), member, found);
+            }
+        }
+        Value::Array(items) => {
+            for item in items {
+                add_members(prefix, item, found);
+            }
+        }
+        _ => {}
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn outputs_still_have_all_released_members() {
+    let rig = Rig::bare();
+    put_drills(&rig);
+    for id in ids().iter().filter(|id| OUTPUTS.contains(*id)) {
+        put_journal(&rig, id, &lines_of(id));
+    }
+    for line in OUTPUTS.lines() {
+        let (command, released) = line.split_once(": ").unwrap();
+        let mut found = BTreeSet::new();
+        add_members("", &json_of(&rig, command), &mut found);
+        let missing: Vec<&str> = released
+            .split(' ')
+            .filter(|name| !found.contains(*name))
+            .collect();
+        assert!(missing.is_empty(), "{command}: {missing:?}");
+    }
+}
