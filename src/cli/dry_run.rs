@@ -16,8 +16,8 @@ use driver::{
     connect,
     exit::Exit,
     headless::{
-        AnswerProblems, AnswersFile,
-        run::{ensure_complete, ensure_same_plan, read_secrets},
+        AnswerProblems, AnswersFile, ensure_same_plan,
+        run::{ensure_complete, read_secrets},
         trial::{Refusal, Trial},
     },
     locate,
@@ -38,10 +38,10 @@ use session::{
 pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
     let loaded = locate::parse_runbook(&setup.source)?;
     locate::ensure_usable(&loaded, &setup.inventory_name, &setup.inventory, setup.mode)?;
-    if let Err(why) = ensure_same_plan(answers, &setup) {
+    let mut state = setup.initial_state()?;
+    if let Err(why) = ensure_same_plan(answers, &state) {
         tell!("firstlight: warning: without --dry-run, this would be refused: {why}");
     }
-    let mut state = setup.initial_state()?;
     ensure_complete(&state, answers)?;
     let answers = &*answers.for_session(&state);
     let initial = state.clone();

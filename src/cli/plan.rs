@@ -3,10 +3,16 @@
 use anyhow::Context as _;
 
 use super::args::{DEFAULT_RUNBOOK, parse_mode};
-use driver::{headless::answers_template, locate, output::print, run::SessionSetup};
+use driver::{
+    headless::{answers_template, session_digest},
+    locate,
+    output::print,
+    run::SessionSetup,
+};
 use runbook::{
     Mode,
-    plan::{KnownValues, make_plan, outline, plan_digest, short},
+    plan::{KnownValues, make_plan, outline, plan_digest, shipped_digest, short},
+    shipped,
 };
 
 #[derive(clap::Args)]
@@ -33,8 +39,8 @@ pub struct PlanArgs {
     /// Print only the plan's digest, which an answers file must contain.
     #[arg(long)]
     digest: bool,
-    /// Print an answers file for `firstlight run`, to fill in. It lists every id and its meaning, and is valid for
-    /// this plan only.
+    /// Print an answers file for `firstlight run`, to fill in. It explains every question and phrase, and is
+    /// valid for this plan only.
     #[arg(long, requires = "mode", conflicts_with_all = ["markdown", "digest"])]
     answers: bool,
 }
@@ -43,9 +49,11 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
     let (source, runbook, inventory) = match (&args.cluster, args.mode) {
         (cluster, Some(mode)) if args.answers => {
             let setup = SessionSetup::find(&args.runbook, cluster.as_deref(), mode)?;
-            let runbook = setup.checked_runbook()?;
-            let digest = setup.digest(&runbook, args.mode);
-            return print(&answers_template(&setup.initial_state()?, &digest));
+            let state = setup.initial_state()?;
+            return print(&answers_template(
+                &state,
+                &session_digest(&state, args.mode),
+            ));
         }
         (Some(cluster), mode) => {
             let (name, inventory) = locate::inventory(cluster)?;
@@ -84,7 +92,10 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
             (source, runbook, None)
         }
     };
-    let digest = plan_digest(&source.bytes, &runbook, inventory.as_ref(), args.mode);
+    let digest = match shipped::by_file(&source.name) {
+        Some(shipped) => shipped_digest(shipped.revision, &runbook, inventory.as_ref(), args.mode),
+        None => plan_digest(&source.bytes, &runbook, inventory.as_ref(), args.mode),
+    };
     // Without a mode, the plan has the steps of both.
     let known = KnownValues {
         mode: args.mode,

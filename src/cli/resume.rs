@@ -10,15 +10,15 @@ use crate::{
     systems::{DRILLS, HOOKS, PRACTICE},
 };
 use driver::{
-    corrected_inventory::replace_inventory,
+    corrected_inventory::{load_corrected, replace_inventory},
     exit::Exit,
     headless::{
-        EventFormat, late_answers,
-        run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
+        EventFormat, ensure_same_plan, late_answers,
+        run::{ensure_complete, read_answers, run_with_answers},
     },
-    locate::{self, RunbookSource},
+    locate,
     output::print_notices,
-    run::{SessionSetup, reopen},
+    run::reopen,
     take_over::{TakeOver, take_over},
 };
 use engine::journal::SessionStore;
@@ -68,6 +68,7 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
                 cluster: args.cluster.as_deref(),
                 inventory: args.inventory.as_deref(),
                 because: args.because.as_deref(),
+                answers: answers.as_ref(),
             };
             let session = take_over(&sessions, host, &said)?;
             drills::adopt_drill(&sessions, &session, &PRACTICE);
@@ -76,22 +77,15 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
         None => reopen(&sessions, &choose_session(&sessions, args)?)?,
     };
     if let Some(inventory) = &args.inventory {
+        if let Some(answers) = &answers {
+            ensure_same_plan(answers, &load_corrected(&session.state, inventory)?.next)?;
+        }
         session = replace_inventory(session, inventory)?;
     }
     let Some(answers) = answers else {
         return resume_in_wizard(&sessions, session);
     };
-    let opened = &session.state.session.opened;
-    let setup = SessionSetup {
-        source: RunbookSource::new(
-            opened.runbook_name.clone(),
-            opened.runbook.clone().into_bytes(),
-        ),
-        inventory_name: opened.inventory_name.clone(),
-        inventory: opened.inventory.clone(),
-        mode: opened.mode,
-    };
-    ensure_same_plan(&answers, &setup)?;
+    ensure_same_plan(&answers, &session.state)?;
     ensure_complete(&session.state, &answers)?;
     print_notices(late_answers(&session.state, &answers));
     drills::resume(session, &DRILLS, |session| {

@@ -9,8 +9,8 @@ use driver::{
     cluster_locks::UnfinishedPolicy,
     exit::Exit,
     headless::{
-        EventFormat,
-        run::{ensure_complete, ensure_same_plan, read_answers, run_with_answers},
+        EventFormat, ensure_same_plan,
+        run::{ensure_complete, read_answers, run_with_answers},
     },
     locate,
     run::SessionSetup,
@@ -50,8 +50,9 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     if args.dry_run {
         return dry_run(setup, &answers);
     }
-    ensure_same_plan(&answers, &setup)?;
-    ensure_complete(&setup.initial_state()?, &answers)?;
+    let state = setup.initial_state()?;
+    ensure_same_plan(&answers, &state)?;
+    ensure_complete(&state, &answers)?;
     let sessions = locate::sessions()?;
     let policy = if args.beside {
         UnfinishedPolicy::AllowAll

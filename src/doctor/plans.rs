@@ -29,6 +29,7 @@ pub fn unbegun_sessions(runbooks: &[Runbook], inventory: &Inventory) -> Vec<Stat
             runbook_name: runbook.id.clone(),
             runbook: String::new(),
             runbook_sha256: String::new(),
+            revision: 1,
             inventory_name: inventory.cluster.clone(),
             inventory: inventory.clone(),
         };

@@ -64,6 +64,7 @@ impl Drill {
             runbook_name: "small".to_owned(),
             runbook: include_str!("small.yaml").to_owned(),
             runbook_sha256: "0".repeat(64),
+            revision: 1,
             inventory_name: "west".to_owned(),
             inventory: load_inventory("west", INVENTORY.as_bytes()).unwrap(),
         };

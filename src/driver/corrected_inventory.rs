@@ -9,15 +9,15 @@ use super::{cluster_locks::session_lock, connect, locate, output::print_notices}
 use crate::{exit::bad_input, run::OpenSession};
 use actions::{LockLocations, lock_paths};
 use engine::system_clock;
-use runbook::inventory::Inventory;
 use session::{Command, State, decide, inventory_differences};
 
 /// A corrected inventory for a session.
 pub struct CorrectedInventory {
     /// Descriptions of the differences from the session's inventory.
     pub differences: Vec<String>,
+    /// The session once it has this inventory.
+    pub next: State,
     command: Command,
-    inventory: Inventory,
 }
 
 /// Reads an inventory for a session, and checks that it fits what the session has done.
@@ -35,14 +35,14 @@ pub fn load_corrected(state: &State, cluster: &str) -> Result<CorrectedInventory
     let command = Command::ReplaceInventory {
         operator: locate::operator(),
         name,
-        inventory: Box::new(inventory.clone()),
+        inventory: Box::new(inventory),
     };
-    decide(state, system_clock(), &command)
+    let decision = decide(state, system_clock(), &command)
         .map_err(|why| bad_input(format!("the session cannot use {cluster}: {why}")))?;
     Ok(CorrectedInventory {
         differences,
+        next: decision.next,
         command,
-        inventory,
     })
 }
 
@@ -50,14 +50,14 @@ pub fn load_corrected(state: &State, cluster: &str) -> Result<CorrectedInventory
 pub fn replace_inventory(mut session: OpenSession, cluster: &str) -> Result<OpenSession> {
     let CorrectedInventory {
         differences,
+        next,
         command,
-        inventory,
     } = load_corrected(&session.state, cluster)?;
     if differences.is_empty() {
         tell!("firstlight: the session already has this version of {cluster}");
         return Ok(session);
     }
-    if lock_paths(session.state.inventory()) != lock_paths(&inventory) {
+    if lock_paths(session.state.inventory()) != lock_paths(next.inventory()) {
         remove_locks(&session)?;
     }
     session.record(&command)?;

@@ -41,6 +41,7 @@ use runbook::{
     Mode,
     inventory::{Inventory, load_inventory},
     model::Runbook,
+    shipped,
 };
 use session::{Command, SessionStart, State, decide};
 
@@ -89,15 +90,11 @@ impl SessionSetup {
         locate::parse_runbook_for(&self.source, &self.inventory_name, &self.inventory)
     }
 
-    /// Returns the digest that `plan` prints with the same arguments.
-    pub fn digest(&self, runbook: &Runbook, mode: Option<Mode>) -> String {
-        let inventory = (self.inventory_name != locate::NO_INVENTORY).then_some(&self.inventory);
-        runbook::plan::plan_digest(&self.source.bytes, runbook, inventory, mode)
-    }
-
     /// Returns the state of a session at its beginning, without a record on the disk.
     pub fn initial_state(&self) -> Result<State> {
-        Ok(State::open(self.first_record("dry-run")?, system_clock())?)
+        let runbook = self.checked_runbook()?;
+        let opened = self.first_record("dry-run")?;
+        Ok(State::with_runbook(opened, runbook, system_clock()))
     }
 
     fn first_record(&self, id: &str) -> Result<SessionStart, FromUtf8Error> {
@@ -110,6 +107,7 @@ impl SessionSetup {
             runbook_name: self.source.name.clone(),
             runbook: String::from_utf8(self.source.bytes.clone())?,
             runbook_sha256: text::digest::sha256_hex(&self.source.bytes),
+            revision: shipped::by_file(&self.source.name).map_or(1, |shipped| shipped.revision),
             inventory_name: self.inventory_name.clone(),
             inventory: self.inventory.clone(),
         })

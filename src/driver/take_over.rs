@@ -7,12 +7,15 @@ use anyhow::{Context as _, Result};
 use super::{
     cluster_identity,
     cluster_locks::{self, how_to_continue, local_session_dir, state_from_copy, with_newest_copy},
-    connect, locate,
+    connect,
+    corrected_inventory::load_corrected,
+    locate,
     output::prompt,
     own_access,
 };
 use crate::{
     exit::{Exit, bad_input},
+    headless::{AnswersFile, ensure_same_plan},
     run::{OpenSession, has_terminal, reopen},
 };
 use actions::{FoundLock, LockLocations, LockOwner, fetch_predictions};
@@ -40,6 +43,8 @@ pub struct TakeOver<'a> {
     /// A corrected inventory.
     pub inventory: Option<&'a str>,
     pub because: Option<&'a str>,
+    /// The file that will drive the session.
+    pub answers: Option<&'a AnswersFile>,
 }
 
 /// Takes a session over and copies its record to this machine. `host` is in an inventory, or an ssh destination.
@@ -73,6 +78,13 @@ pub fn take_over(sessions: &SessionStore, host: &str, args: &TakeOver<'_>) -> Re
             cluster_locks::describe_lock(&holder),
             how_to_continue(sessions, &holder, cluster.unwrap_or(&holder.owner.cluster))
         )));
+    }
+    // A file that is refused must not take the session from its driver.
+    if let Some(answers) = args.answers {
+        match args.inventory {
+            Some(cluster) => ensure_same_plan(answers, &load_corrected(&state, cluster)?.next)?,
+            None => ensure_same_plan(answers, &state)?,
+        }
     }
     tell!("firstlight: {}", cluster_locks::describe_lock(&holder));
     let justification = takeover_reason(args, &holder)?;

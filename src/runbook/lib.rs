@@ -34,7 +34,6 @@ mod plan_outline;
 mod plan_short;
 pub mod problem;
 pub mod raw;
-pub mod released;
 pub mod routes;
 pub mod schema;
 pub mod scripts;

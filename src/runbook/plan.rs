@@ -26,7 +26,7 @@ use crate::inventory::{Inventory, scalar_text};
 use text::{clean, compose::only_if, words};
 
 pub use super::describe::{HostLookup, describe, describe_on};
-pub use super::plan_digest::plan_digest;
+pub use super::plan_digest::{plan_digest, shipped_digest};
 pub use super::plan_outline::outline;
 pub use super::plan_short::short;
 

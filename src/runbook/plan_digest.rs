@@ -1,8 +1,10 @@
 //! The digest of a plan. An answers file names it, so that its phrases count only for what their author has read.
 //!
-//! It covers what runs: the runbook as its author wrote it, without the texts for people, and the values of the
-//! inventory that it uses. Nothing in it comes from Firstlight itself, so neither new wording nor a new key of the
-//! language changes it. A new key counts as soon as a runbook has it, unless it is listed here as a text for people.
+//! For a team's runbook, it covers what runs: the runbook as its author wrote it, without the texts for people, and the
+//! values of the inventory that it uses. Nothing in it comes from Firstlight itself, so neither new wording nor a new key
+//! of the language changes it. A new key counts as soon as a runbook has it, unless it is listed here as a text for people.
+//!
+//! A shipped runbook changes with every release, so its id and its revision stand for its text.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +14,7 @@ use crate::{
     Mode,
     inventory::{HostVars, Inventory},
     load::read_runbook_values,
-    model::{HostName, LOCAL, Runbook, Target},
+    model::{HostName, LOCAL, Needs, Runbook, Target},
     template,
 };
 
@@ -25,7 +27,7 @@ const SHOWN_IN_STEP: &str = "title why expect by_hand instructions on_paper by_h
 /// The same for a question.
 const SHOWN_IN_INPUT: &str = "title help show preview_from choices/*/shown choices/*/means choices/*/details columns choices/*/cells choices/*/because choices/*/does";
 
-/// Returns the digest of a runbook, in lower-case hex. `runbook` was loaded from `source`.
+/// Returns the digest of a team's runbook, in lower-case hex. `runbook` was loaded from `source`.
 pub fn plan_digest(
     source: &[u8],
     runbook: &Runbook,
@@ -37,14 +39,38 @@ pub fn plan_digest(
         (Some(team), Some(value)) => *value = without_shown_keys(team.text.as_bytes()),
         _ => remove(&mut written, "points"),
     }
-    let cluster = inventory.map(|inventory| used_values(&written, runbook, inventory));
-    let mut all = json!({ "runbook": written, "cluster": cluster, "mode": mode });
+    let mut names = UsedNames::default();
+    names.collect(&written);
+    let cluster = inventory.map(|inventory| used_values(names, runbook, inventory));
+    digest_of(&written, cluster, mode)
+}
+
+/// Returns the digest of a shipped runbook with its team's steps, in lower-case hex.
+pub fn shipped_digest(
+    revision: u32,
+    runbook: &Runbook,
+    inventory: Option<&Inventory>,
+    mode: Option<Mode>,
+) -> String {
+    let team = runbook.team_steps.as_ref();
+    let team = team.map(|team| without_shown_keys(team.text.as_bytes()));
+    let shipped = json!({ "shipped": runbook.id, "revision": revision, "team_steps": team });
+    let mut names = UsedNames::of(&runbook.needs);
+    names.collect(&shipped);
+    let cluster = inventory.map(|inventory| used_values(names, runbook, inventory));
+    digest_of(&shipped, cluster, mode)
+}
+
+fn digest_of(runbook: &Value, cluster: Option<Value>, mode: Option<Mode>) -> String {
+    let mut all = json!({ "runbook": runbook, "cluster": cluster, "mode": mode });
     all.sort_all_objects();
     text::digest::sha256_hex(all.to_string())
 }
 
 fn without_shown_keys(source: &[u8]) -> Value {
-    let mut written = read_runbook_values(source).unwrap_or_default();
+    let Some(mut written) = read_runbook_values(source) else {
+        unreachable!("a runbook was loaded from this text");
+    };
     for (place, keys) in [
         ("", SHOWN_IN_RUNBOOK),
         ("inputs/*/", SHOWN_IN_INPUT),
@@ -72,9 +98,9 @@ fn remove(value: &mut Value, path: &str) {
     }
 }
 
-/// Returns the parts of the inventory that the runbook uses. How the hosts are reached is not among them, because it
-/// differs from one account to the next.
-fn used_values(written: &Value, runbook: &Runbook, inventory: &Inventory) -> Value {
+/// Returns the parts of the inventory that the runbook uses: its hosts and services, these variables, and those that its
+/// kinds read. How the hosts are reached is not among them, because it differs from one account to the next.
+fn used_values(mut names: UsedNames, runbook: &Runbook, inventory: &Inventory) -> Value {
     let services: BTreeMap<_, _> = inventory
         .services
         .iter()
@@ -90,10 +116,8 @@ fn used_values(written: &Value, runbook: &Runbook, inventory: &Inventory) -> Val
             .as_ref()
             .map(crate::inventory::FirewallConfig::to_value)
     });
-    let mut names = UsedNames::default();
-    for part in [written, &json!(services), &json!(firewall)] {
-        names.collect(part);
-    }
+    names.collect(&json!(services));
+    names.collect(&json!(firewall));
     let kinds = runbook
         .all_steps()
         .flat_map(|step| step.kinds().chain(step.guards()));
@@ -145,6 +169,15 @@ struct UsedNames {
 }
 
 impl UsedNames {
+    fn of(needs: &Needs) -> Self {
+        let groups = needs.groups.values();
+        let of_hosts = groups.flat_map(|group| group.vars.iter().chain(&group.optional));
+        Self {
+            of_cluster: needs.cluster.iter().cloned().collect(),
+            of_hosts: of_hosts.cloned().collect(),
+        }
+    }
+
     fn collect(&mut self, value: &Value) {
         match value {
             Value::String(text) => {

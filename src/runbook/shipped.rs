@@ -12,6 +12,9 @@ pub struct ShippedRunbook {
     pub name: &'static str,
     /// The file's name, for messages.
     pub file: &'static str,
+    /// It stands for the runbook's text in a digest. Raise it only if the same answers could do more harm than before, or
+    /// would no longer fit.
+    pub revision: u32,
     files: Files,
     joined: OnceLock<String>,
 }
@@ -19,19 +22,29 @@ pub struct ShippedRunbook {
 /// Paths below `runbooks`, each with its text.
 type Files = &'static [(&'static str, &'static str)];
 
-/// The files of one system. Those in folders are included by the others.
-pub struct SystemRunbooks(pub Files);
+/// The runbooks of one system.
+pub struct SystemRunbooks {
+    /// The file and the revision of each.
+    pub revisions: &'static [(&'static str, u32)],
+    /// With the files that they include.
+    pub files: Files,
+}
 
 inventory_registry::collect!(SystemRunbooks);
 
-/// Registers files of the folder `runbooks`, from a package that has a link to it. The system's usual runbook comes first.
+/// Registers files of the folder `runbooks`, from a package that has a link to it: first the runbooks, beginning with the
+/// system's usual one, and then the files that they include.
 #[macro_export]
 macro_rules! ship {
-    ($($path:literal,)*) => {
+    (@files $($path:literal)*) => {
+        &[$(($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/runbooks/", $path))),)*]
+    };
+    ($($file:literal revision $revision:literal),+; $($part:literal,)*) => {
         $crate::kind::register! {
-            $crate::shipped::SystemRunbooks(&[$(
-                ($path, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/runbooks/", $path))),
-            )*])
+            $crate::shipped::SystemRunbooks {
+                revisions: &[$(($file, $revision),)+],
+                files: $crate::ship!(@files $($file)+ $($part)*),
+            }
         }
     };
 }
@@ -42,16 +55,21 @@ pub const DEFAULT_RUNBOOK: &str = "aurora-restore-from-backup";
 /// Every runbook in the binary, the default one first.
 pub static RUNBOOKS: LazyLock<Vec<ShippedRunbook>> = LazyLock::new(|| {
     let mut systems = Vec::from_iter(inventory_registry::iter::<SystemRunbooks>);
-    systems.sort_by_key(|system| system.0);
+    systems.sort_by_key(|system| system.revisions);
     let mut all = Vec::new();
-    for SystemRunbooks(files) in systems {
-        let whole = files.iter().filter(|(path, _)| !path.contains('/'));
-        all.extend(whole.map(|(file, _)| ShippedRunbook {
-            name: file.trim_end_matches(".yaml"),
-            file,
-            files,
-            joined: OnceLock::new(),
-        }));
+    for system in systems {
+        all.extend(
+            system
+                .revisions
+                .iter()
+                .map(|(file, revision)| ShippedRunbook {
+                    name: file.trim_end_matches(".yaml"),
+                    file,
+                    revision: *revision,
+                    files: system.files,
+                    joined: OnceLock::new(),
+                }),
+        );
     }
     all.sort_by_key(|runbook| runbook.name != DEFAULT_RUNBOOK);
     all

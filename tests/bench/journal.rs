@@ -84,6 +84,7 @@ phases:
         runbook_name: "bench".to_owned(),
         runbook: runbook.to_owned(),
         runbook_sha256: String::new(),
+        revision: 1,
         inventory_name: "bench".to_owned(),
         inventory: load_inventory("bench", INVENTORY.as_bytes())?,
     };

@@ -286,6 +286,7 @@ fn session(place: &Path, table: &Table) -> Result<String> {
         runbook_name: "bench".to_owned(),
         runbook: RUNBOOK.to_owned(),
         runbook_sha256: "0".repeat(64),
+        revision: 1,
         inventory_name: "bench".to_owned(),
         inventory: load_inventory("bench", INVENTORY.as_bytes())?,
     };

@@ -148,6 +148,7 @@ fn opened(id: &str, runbook: &str, inventory: Inventory) -> SessionStart {
         runbook_name: "bench".to_owned(),
         runbook: runbook.to_owned(),
         runbook_sha256: "0".repeat(64),
+        revision: 1,
         inventory_name: "bench".to_owned(),
         inventory,
     }

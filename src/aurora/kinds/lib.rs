@@ -93,7 +93,7 @@ actions::kinds! {
 }
 
 runbook::ship! {
-    "aurora-restore-from-backup.yaml",
+    "aurora-restore-from-backup.yaml" revision 1;
     "aurora-restore-from-backup/1.1-look-at-the-cluster.yaml",
     "aurora-restore-from-backup/1.2-choose-how-to-recover.yaml",
     "aurora-restore-from-backup/1.3-check-before-the-stop.yaml",

@@ -1,6 +1,6 @@
 //! Reads and checks the answers file.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, de::DeserializeOwned};
@@ -9,11 +9,11 @@ use runbook::{
     Mode, Problems,
     checker::Checker,
     load::{Document, merge_problems, read_document},
-    model::{HostName, InputId, StepId},
+    model::{ConfirmedWith, Danger, HostName, InputId, StepId},
     parse_duration_ms,
     problem::DocPath,
 };
-use session::PreparedAnswers;
+use session::{PreparedAnswers, State};
 use text::{decode, phrase};
 
 /// Longest wait for the checks of one step if the file has no `wait`. A check for which the runbook allows more gets
@@ -230,6 +230,35 @@ pub fn load_yaml<T: DeserializeOwned, U>(
 }
 
 impl AnswersFile {
+    /// Returns the answers as they count for a session.
+    pub fn for_session(&self, state: &State) -> Cow<'_, Self> {
+        let mut fitted = (self.for_turns(state.runbook())).map_or(Cow::Borrowed(self), Cow::Owned);
+        for step in state.runbook().all_steps() {
+            if self.abort_after.is_some() && step.with.contains(&ConfirmedWith::Abandon) {
+                fitted.to_mut().run.only.push(step.id.0.clone());
+            }
+            for usual in step
+                .stands_for
+                .iter()
+                .filter_map(|id| state.runbook_step(id))
+            {
+                if let Some(phrase) = self.phrases.get(&usual.id)
+                    && step.has_phrase_of(usual)
+                {
+                    let phrases = &mut fitted.to_mut().phrases;
+                    phrases.entry(step.id.clone()).or_insert(phrase.clone());
+                }
+                if let Some(why) = self.overrides.get(&usual.id)
+                    && step.danger == Danger::Reads
+                {
+                    let overrides = &mut fitted.to_mut().overrides;
+                    overrides.entry(step.id.clone()).or_insert(why.clone());
+                }
+            }
+        }
+        fitted
+    }
+
     /// Checks what the schema cannot, and brings the values into their normal form.
     fn check(&mut self, checker: &mut Checker<'_>) {
         let root = DocPath::root();

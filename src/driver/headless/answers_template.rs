@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use runbook::{
     model::{Confirm, Input, InputKind, Step},
     problem::one_of,
+    shipped,
     template::{Lookup, render, render_known},
 };
 use session::{Basis, Later, RenderContext, State, Walk};
@@ -16,6 +17,10 @@ const COMMENT_COLUMNS: usize = 101;
 const HEAD: &str = "\
 This file answers all questions of the session in advance. Read every line, and delete what is not true. If an answer is empty, \
 its default counts. Values in <>, and a number N, are known only during the session.";
+
+const ALL_STEPS: &str = "\
+Every step that needs no phrase may run; `firstlight plan` shows them. With a list of steps, an update of Firstlight that adds \
+one would refuse this file.";
 
 const PHRASES: &str = "\
 Confirmation phrases. Type each one yourself. If a phrase is missing, the run stops at its step, or does not start if it is \
@@ -94,7 +99,12 @@ pub fn answers_template(state: &State, digest: &str) -> String {
         .into_iter()
         .map(|(step, input)| describe_input(state, step, input, &known));
     out.map("inputs", "Answers.", inputs.collect());
-    out.list("run", "Steps that may run without a phrase.", by_key);
+    if shipped::by_file(&state.session.opened.runbook_name).is_some() {
+        out.section(ALL_STEPS);
+        out.line("run: { all: true }");
+    } else {
+        out.list("run", "Steps that may run without a phrase.", by_key);
+    }
     out.list("tick", "Checklist items that are true.", ticks);
     let mut planned = turns.iter().flat_map(|turn| &turn.step.planned);
     if planned.any(|plan| plan.count.is_some()) {

@@ -857,6 +857,7 @@ phases:
             runbook_name: "small.yaml".to_owned(),
             runbook: RUNBOOK.to_owned(),
             runbook_sha256: String::new(),
+            revision: 1,
             inventory_name: "west.yaml".to_owned(),
             inventory: load_inventory("west.yaml", inventory.as_bytes()).unwrap(),
         };

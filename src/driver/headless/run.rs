@@ -8,17 +8,17 @@ use crate::{
     Hooks,
     exit::Exit,
     headless::{
-        AnswerProblems, AnswersFile, EventFormat, PRACTICE_PLAN, SecretSource, drive, load_answers,
-        phrases, printer::EventPrinter, validate_answers,
+        AnswerProblems, AnswersFile, EventFormat, SecretSource, drive, load_answers, phrases,
+        printer::EventPrinter, validate_answers,
     },
     live_output::LiveOutput,
     output::{prefixed, print_notices},
-    run::{Frontend, OpenSession, RunningSession, SessionSetup, run_and_print_paths},
+    run::{Frontend, OpenSession, RunningSession, run_and_print_paths},
     sessions::{remaining_changes, repairs_on_return},
 };
 use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
-use runbook::{model::Danger, released::Release, shipped};
+use runbook::model::Danger;
 use session::{Event, State};
 use ui::report::{StatusReport, Subject};
 
@@ -153,75 +153,6 @@ fn read_secret(source: &SecretSource) -> Result<String> {
     };
     ensure!(!secret.is_empty(), "it is empty");
     Ok(secret)
-}
-
-/// Refuses answers for another runbook or plan. Phrases count only for the plan that they were written for: the
-/// digest is today's, or one that an earlier release printed for the same runbook and inventory.
-pub fn ensure_same_plan(answers: &AnswersFile, setup: &SessionSetup) -> Result<()> {
-    let (runbook, inventory) = (setup.checked_runbook()?, &setup.inventory);
-    let why = if runbook.id != answers.runbook {
-        format!(
-            "the answers are for the runbook {}, not for {}",
-            answers.runbook, runbook.id
-        )
-    } else if answers.plan == PRACTICE_PLAN {
-        if inventory.practice {
-            return Ok(());
-        }
-        format!(
-            "the answers are for a practice cluster, and {} is a real one. Write the digest that `firstlight plan --digest` \
-             prints into `plan:`",
-            inventory.cluster
-        )
-    } else {
-        let modes = [Some(answers.mode), None];
-        let [digest, any_mode] = modes.map(|mode| setup.digest(&runbook, mode));
-        let was_printed = |release: Release, source: &[u8]| {
-            let mut digests = modes
-                .iter()
-                .filter_map(|mode| release.digest(source, inventory, *mode));
-            digests.any(|digest| digest == answers.plan)
-        };
-        let releases = || Release::ALL.into_iter().rev();
-        if [&digest, &any_mode].contains(&&answers.plan)
-            || releases().any(|release| was_printed(release, &setup.source.bytes))
-        {
-            return Ok(());
-        }
-        let shipped = shipped::by_file(&setup.source.name);
-        let cluster = match setup.inventory_name.as_str() {
-            crate::locate::NO_INVENTORY => String::new(),
-            name => format!(" --cluster {name}"),
-        };
-        let advice = format!(
-            "Read the new plan with `firstlight plan {}{cluster} --mode {}`, and then write `plan: {digest}`",
-            shipped.map_or(setup.source.name.as_str(), |shipped| shipped.name),
-            answers.mode.as_str(),
-        );
-        // The user has changed nothing if only a shipped runbook has.
-        let was_shipped = |release: Release| {
-            let source = shipped.and_then(|shipped| release.shipped_runbook(shipped.name));
-            source.is_some_and(|source| match &runbook.team_steps {
-                // Only from then on does a digest cover the team's steps.
-                Some(team) => {
-                    release >= Release::Seventh && was_printed(release, &team.add_to(&source))
-                }
-                None => was_printed(release, &source),
-            })
-        };
-        if releases().any(was_shipped) {
-            tell!(
-                "firstlight: the answers are for this cluster and an earlier version of {}, and still count. {advice}",
-                runbook.id
-            );
-            return Ok(());
-        }
-        format!(
-            "the answers are for another plan ({}). {advice}",
-            answers.plan
-        )
-    };
-    Err(Exit::MissingAnswer.error(why))
 }
 
 /// Refuses answers that are incomplete before anything begins.

@@ -55,7 +55,7 @@ actions::kinds! {
 }
 
 runbook::ship! {
-    "etcd-restore.yaml",
-    "etcd-replace-member.yaml",
+    "etcd-restore.yaml" revision 1,
+    "etcd-replace-member.yaml" revision 1;
     "common/configuration-management.yaml",
 }

@@ -30,9 +30,24 @@ pub struct SessionStart {
     pub runbook: String,
     /// SHA-256 of that text, in hex.
     pub runbook_sha256: String,
+    /// The revision of a shipped runbook, which its text does not have. It is 1 for any other runbook.
+    #[serde(default = "first_revision", skip_serializing_if = "is_first_revision")]
+    pub revision: u32,
     /// The inventory's name, as the operator typed it.
     pub inventory_name: String,
     pub inventory: Inventory,
+}
+
+fn first_revision() -> u32 {
+    1
+}
+
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
+fn is_first_revision(revision: &u32) -> bool {
+    *revision == first_revision()
 }
 
 /// An answer in the record.

@@ -64,6 +64,7 @@ pub fn opened(mode: Mode, practice: bool) -> SessionStart {
         runbook_name: "small".to_owned(),
         runbook: RUNBOOK.to_owned(),
         runbook_sha256: "0".repeat(64),
+        revision: 1,
         inventory_name: "west".to_owned(),
         inventory: load_inventory("west", inventory.as_bytes()).unwrap(),
     }

@@ -10,7 +10,6 @@ use super::{
     stories::{HEALTHY, SURVIVOR, answers, power_off, story},
     walk::Simulation,
 };
-use crate::released::line_numbers::{assert_numbers_kept, numbered_answers};
 use driver::{exit::Exit, plain::current_question};
 use practice::Scenario;
 use session::{Cause, Command, Event, Outcome, Problem, ProblemKind, RemedyAction};
@@ -58,8 +57,6 @@ impl Simulation<'_> {
                 .unwrap()
                 .text,
         );
-        let numbers = numbered_answers(&self.sim.state, self.sim.now);
-        assert_numbers_kept(name, numbers.as_slice());
         insta::assert_snapshot!(name, pages.join("\n"));
     }
 }

@@ -153,30 +153,24 @@ fn the_shipped_answers_recover_each_scenario() {
     }
 }
 
-/// A session of a release is resumed with that release's runbook.
 #[test]
 fn the_count_right_before_the_stop_decides_about_the_phrase() {
-    let release = runbook::released::Release::ALL.last().unwrap();
-    let released = release.shipped_runbook("aurora-restore-from-backup");
-    let released = String::from_utf8(released.unwrap()).unwrap();
-    for source in [aurora_runbook(), &released] {
-        let start = Sim::new(source, Mode::Recovery, Healthy);
-        for answered_at_first in [true, false] {
-            let mut walk = Simulation::over([None; 3], &start, fastrand::Rng::with_seed(1), true);
-            walk.steady = true;
-            let text = answers(Scenario::WipedLog);
-            walk.sim.world.master = answered_at_first;
-            walk.reach(&text, "stop-schedulers");
-            walk.sim.world.master = false;
-            for _ in 0..2 {
-                let why = walk.end_with(&text, Exit::MissingAnswer);
-                assert!(why.contains("kill an unknown number of tasks"), "{why}");
-                assert!(!walk.has_started("stop-schedulers"));
-                walk.kill_and_resume();
-            }
-            walk.sim.world.master = true;
-            walk.end_with(&text, Exit::Done);
+    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
+    for answered_at_first in [true, false] {
+        let mut walk = Simulation::over([None; 3], &start, fastrand::Rng::with_seed(1), true);
+        walk.steady = true;
+        let text = answers(Scenario::WipedLog);
+        walk.sim.world.master = answered_at_first;
+        walk.reach(&text, "stop-schedulers");
+        walk.sim.world.master = false;
+        for _ in 0..2 {
+            let why = walk.end_with(&text, Exit::MissingAnswer);
+            assert!(why.contains("kill an unknown number of tasks"), "{why}");
+            assert!(!walk.has_started("stop-schedulers"));
+            walk.kill_and_resume();
         }
+        walk.sim.world.master = true;
+        walk.end_with(&text, Exit::Done);
     }
 }
 

@@ -141,7 +141,6 @@ fn answers_for_another_plan_are_refused() {
         answers_text(Scenario::WipedLog).replace("plan: practice", &format!("plan: {digest}"))
     };
     let other = rig.file("other.yaml", &bound(&"0".repeat(64)));
-    // Before it refuses, it computes the digests of every release. That is slow on a busy machine.
     let ran = rig.start_recovery(&other).wait(RECOVERY_TIMEOUT).expect(4);
     assert!(ran.err.contains("another plan"), "{}", ran.err);
     assert!(rig.sessions().is_empty());

@@ -43,6 +43,7 @@ pub fn opened(id: &str) -> SessionStart {
         runbook_name: "restore".to_owned(),
         runbook: "id: restore\n".to_owned(),
         runbook_sha256: "00".to_owned(),
+        revision: 1,
         inventory_name: "west.yaml".to_owned(),
         inventory: Inventory {
             local_backups: Vec::new(),

@@ -8,7 +8,6 @@ use super::{
     installed, snapshots,
 };
 use crate::e2e::rig::{Rig, wait_for};
-use runbook::released::Release;
 use testing::needs;
 
 const ALL: [&str; 3] = ["m1", "m2", "m3"];
@@ -317,32 +316,6 @@ fn doctor_asks_the_api_server_of_a_member() {
         "{}",
         failing.1
     );
-}
-
-#[test]
-#[ignore = "long"]
-fn a_copy_of_the_released_runbook_still_restores() {
-    if !installed() {
-        return;
-    }
-    let drill = Drill::up("lost-quorum");
-    let [copy, answers] = ["copy.yaml", "lost-quorum.answers.yaml"]
-        .map(|name| drill.cluster().join(name).display().to_string());
-    fs::write(
-        &copy,
-        Release::Third.shipped_runbook("etcd-restore").unwrap(),
-    )
-    .unwrap();
-    let (code, said) = drill.run_program(&[
-        "run",
-        &copy,
-        "--cluster",
-        &drill.inventory(),
-        "--answers",
-        &answers,
-    ]);
-    assert_eq!(code, Some(0), "{said}");
-    drill.assert_keys(KEYS);
 }
 
 #[test]

@@ -54,11 +54,7 @@ fn every_message_names_a_current_page_and_section() {
     let all =
         ["src", "runbooks", "assets"].map(|dir| sources(dir, &[".rs", ".yaml", ".txt", ".md"]));
     let (mut broken, mut count) = (Vec::new(), 0);
-    for source in all
-        .iter()
-        .flatten()
-        .filter(|source| !source.path.contains("released/"))
-    {
+    for source in all.iter().flatten() {
         let words: Vec<_> = source
             .text
             .split_whitespace()

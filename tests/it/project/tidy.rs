@@ -390,13 +390,7 @@ fn generic_packages_depend_on_no_system() {
 
 #[test]
 fn etcd_stays_in_its_folder() {
-    let allowed = [
-        "etcd/",
-        "runbook/released/",
-        "systems.rs",
-        "lib.rs",
-        "cli/help.rs",
-    ];
+    let allowed = ["etcd/", "systems.rs", "lib.rs", "cli/help.rs"];
     let mut wrong = Vec::new();
     for source in src() {
         if source.path.contains("tests")

@@ -24,6 +24,18 @@ const SET_UP: &str = r#"
     unset XDG_STATE_HOME XDG_CONFIG_HOME
     cd "$HOME"
 "#;
+/// Gives the answers file `$answers` the digest that `resume` names, if it is for a shipped runbook. The refusal must leave
+/// the journal as it is.
+const NEW_DIGEST: &str = r#"
+    if grep -qE '^runbook: (aurora|etcd)-' "$answers" && ! grep -qx 'plan: practice' "$answers"; then
+        before="$(firstlight journal verify "$id")"
+        firstlight resume "$id" --answers "$answers" 2>refusal || [ $? = 4 ]
+        grep -q 'write the file again' refusal
+        grep -q 'write this line yourself' refusal
+        [ "$before" = "$(firstlight journal verify "$id")" ]
+        sed -i "s/^plan: .*/$(grep -oE 'plan: [0-9a-f]{64}' refusal)/" "$answers"
+    fi
+"#;
 /// Starts the stand-in for a team's chat and pager. It ends with the namespace.
 const START_TEAM_SERVER: &str = "
     export CHAT_WEBHOOK=http://127.0.0.1:8099/chat
@@ -78,7 +90,8 @@ fn resume_after(
     let dir = tempfile::tempdir().unwrap();
     let script = format!(
         "{SET_UP}{prepare}
-        firstlight resume {id} --answers {answers}.answers.yaml >&2
+        id={id} answers={answers}.answers.yaml{NEW_DIGEST}
+        firstlight resume {id} --answers $answers >&2
         firstlight journal verify {id} >&2
         {check}"
     );

@@ -6,6 +6,9 @@ use serde_json::Value;
 
 use super::recorded_sessions::{dir, ids, journal, lines_of};
 use crate::e2e::rig::Rig;
+use driver::run::reopen;
+use engine::journal::SessionStore;
+use session::Command;
 
 /// Each line has a command, and the members of the JSON that it printed.
 const OUTPUTS: &str = include_str!("../../data/released/outputs.txt");
@@ -109,4 +112,70 @@ fn outputs_still_have_all_released_members() {
             .collect();
         assert!(missing.is_empty(), "{command}: {missing:?}");
     }
+}
+
+#[test]
+fn sessions_of_the_first_release_are_verified_reported_and_listed() {
+    let rig = Rig::bare();
+    let restored = ["overwrite practice and kill 6 tasks", "Walked to the end."];
+    for (name, says) in [
+        ("corrupt-log", restored),
+        ("healthy", restored),
+        (
+            "unfinished",
+            ["not finished, at", "undo it by hand, in this order"],
+        ),
+    ] {
+        let packed = fs::File::open(dir().join(format!("../released/{name}.jsonl.gz"))).unwrap();
+        let journal = std::io::read_to_string(flate2::read::GzDecoder::new(packed)).unwrap();
+        let first: Value = serde_json::from_str(journal.lines().next().unwrap()).unwrap();
+        let id = first["event"]["opened"]["session"].as_str().unwrap();
+        let session = rig.state().join("firstlight/sessions").join(id);
+        fs::create_dir_all(&session).unwrap();
+        fs::write(session.join("journal.jsonl"), &journal).unwrap();
+        rig.run(&["journal", "verify", id]).expect(0);
+        let report = rig.run(&["report", id]).expect(0).out;
+        assert!(says.iter().all(|says| report.contains(says)), "{report}");
+        assert!(rig.run(&["sessions"]).expect(0).out.contains(id));
+    }
+}
+
+/// Their hosts are gone, so only the decision to resume is made.
+#[test]
+fn the_unfinished_sessions_of_the_first_releases_can_be_resumed() {
+    let rig = Rig::bare();
+    let sessions = SessionStore::new(rig.state().join("firstlight/sessions"));
+    for id in [
+        "20261220-141628-practice-6t8y",
+        "20261222-151800-practice-9mdd",
+        "20261226-101600-shop-nx27",
+        "20261226-101853-practice-etcd-mwm1",
+        "20261226-102004-practice-zp78",
+    ] {
+        put_journal(&rig, id, &lines_of(id));
+        let mut session = reopen(&sessions, id).unwrap();
+        let resume = Command::Resume {
+            operator: "ben".to_owned(),
+            machine: "laptop".to_owned(),
+            version: "0".to_owned(),
+            pid: 1,
+            asks_first: true,
+        };
+        session.record(&resume).unwrap();
+        drop(session);
+        let brief = rig.run(&["brief", id]).expect(0).out;
+        assert!(brief.contains("from the login ben on laptop"), "{brief}");
+    }
+}
+
+/// It copied the last good log to the others, and started all schedulers.
+#[test]
+fn a_finished_record_does_not_claim_that_something_is_left() {
+    let rig = Rig::bare();
+    let id = "20261222-151748-practice-zm1q";
+    put_journal(&rig, id, &lines_of(id));
+    let report = json_of(&rig, &format!("report --json {id}"));
+    assert_eq!(report["stays"], Value::Null);
+    let brief = rig.run(&["brief", id]).expect(0).out;
+    assert!(!brief.contains("still in place"), "{brief}");
 }

@@ -6,7 +6,7 @@ use std::fs;
 use super::recorded_sessions::lines_of;
 use crate::e2e::rig::Rig;
 use driver::{
-    headless::{AnswersFile, load_answers, validate_answers},
+    headless::{AnswersFile, load_answers, session_digest, validate_answers},
     run::SessionSetup,
 };
 
@@ -44,10 +44,14 @@ fn own_runbooks_keep_their_digests_and_their_answers_fit() {
         let answers = answers(name);
         let inventory = inventory.map(path);
         let setup = SessionSetup::find(&path(runbook), inventory.as_deref(), answers.mode).unwrap();
-        let digest = setup.digest(&setup.checked_runbook().unwrap(), Some(answers.mode));
-        assert_eq!(digest, answers.plan, "{name}");
+        let state = setup.initial_state().unwrap();
+        assert_eq!(
+            session_digest(&state, Some(answers.mode)),
+            answers.plan,
+            "{name}"
+        );
         if !name.ends_with("template") {
-            let problems = validate_answers(&setup.initial_state().unwrap(), &answers);
+            let problems = validate_answers(&state, &answers);
             assert_eq!(problems.certain, [""; 0], "{name}");
         }
     }

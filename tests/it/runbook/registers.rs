@@ -7,7 +7,7 @@ use crate::{
     session::sim::{Healthy, Sim, opened},
 };
 use aurora_kinds::outputs::{BackupEntry, BackupList};
-use runbook::{Mode, lint::lint_source, output::Output, released::Release, shipped::RUNBOOKS};
+use runbook::{Mode, lint::lint_source, output::Output, shipped::RUNBOOKS};
 use session::{Effect, Finding, State};
 
 fn mismatches(yaml: &[u8]) -> Vec<String> {
@@ -32,18 +32,6 @@ fn lint_finds_swapped_registers() {
     // All members of this reader are optional.
     let wrong = RUNBOOKS[0].yaml().replace("paths: paths", "paths: early");
     assert_eq!(mismatches(wrong.as_bytes()).len(), 1);
-}
-
-#[test]
-fn the_registers_of_every_released_runbook_fit() {
-    for release in Release::ALL {
-        for yaml in RUNBOOKS
-            .iter()
-            .filter_map(|shipped| release.shipped_runbook(shipped.name))
-        {
-            assert_eq!(mismatches(&yaml), [""; 0], "{release:?}");
-        }
-    }
 }
 
 #[test]

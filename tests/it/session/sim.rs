@@ -86,6 +86,7 @@ fn opened_over(inventory: &str, runbook: &str, mode: Mode) -> SessionStart {
         runbook_name: "test.yaml".to_owned(),
         runbook: runbook.to_owned(),
         runbook_sha256: String::new(),
+        revision: 1,
         inventory_name: "west.yaml".to_owned(),
         inventory: load_inventory("west.yaml", inventory.as_bytes()).unwrap(),
     }

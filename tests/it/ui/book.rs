@@ -8,7 +8,6 @@ use std::{cell::RefCell, fmt::Write as _, process::Command as Process};
 
 use serde::{Deserialize, Serialize};
 
-use crate::released::line_numbers::{assert_numbers_kept, numbered_answers};
 use crate::screen::{Terminal, asked_phrase, decision_hint, flowed, in_page, program};
 use engine::journal::SessionStore;
 use session::{Command, Event, Refusal, Stamp, State};
@@ -156,7 +155,7 @@ fn the_last_page_says_where_a_deleted_log_was_saved() {
     );
 }
 
-fn chapter(system: &str, mut recording: Recording) -> String {
+fn chapter(mut recording: Recording) -> String {
     let (at, Event::Opened(mut opened)) = recording.events.remove(0) else {
         panic!("it was never opened")
     };
@@ -166,7 +165,6 @@ fn chapter(system: &str, mut recording: Recording) -> String {
         .clone_into(&mut opened.runbook);
     let mut session = Paused(State::open(*opened, at).unwrap());
     let mut text = String::new();
-    let mut numbers = Vec::new();
     for (count, (at, event)) in (2..).zip(&recording.events) {
         let applied = session.0.apply(*at, event);
         assert!(
@@ -174,7 +172,6 @@ fn chapter(system: &str, mut recording: Recording) -> String {
             "the steps have changed: set FIRSTLIGHT_RECORD=1 ({applied:?})"
         );
         if recording.pages.contains(&count) {
-            numbers.extend(numbered_answers(&session.0, *at));
             let page = draw(&mut session);
             let (body, keys) = page.trim_end().rsplit_once('\n').unwrap();
             assert!(keys.matches('[').count() <= 6, "{page}");
@@ -200,7 +197,6 @@ fn chapter(system: &str, mut recording: Recording) -> String {
             .unwrap();
         }
     }
-    assert_numbers_kept(&format!("{system} {}", recording.scenario), &numbers);
     text
 }
 
@@ -235,10 +231,7 @@ fn assert_book(system: &str, command: &[&str]) {
             .collect::<Vec<_>>(),
         scenarios
     );
-    let book: String = recordings
-        .into_iter()
-        .map(|recording| chapter(system, recording))
-        .collect();
+    let book: String = recordings.into_iter().map(chapter).collect();
     insta::assert_snapshot!(system, book);
 }
 

@@ -95,6 +95,7 @@ fn session(place: &Path) {
         runbook_name: "tables".to_owned(),
         runbook: RUNBOOK.to_owned(),
         runbook_sha256: "0".repeat(64),
+        revision: 1,
         inventory_name: "west".to_owned(),
         inventory: load_inventory("west", INVENTORY.as_bytes()).unwrap(),
     };
