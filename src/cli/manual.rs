@@ -11,7 +11,7 @@ use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 
 use super::{
     help_notes::NOTES,
-    manual_pages::{OLD_NAMES, pages, pages_by_reader},
+    manual_pages::{pages, pages_by_reader},
 };
 use crate::system::Document;
 use driver::{exit::Exit, output::print, page::TextPage};
@@ -60,17 +60,6 @@ fn render(topic: Option<&str>, section: Option<&str>) -> anyhow::Result<String> 
     let name = topic.to_lowercase();
     if let Some(page) = pages().find(|page| page.name == name) {
         print_page(page, section, &mut text)?;
-    } else if let Some((_, places)) = OLD_NAMES.iter().find(|(old, _)| *old == name) {
-        for place in *places {
-            let mut words = place.split(' ');
-            let (name, section) = (words.next(), words.next());
-            text.blank();
-            text.line(&format!("== firstlight manual {place}"));
-            text.blank();
-            for page in pages().filter(|page| Some(page.name) == name) {
-                print_page(page, section, &mut text)?;
-            }
-        }
     } else {
         let phrase = section.map_or(name, |second| format!("{topic} {second}").to_lowercase());
         pages().for_each(|page| print_passages(page, &phrase, &mut text));
@@ -404,41 +393,5 @@ mod tests {
                 .contains("It has: dead-host, wrong-inventory"),
             "{error}"
         );
-    }
-
-    #[test]
-    fn every_released_name_leads_to_its_topic() {
-        for (name, topic) in [
-            ("advanced", "A complete example"),
-            ("backups", "backup verify"),
-            ("changes", "LOG_DIR.aside-"),
-            ("clusters", "firstlight discover"),
-            ("direct", "direct route"),
-            ("drills", "debrief"),
-            ("etcd", "Keys of the v2 API"),
-            ("exit-codes", "23  the session is over"),
-            ("glossary", "quorum"),
-            ("hosts", "Containers"),
-            ("kinds", "files: move_aside"),
-            ("logs", "log inspect"),
-            ("measurements", "Large clusters"),
-            ("prepare", "cargo static"),
-            ("procedure", "Instruction by instruction"),
-            ("quickstart", "start --host"),
-            ("readiness", "NoRecentBackup"),
-            ("runbooks", "Start with ten lines"),
-            ("security", "What is trusted"),
-            ("sessions", "resume --from"),
-            ("team", "before_stop"),
-            ("training", "--mode training"),
-            ("troubleshooting", "Orphaned tasks"),
-            ("unattended", "--dry-run"),
-        ] {
-            let printed = render(Some(name), None).unwrap();
-            // A search would begin with `== PAGE: SECTION`.
-            let is_search =
-                printed.starts_with("== ") && !printed.starts_with("== firstlight manual");
-            assert!(!is_search && printed.contains(topic), "{name}: {printed}");
-        }
     }
 }

@@ -1,4 +1,4 @@
-//! The pages of the manual, and the names under which earlier releases had their topics.
+//! The pages of the manual.
 
 use crate::{
     system::{Document, documents},
@@ -33,54 +33,6 @@ const TO_LOOK_UP: &[Document] = documents! {
     "procedure": "Aurora's own procedure, and where ours differs",
     "measurements": "How fast Firstlight is, and how to measure it",
 };
-
-/// Released names stay. Each stands for whole pages, or for sections as `PAGE SECTION`.
-pub const OLD_NAMES: &[(&str, &[&str])] = &[
-    ("quickstart", &["outage"]),
-    (
-        "sessions",
-        &[
-            "outage resume",
-            "outage abort",
-            "outage take-over",
-            "outage report",
-            "problems dead-host",
-        ],
-    ),
-    ("troubleshooting", &["problems"]),
-    ("backups", &["plans", "reference limits"]),
-    ("direct", &["plans routes"]),
-    ("logs", &["problems logs-by-hand"]),
-    ("prepare", &["setup"]),
-    (
-        "clusters",
-        &[
-            "setup check-your-cluster",
-            "setup inventory",
-            "setup logins",
-        ],
-    ),
-    (
-        "hosts",
-        &[
-            "reference requirements",
-            "setup ssh",
-            "setup the-helper",
-            "setup services",
-            "setup flags",
-            "setup firewall",
-            "setup containers",
-        ],
-    ),
-    ("readiness", &["setup check-your-cluster", "setup alerts"]),
-    ("drills", &["practice drill"]),
-    ("training", &["practice training"]),
-    ("unattended", &["automate"]),
-    ("exit-codes", &["reference exit-codes"]),
-    ("changes", &["reference files"]),
-    ("security", &["reference security"]),
-    ("glossary", &["reference glossary"]),
-];
 
 pub fn pages_by_reader() -> [(&'static str, Vec<&'static Document>); 4] {
     let of_systems = SYSTEMS

@@ -297,7 +297,7 @@ fn time_zones_work_without_the_system_zone_database() {
 fn every_way_in_warns_and_names_the_same_command_for_an_outage() {
     let home = Home::new();
     let mut texts = vec![include_str!("../../../README.md").to_owned()];
-    for args in [&[][..], &["-h"], &["--help"], &["manual", "quickstart"]] {
+    for args in [&[][..], &["-h"], &["--help"], &["manual", "outage"]] {
         texts.push(home.run(args).1);
     }
     for text in texts {

@@ -183,7 +183,10 @@ fn the_help_leads_to_the_table_of_exit_codes() {
         help.contains("firstlight manual reference exit-codes"),
         "{help}"
     );
-    let help = Rig::bare().run(&["manual", "exit-codes"]).expect(0).out;
+    let help = Rig::bare()
+        .run(&["manual", "reference", "exit-codes"])
+        .expect(0)
+        .out;
     for (exit, _) in Exit::ALL {
         let line = format!("{:>2}  {}", exit.code(), exit.meaning());
         assert!(help.contains(&line), "no {line} in {help}");
