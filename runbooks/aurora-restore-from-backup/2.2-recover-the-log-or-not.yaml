@@ -106,14 +106,13 @@ steps:
         - choice: copied
           shown: check a copy that was made by hand
           means: changes nothing; h shows how to copy
-        - choice: stop here
-          means: "{{ cluster.name }} stays down, and no log is changed"
-        # It comes last, so that the other answers keep their numbers.
         - choice: repair
           shown: "{{ outputs.repaired.first.name }}"
           means: "{{ outputs.repaired.first.what }}: {{ outputs.repaired.first.costs }}"
           when: { text: "{{ outputs.repaired.best }}", is: [replay, backup] }
           advised: log_is_not_best
+        - choice: stop here
+          means: "{{ cluster.name }} stays down, and no log is changed"
       agreed:
         answer: "{{ outputs.repaired.survivor }}"
         when: { text: "{{ outputs.repaired.stands }}", is: ["yes"] }

@@ -177,7 +177,7 @@ fn run_again(host: &HostName, cause: Option<&Cause>) -> Remedy {
 }
 
 impl State {
-    /// The first answer is recommended, if it may be, unless the state of a start calls for another one.
+    /// The problem's own first answer is recommended, if it may be, unless the state of a start calls for another one.
     pub(crate) fn remedies(
         &self,
         step: &StepState,
@@ -186,7 +186,27 @@ impl State {
         now: Stamp,
     ) -> Vec<Remedy> {
         let mut remedies = self.own_remedies(step, model, kind);
-        remedies.push(remedy(
+        let mut more = Vec::new();
+        if let ProblemKind::Stopped(host, _) | ProblemKind::Gate { host, .. } = kind
+            && self.can_leave_behind(&step.id, host)
+            && !remedies
+                .iter()
+                .any(|remedy| matches!(remedy.action, RemedyAction::Exclude(_)))
+        {
+            more.push(self.exclude(host));
+        }
+        if let ProblemKind::Gate {
+            host,
+            finding: Finding::Unknown,
+            cause: Some(Cause::StartFailed { .. }),
+            ..
+        } = kind
+            && model.idempotent
+            && model.has_changes()
+        {
+            more.push(run_again(host, kind.cause()));
+        }
+        more.push(remedy(
             RemedyAction::Skip,
             "Skip this step",
             "the runbook allows it; needs a reason",
@@ -201,43 +221,28 @@ impl State {
                 count(changes as u64, "change")
             ),
         };
-        remedies.push(remedy(RemedyAction::Abort, "Abort", undoes));
+        more.push(remedy(RemedyAction::Abort, "Abort", undoes));
         // It comes last, so that the other answers have the same numbers as on a real cluster.
         let favour = self.favours().next();
-        remedies.extend(favour.map(|favour| {
+        more.extend(favour.map(|favour| {
             remedy(
                 RemedyAction::AskColleague(favour.host),
                 "Ask a colleague",
                 favour.say,
             )
         }));
-        // Released answers keep their numbers.
-        if let ProblemKind::Stopped(host, _) | ProblemKind::Gate { host, .. } = kind
-            && self.can_leave_behind(&step.id, host)
-            && !remedies
-                .iter()
-                .any(|remedy| matches!(remedy.action, RemedyAction::Exclude(_)))
-        {
-            remedies.push(self.exclude(host));
-        }
-        if let ProblemKind::Gate {
-            host,
-            finding: Finding::Unknown,
-            cause: Some(Cause::StartFailed { .. }),
-            ..
-        } = kind
-            && model.idempotent
-            && model.has_changes()
-        {
-            remedies.push(run_again(host, kind.cause()));
-        }
-        remedies.retain(|remedy| self.accepts(step, model, &remedy.action, now));
+        let is_possible = |remedy: &Remedy| self.accepts(step, model, &remedy.action, now);
+        remedies.retain(is_possible);
+        let first_own = (!remedies.is_empty()).then_some(0);
+        remedies.extend(more.into_iter().filter(is_possible));
         let called_for = remedies.iter().position(|remedy| match kind.cause() {
             Some(Cause::StillStarting) => remedy.action == RemedyAction::Wait,
             Some(Cause::StartFailed { .. }) => matches!(remedy.action, RemedyAction::Retry(_)),
             _ => false,
         });
-        if let Some(best) = remedies.get_mut(called_for.unwrap_or(0)) {
+        if let Some(position) = called_for.or(first_own)
+            && let Some(best) = remedies.get_mut(position)
+        {
             best.is_recommended = best.action.may_be_recommended();
         }
         remedies

@@ -160,9 +160,13 @@ fn the_others_go_on_without_a_host_that_does_not_start() {
         let problem = walk.sim.state.problem(walk.sim.now).unwrap();
         assert_eq!(problem.headline, "The scheduler on s3 does not start");
         assert_eq!(problem.gist().unwrap(), "the unit has failed");
-        let last = &problem.remedies.last().unwrap().action;
-        assert_eq!(*last, RemedyAction::Exclude("s3".into()));
-        walk.try_command(&last.commands(&problem.step, "it is broken", "")[0])
+        let [.., exclude, abort] = &problem.remedies[..] else {
+            panic!("{problem:#?}");
+        };
+        assert_eq!(exclude.action, RemedyAction::Exclude("s3".into()));
+        assert_eq!(abort.action, RemedyAction::Abort);
+        assert!(!exclude.is_recommended);
+        walk.try_command(&exclude.action.commands(&problem.step, "it is broken", "")[0])
             .unwrap();
         walk.follow_file(text, &|walk| walk.sim.state.is_over());
         walk.assert_serves(1, TASKS_IN_BACKUP);

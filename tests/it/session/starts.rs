@@ -65,7 +65,7 @@ fn recommended(problem: &Problem) -> (usize, &RemedyAction) {
 fn a_failed_start_does_not_wait_for_the_time_limit() {
     for (report, number) in [
         (Report::fails("bad flag"), 1),
-        (Report::unknown("bad flag"), 5),
+        (Report::unknown("bad flag"), 4),
     ] {
         let cause = Cause::StartFailed { is_final: false };
         let problem = problem_after(6, Down(report, cause)).unwrap();
