@@ -249,16 +249,14 @@ fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
         "n" | "note" => send(Command::Note { text: reason }),
         "p" | "pause" | "hold" => send(Command::Pause),
         "go" => send(Command::Continue),
-        "abort" | "abandon" | "A" if reason.is_empty() && state.is_untouched() => {
-            send(Command::Abandon {
-                reason: ui::NO_REASON_NEEDED.to_owned(),
-            })
-        }
-        "abort" | "abandon" | "A" if reason.is_empty() => ParsedInput::Prompt(format!(
+        "abort" | "A" if reason.is_empty() && state.is_untouched() => send(Command::Abandon {
+            reason: ui::NO_REASON_NEEDED.to_owned(),
+        }),
+        "abort" | "A" if reason.is_empty() => ParsedInput::Prompt(format!(
             "{}\nType: :abort WHY",
             abandon_text(state, question::WIDTH)
         )),
-        "abort" | "abandon" | "A" => send(Command::Abandon { reason }),
+        "abort" | "A" => send(Command::Abandon { reason }),
         "answer" => change_answer(state, &reason),
         "run" | "!" => {
             super::block::choose(state, &reason).map_or_else(print, ParsedInput::AskAboutBlock)

@@ -18,9 +18,6 @@ use text::phrase;
 use session::{Command, RenderContext, State};
 use text::compose::{JoinExt, only_if};
 
-/// The words to type for an abort. The second one is from released versions.
-const ABORT_WORDS: [&str; 2] = ["abort", "abandon"];
-
 #[derive(Clone, Default)]
 pub struct Abandon {
     /// The word that confirms it.
@@ -107,7 +104,7 @@ impl DialogContent for Abandon {
             (false, _) => {}
         }
         let typed = self.word.text();
-        let is_confirmed = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
+        let is_confirmed = phrase::is_same(&typed, "abort");
         if is_confirmed && self.is_typing_reason {
             let reason = self.reason.text();
             return ui.send_and_wait(Command::Abandon { reason });

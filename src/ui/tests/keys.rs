@@ -268,7 +268,7 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
     fixture.enter();
     assert_eq!(fixture.state.overrides.len(), 1, "{}", fixture.screen());
     fixture.char('A');
-    fixture.type_text("abandon");
+    fixture.type_text("abort");
     fixture.enter();
     fixture.type_text("enough for today");
     fixture.enter();

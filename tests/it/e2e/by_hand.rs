@@ -84,15 +84,15 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     // Pages change while earlier results are checked, and a dialog drops keys until it is drawn.
     for _ in 0..100 {
         let keys = match terminal.text() {
-            text if text.contains("> abandon") => break,
-            text if text.contains("Type “abort”") => ["\u{15}", "abandon"],
+            text if text.contains("> abort") => break,
+            text if text.contains("Type “abort”") => ["\u{15}", "abort"],
             _ => ["\u{1b}", "A"],
         };
         for keys in keys {
             terminal.press(keys);
         }
     }
-    terminal.wait("> abandon");
+    terminal.wait("> abort");
     terminal.press("\t");
     terminal.confirm("it was committed by hand");
     terminal.follow_until(|text| text.contains("The session is over"));

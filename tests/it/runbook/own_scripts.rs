@@ -223,7 +223,7 @@ fn a_script_that_failed_halfway_is_undone() {
         .unwrap();
     let mut typed = plain.stdin.take().unwrap();
     std::thread::sleep(Duration::from_secs(2));
-    typed.write_all(b":abandon it failed\n").unwrap();
+    typed.write_all(b":abort it failed\n").unwrap();
     std::thread::sleep(Duration::from_secs(3));
     drop(typed);
     let said = String::from_utf8(plain.wait_with_output().unwrap().stdout).unwrap();
