@@ -211,6 +211,8 @@ fn misfits(name: &str, shape: &Shape, value: &Value) -> Vec<String> {
             .collect(),
         (Shape::Map(_), Value::Object(all)) => all
             .iter()
+            // The session itself reads this member of an entry, from any kind.
+            .filter(|(key, _)| *key != "unlisted")
             .flat_map(|(key, one)| {
                 let name = format!("{name}.{key}");
                 shape

@@ -72,8 +72,6 @@ impl Deed {
 pub struct Moments {
     /// The oldest first.
     pub all: Vec<Moment>,
-    /// The same list without regard to authors, as release 0.5.0 shows it. Answers files can name its entries.
-    pub unattributed: Vec<Moment>,
     /// The first time in the log.
     pub since_ms: Option<i64>,
     pub mass_kill: Option<MassKill>,
@@ -85,7 +83,8 @@ pub struct Moments {
 impl Moments {
     pub fn of(log: &LogPayloads) -> Result<Self, ReplayError> {
         let (mut moments, mut store) = (Self::default(), Store::new(Snapshot::default(), None));
-        let (mut all, mut unattributed, mut now_ms) = (List::default(), List::default(), None);
+        let mut all = List::default();
+        let mut now_ms = None;
         let mut has_whole_state = log.has_beginning;
         for (position, entry) in decode(log) {
             let at_ms = entry.time_ms();
@@ -98,11 +97,7 @@ impl Moments {
                 Entry::Hole(_) => {}
                 Entry::Transaction(changes) => {
                     let done = Transaction::apply(&mut store, changes)?;
-                    let place = (position, at_ms, now_ms);
-                    all.add(done.moment(place, |_, author| !author.is_ordinary()));
-                    unattributed.add(done.moment(place, |job, _| {
-                        !done.restarted.contains(job) && !is_updating(&store, job)
-                    }));
+                    all.add(done.moment(position, at_ms, now_ms));
                     for (job, _) in done
                         .killed
                         .into_iter()
@@ -121,7 +116,7 @@ impl Moments {
         }
         moments.recent_kills = kills::recent(&store);
         moments.mass_kill = MassKill::of(&store, &moments.recent_kills).filter(|_| has_whole_state);
-        (moments.all, moments.unattributed) = (all.moments, unattributed.moments);
+        moments.all = all.moments;
         Ok(moments)
     }
 
@@ -259,17 +254,12 @@ impl Transaction {
         }
     }
 
-    /// `counts` selects the kills.
-    fn moment(
-        &self,
-        (position, at_ms, until_ms): (u64, Option<i64>, Option<i64>),
-        counts: impl Fn(&str, &Author) -> bool,
-    ) -> Option<Moment> {
+    fn moment(&self, position: u64, at_ms: Option<i64>, until_ms: Option<i64>) -> Option<Moment> {
         let (mut killed, mut users) = (BTreeMap::<String, u64>::new(), BTreeSet::new());
         for (job, author) in self
             .killed
             .iter()
-            .filter(|(job, author)| counts(job, author))
+            .filter(|(_, author)| !author.is_ordinary())
         {
             *killed.entry(job.clone()).or_default() += 1;
             if let Author::Person(user) = author {

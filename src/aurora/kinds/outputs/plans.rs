@@ -161,7 +161,6 @@ outputs! {
         by: String,
         undoes: String,
         series: Option<String>,
-        unlisted: Option<bool> as Flag,
         detail_members: Vec<String>,
     }
 

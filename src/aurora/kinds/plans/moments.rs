@@ -34,7 +34,7 @@ pub(super) fn outputs(moments: &Moments, backups: &[BackupEntry]) -> RecentChang
         });
     let listed: Vec<_> = newest.map(|(_, moment)| moment).collect();
     let series = moments.series();
-    let mut entries: Vec<_> = listed
+    let entries: Vec<_> = listed
         .iter()
         .zip(0..)
         .map(|(moment, later)| MomentEntry {
@@ -54,23 +54,6 @@ pub(super) fn outputs(moments: &Moments, backups: &[BackupEntry]) -> RecentChang
             ..entry(moment)
         })
         .collect();
-    for other in moments
-        .unattributed
-        .iter()
-        .rev()
-        .take(LISTED_MAX)
-        .map(entry)
-    {
-        if entries
-            .iter()
-            .all(|known| (known.position, &known.name) != (other.position, &other.name))
-        {
-            entries.push(MomentEntry {
-                unlisted: Some(true),
-                ..other
-            });
-        }
-    }
     let since_ms = if moments.all.len() > listed.len() {
         listed.iter().filter_map(|moment| moment.at_ms).min()
     } else {

@@ -76,7 +76,7 @@ fn the_preset_undo_brings_back_all_six_jobs() {
 }
 
 #[test]
-fn the_list_keeps_the_entries_that_answers_files_name() {
+fn the_list_has_the_changes_of_people_and_not_those_of_cron() {
     let moments = Moments::of(&log()).unwrap();
     let newest: Vec<_> = moments
         .all
@@ -97,8 +97,7 @@ fn the_list_keeps_the_entries_that_answers_files_name() {
         ("ops-prod-cron", 1, "Killed by cronScheduler"),
         ("pay", 2, "Killed by a"),
     ]);
-    let last = [&mixed.all, &mixed.unattributed].map(|list| list.last().unwrap().position);
-    assert_eq!(last, [FIRST_KILL + 1, FIRST_KILL]);
+    assert_eq!(mixed.all.last().unwrap().position, FIRST_KILL + 1);
 }
 
 #[test]
