@@ -22,7 +22,7 @@ pub static DISCOVERIES: &[&dyn Discovery] = &[&Etcd, &Aurora];
 pub static COLD_STARTS: &[&dyn ColdStart] = &[&Etcd, &Aurora];
 
 pub static PRACTICE: PracticeSetup = PracticeSetup {
-    systems: &[&Etcd, &Aurora],
+    systems: &[&Aurora],
     hooks: &HOOKS,
 };
 

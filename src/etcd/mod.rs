@@ -11,7 +11,7 @@ pub mod survey;
 mod unsupported;
 mod watch;
 
-use std::{fs::File, path::Path};
+use std::fs::File;
 
 use crate::{
     backup_args::BackupCommand,
@@ -20,7 +20,6 @@ use crate::{
         Doctor, DoctorRules,
         check_up::{CheckRow, UsableBackup},
     },
-    practice_clusters::{PracticeCluster, PracticeOpener, scripted::RunningSystem},
     system::{Document, HelperAnswer, System, documents},
 };
 use driver::exit::Exit;
@@ -114,11 +113,5 @@ impl DoctorRules for Etcd {
         doctor: &Doctor,
     ) -> Option<(CheckRow, Option<UsableBackup>)> {
         runtime.block_on(doctor::snapshots(doctor))
-    }
-}
-
-impl PracticeOpener for Etcd {
-    fn practice_cluster(&self, dir: &Path) -> Option<Box<dyn PracticeCluster>> {
-        Some(Box::new(RunningSystem::open_old(&PRACTICE, dir)?))
     }
 }

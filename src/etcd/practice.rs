@@ -24,7 +24,6 @@ const LOST_MEMBER: &str = "lost-member";
 
 pub const PRACTICE: PracticeSystem = PracticeSystem::Shipped(&ShippedScripts {
     name: NAME,
-    old_marker: "etcd-practice",
     files: files![
         "etcd",
         "practice.yaml",

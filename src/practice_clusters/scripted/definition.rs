@@ -66,8 +66,6 @@ const TEMPLATE_FILES: &[(&str, &str)] = files![
 /// A practice system that is part of the program.
 pub struct ShippedScripts {
     pub name: &'static str,
-    /// The file that identifies a running copy of version 0.1.0.
-    pub old_marker: &'static str,
     pub files: &'static [(&'static str, &'static str)],
     /// Returns the name of the runbook for a damage, if that is known.
     pub runbook: fn(Option<&str>) -> &'static str,

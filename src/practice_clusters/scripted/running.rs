@@ -29,7 +29,7 @@ pub struct RunningSystem {
     manifest: SystemManifest,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct SystemManifest {
     #[serde(default)]
     created_ms: i64,
@@ -44,22 +44,6 @@ impl RunningSystem {
         Some(Self { dir, manifest })
     }
 
-    /// Opens a copy of version 0.1.0, which has no manifest, and replaces its scripts. Its processes keep running.
-    pub fn open_old(system: &PracticeSystem, dir: &Path) -> Option<Self> {
-        if !matches!(system, PracticeSystem::Shipped(scripts) if dir.join(scripts.old_marker).is_file())
-        {
-            return None;
-        }
-        let dir = dir.canonicalize().ok()?;
-        let inventory = fs::read(dir.join(INVENTORY)).ok()?;
-        system.copy_to(&dir).ok()?;
-        fs::write(dir.join(INVENTORY), inventory).ok()?;
-        Some(Self {
-            dir,
-            manifest: SystemManifest::default(),
-        })
-    }
-
     /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
     pub fn create(system: &PracticeSystem, dir: &Path, damage: &str) -> Result<Self> {
         practice::check_dir(dir)?;
@@ -71,7 +55,7 @@ impl RunningSystem {
             )));
         }
         // Only a cluster of scripts is replaced.
-        match Self::open(dir).or_else(|| Self::open_old(system, dir)) {
+        match Self::open(dir) {
             Some(old) => {
                 // The script may have been corrected since it was copied.
                 if let Err(error) = old.stop() {

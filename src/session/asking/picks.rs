@@ -210,8 +210,7 @@ impl State {
         })
     }
 
-    /// Warns if a step starts with an entry of an excluded host, or if the host of an entry in use is excluded. Release
-    /// 0.4.0 dropped such entries and the others keep them, so a runbook may expect either.
+    /// Warns if a step starts with an entry of an excluded host, or if the host of an entry in use is excluded.
     pub fn excluded_entry_warnings(&self, event: &Event) -> Vec<String> {
         let context = RenderContext::local(self);
         let steps = self.steps_with_models().filter(|(step, _)| match event {

@@ -232,26 +232,6 @@ fn resume_restarts_the_system_and_continues_the_session() {
     assert!(!clock("a") && !clock("b"));
 }
 
-/// Version 0.1.0 had no scripts in the directory of its practice cluster for etcd.
-#[test]
-fn a_cluster_of_the_released_version_can_be_stopped() {
-    let rig = Rig::bare();
-    let dir = rig.path("etcd");
-    fs::create_dir(&dir).unwrap();
-    for file in ["etcd-practice", "practice.yaml"] {
-        fs::write(dir.join(file), "made by 0.1.0\n").unwrap();
-    }
-    let dir = dir.display().to_string();
-    // Scripts give it the options of `up`.
-    let options = ["--scenario", "lost-member", "--fresh", "--headless"];
-    let ran = rig.run(&[&["practice", "etcd", "--dir", &dir, "down"], &options[..]].concat());
-    let said = ran.expect(0).err;
-    assert!(
-        said.contains("--scenario has no effect with `down`"),
-        "{said}"
-    );
-}
-
 /// Adds steps before the clocks' own.
 fn with_steps(system: &System, steps: &str) {
     let runbook = fs::read_to_string(PathBuf::from(&system.dir).join("runbook.yaml")).unwrap();
