@@ -7,7 +7,7 @@ use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
     brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, practice, report,
-    resume, run, runbooks, schema, sessions, settle, start, unused_options,
+    resume, run, runbooks, schema, sessions, settle, start,
 };
 use crate::{
     aurora_commands::{cluster, log},
@@ -204,9 +204,7 @@ fn parse() -> Result<Cli, clap::Error> {
             .try_get_matches_from(&args)
             .map_err(|error| help::with_hint(error, &args))?,
     };
-    let cli = Cli::from_arg_matches(&matches)?;
-    unused_options::warn(&matches);
-    Ok(cli)
+    Cli::from_arg_matches(&matches)
 }
 
 fn dispatch(cli: Cli) -> Result<u8> {

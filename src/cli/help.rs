@@ -99,7 +99,7 @@ pub fn for_man() -> Command {
     command.long_about(format!("{about}.\n\n{WARNING}\n{FIRST_COMMANDS}"))
 }
 
-/// Hides a global option where it has no effect. Released versions accept `--plain` everywhere.
+/// Hides a global option where it has no effect.
 fn adjust_args(command: Command, global: &[Arg]) -> Command {
     let name = command.get_name();
     let is_interactive =

@@ -33,7 +33,6 @@ mod help;
 mod help_notes;
 mod pasted_args;
 mod remote_helper;
-mod unused_options;
 
 pub use args::main;
 pub use remote_helper::run_remote_helper;

@@ -35,7 +35,7 @@ pub struct ResumeArgs {
     #[arg(long)]
     answers: Option<PathBuf>,
     /// With --answers: print events as lines of JSON.
-    #[arg(long)]
+    #[arg(long, requires = "answers")]
     json: bool,
     /// Take over a session whose machine is lost. Name a host of its cluster: its name in an inventory, or an ssh
     /// destination.

@@ -48,6 +48,10 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let mut setup = SessionSetup::find(&args.runbook, args.cluster.as_deref(), answers.mode)?;
     args.backups.add_to(&mut setup)?;
     if args.dry_run {
+        // A script gives the same options to the dry run and to the run.
+        if args.json {
+            tell!("firstlight: --json has no effect with --dry-run");
+        }
         return dry_run(setup, &answers);
     }
     let state = setup.initial_state()?;

@@ -31,7 +31,7 @@ const EXIT_UNKNOWN: i32 = 4;
 )]
 pub struct PracticeArgs {
     /// List the scenarios.
-    #[arg(long)]
+    #[arg(long, conflicts_with_all = ["headless", "fresh", "scenario"])]
     pub list: bool,
     /// Pause before each item of the checklist, and explain it: its reason, its commands, and what it prevents.
     #[arg(long, conflicts_with_all = ["headless", "list"])]
@@ -40,7 +40,7 @@ pub struct PracticeArgs {
     #[arg(long)]
     pub headless: bool,
     /// With --headless: print events as lines of JSON.
-    #[arg(long)]
+    #[arg(long, requires = "headless")]
     pub json: bool,
     /// Without a terminal: print every action and check, not only the checklist and the decisions.
     #[arg(long)]

@@ -56,7 +56,7 @@ pub fn run(args: &PracticeArgs, setup: &DrillSetup) -> Result<Exit> {
             .insert("backup".into(), "recommended".to_owned());
         // The number of tasks in the commit's phrase depends on what the replay saves.
         answers.copies_phrases = true;
-        let format = event_format(args.headless && args.json, args.verbose);
+        let format = event_format(args.json, args.verbose);
         headless::run_with_answers(&sessions, session, answers, format, hooks)
     };
     let dir = match &options.dir {

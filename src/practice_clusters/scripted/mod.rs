@@ -59,7 +59,7 @@ pub struct SystemArgs {
     #[arg(long)]
     headless: bool,
     /// With --headless: print events as lines of JSON.
-    #[arg(long)]
+    #[arg(long, requires = "headless")]
     json: bool,
     /// Without a terminal: print every action and check, not only the checklist and the decisions.
     #[arg(long)]
@@ -74,7 +74,7 @@ pub struct SystemArgs {
     #[arg(long, requires = "abort_everywhere")]
     allow_requests: bool,
     /// `up` only starts the cluster, `down` stops it.
-    #[arg(value_enum)]
+    #[arg(value_enum, conflicts_with_all = ["headless", "verbose"])]
     only: Option<SystemCommand>,
 }
 
@@ -97,22 +97,6 @@ pub fn run(
     if args.learn {
         driver::run::learn()?;
     }
-    // Scripts give the same options to `up` and `down`, and released versions accepted that.
-    let is_down = args.only == Some(SystemCommand::Down);
-    for (has_no_effect, option) in [
-        (is_down && args.scenario.is_some(), "--scenario"),
-        (is_down && args.fresh, "--fresh"),
-        (args.only.is_some() && args.headless, "--headless"),
-        (args.only.is_some() && args.verbose, "--verbose"),
-    ] {
-        if has_no_effect {
-            let command = if is_down { "down" } else { "up" };
-            tell!("firstlight: {option} has no effect with `{command}`");
-        }
-    }
-    if args.json && !args.headless {
-        tell!("firstlight: --json has no effect without --headless");
-    }
     if args.list {
         print(&list_damages(&system.damages()?))?;
         return Ok(Exit::Done);
@@ -121,7 +105,7 @@ pub fn run(
         Some(dir) => std::path::absolute(dir)?,
         None => system.run_dir("")?,
     };
-    if is_down {
+    if args.only == Some(SystemCommand::Down) {
         let cluster = setup
             .open(&dir)
             .with_context(|| format!("there is no practice cluster in {}", dir.display()))?;

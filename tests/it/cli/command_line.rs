@@ -188,7 +188,14 @@ fn invisible_characters_in_pasted_input_are_cleaned_up() {
 fn no_option_is_silently_ignored() {
     let home = Home::new();
     let missing = home.path().join("nowhere").display().to_string();
-    let refused: [&[&str]; 4] = [
+    let refused: [&[&str]; 11] = [
+        &["resume", "last", "--json"],
+        &["log", "scan", "x.log", "--lines", "3"],
+        &["log", "scan", "x.log", "--for", "1s"],
+        &["practice", "--dir", &missing, "--json"],
+        &["practice", "--list", "--fresh"],
+        &["practice", "etcd", "--dir", &missing, "--json"],
+        &["practice", "etcd", "--dir", &missing, "up", "--headless"],
         &["practice", "--seed", "3", "down"],
         &["practice", "--headless", "up"],
         &["practice", "--dir", &missing, "status", "--dir", &missing],
@@ -198,33 +205,17 @@ fn no_option_is_silently_ignored() {
         let (code, _, said) = home.run(args);
         assert_eq!(code, Some(2), "{args:?}: {said}");
     }
-    let warned: [(&[&str], &str); 3] = [
-        (
-            &["resume", "last", "--json"],
-            "--json has no effect without --answers",
-        ),
-        (
-            &["log", "scan", "x.log", "--lines", "3"],
-            "--lines has no effect without --follow",
-        ),
-        (
-            &[
-                "run",
-                "x",
-                "--cluster",
-                "x",
-                "--answers",
-                "x",
-                "--dry-run",
-                "--json",
-            ],
-            "--json has no effect with --dry-run",
-        ),
-    ];
-    for (args, warning) in warned {
-        let (_, _, said) = home.run(args);
-        assert!(said.contains(warning), "{args:?}: {said}");
-    }
+    let answers = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/data/released/files/keys.answers.yaml"
+    );
+    let runbook = answers.replace(".answers", "");
+    let (code, _, said) = home.run(&["run", &runbook, "--answers", answers, "--dry-run", "--json"]);
+    assert_eq!(code, Some(0), "{said}");
+    assert!(
+        said.contains("--json has no effect with --dry-run"),
+        "{said}"
+    );
     for args in [
         &["practice", "--dir", &missing, "status"],
         &["practice", "status", "--dir", &missing],

@@ -80,10 +80,10 @@ pub struct ScanArgs {
     #[arg(long, short)]
     follow: bool,
     /// With --follow: stop after this time.
-    #[arg(long = "for", value_name = "TIME", default_value = "1h", value_parser = duration::parse)]
+    #[arg(long = "for", value_name = "TIME", default_value = "1h", value_parser = duration::parse, requires = "follow")]
     lasts: Duration,
     /// With --follow: stop after this number of known lines.
-    #[arg(long, value_name = "N", default_value_t = 100_000)]
+    #[arg(long, value_name = "N", default_value_t = 100_000, requires = "follow")]
     lines: u64,
     /// Print JSON; `firstlight schema log-scan` prints its schema.
     #[arg(long)]
