@@ -12,7 +12,6 @@ const FORMAT: u32 = 1;
 /// The result of a check. Unknown never counts as good or bad.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "State")]
 pub enum CheckState {
     /// Good.
     Well,
@@ -35,7 +34,6 @@ impl From<Finding> for CheckState {
 /// The checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Checked")]
 pub enum CheckKind {
     /// The host answers, and is the expected machine and user.
     Reach,
@@ -175,7 +173,6 @@ pub enum RowReason {
 
 /// One check.
 #[derive(Clone, Serialize, JsonSchema)]
-#[schemars(rename = "Row")]
 pub struct CheckRow {
     /// What.
     pub check: CheckKind,
@@ -264,7 +261,6 @@ pub struct UsableBackup {
 
 /// The effect of restoring a backup on the running tasks.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Loss")]
 pub struct PredictedLoss {
     /// Running tasks that Aurora would kill, because the backup does not have them.
     pub kills: u64,
@@ -289,7 +285,6 @@ pub struct OwnerLoss {
 
 /// The length of earlier outages.
 #[derive(Default, Serialize, JsonSchema)]
-#[schemars(rename = "Restores")]
 pub struct OutageHistory {
     /// The number of sessions.
     pub sessions: u64,

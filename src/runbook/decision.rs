@@ -12,7 +12,6 @@ use crate::{
 /// The screen on which the engineer decides whether a step runs.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "Decision")]
 pub struct DecisionScreen {
     /// The situation in one line.
     pub headline: Text,
@@ -46,7 +45,6 @@ pub struct DecisionScreen {
 /// A list that an earlier step found, shown as a table.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "Shown")]
 pub struct DecisionTable {
     /// The register.
     pub from: Register,

@@ -112,7 +112,6 @@ pub struct Rewording {
 /// A future event. Every page shows the time that is left until then.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "Clock")]
 pub struct RunbookClock {
     /// Its id, unique among the clocks.
     pub id: ItemId,
@@ -167,7 +166,6 @@ pub struct GroupNeeds {
 /// Something to acknowledge or tick.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "Item")]
 pub struct ChecklistItem {
     /// Its id. Without it, the first words of the text.
     #[serde(default)]
@@ -412,7 +410,6 @@ pub enum Target {
 /// The order in which the rows of a step run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Order")]
 pub enum RowOrder {
     /// All at once.
     #[default]
@@ -573,7 +570,6 @@ impl Gate {
 /// How to tell whether an action without a result has happened.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "InDoubt")]
 pub struct InDoubtRule {
     /// If this check passes, the action happened.
     pub happened: Kind,
@@ -584,7 +580,6 @@ pub struct InDoubtRule {
 /// Ends the procedure early.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "End")]
 pub struct EarlyEnd {
     /// The condition.
     pub when: Condition,
@@ -636,7 +631,6 @@ pub struct Input {
 /// answer stands, and nobody has gone back over the step.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "Agreed")]
 pub struct AgreedAnswer {
     /// The answer. It is selected if it is known and offered.
     pub answer: Text,

@@ -8,7 +8,6 @@ use crate::{kind::Kind, model::Condition};
 /// How a step is undone.
 #[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Undo")]
 pub enum UndoPolicy {
     /// The inverse of each action.
     #[default]
@@ -56,7 +55,6 @@ impl UndoPolicy {
 /// One action that undoes a step: exactly one kind.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
-#[schemars(rename = "Undoing")]
 pub struct UndoAction {
     #[serde(flatten)]
     #[schemars(skip)]

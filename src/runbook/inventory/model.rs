@@ -65,7 +65,6 @@ pub struct Inventory {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(deny_unknown_fields)]
-#[schemars(rename = "Api")]
 pub struct ApiConfig {
     /// `http`, or `aurora_admin` if Kerberos is needed.
     #[serde(skip_serializing_if = "is_default")]
@@ -110,7 +109,6 @@ const AT_ONCE_DEFAULT: u8 = 16;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(deny_unknown_fields)]
-#[schemars(rename = "Ssh")]
 pub struct SshConfig {
     /// The configuration file for ssh, instead of your own.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -177,7 +175,6 @@ impl From<HelperSource> for String {
 /// The program that makes the calls.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Via")]
 pub enum ApiTransport {
     /// HTTP.
     #[default]
@@ -189,7 +186,6 @@ pub enum ApiTransport {
 /// The place of a password.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Password")]
 pub enum PasswordSource {
     /// In this environment variable.
     Env(String),
@@ -211,7 +207,6 @@ impl ApiConfig {
 /// A group of hosts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
-#[schemars(rename = "Group")]
 pub struct HostGroup {
     /// Variables of every host in the group. They can use `{{ host.name }}` and other variables. A host has the variables
     /// of all its groups. If two of them disagree, give the host its own value.
@@ -225,7 +220,6 @@ pub struct HostGroup {
 /// A host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields)]
-#[schemars(rename = "Host")]
 pub struct InventoryHost {
     /// Its name. Other groups can list the host by this name alone.
     pub name: HostName,

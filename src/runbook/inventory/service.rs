@@ -61,7 +61,6 @@ pub struct FlagCommands {
 /// The service manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Manager")]
 pub enum ServiceManager {
     /// systemd: `systemctl`.
     Systemd,

@@ -78,7 +78,6 @@ pub struct Command {
 /// The part of a command's standard output that becomes outputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Capture")]
 pub enum CaptureMode {
     /// Nothing.
     #[default]

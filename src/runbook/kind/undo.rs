@@ -8,7 +8,6 @@ use super::{ChangeSpec, Fields, Kind, KindField, Role, Spec};
 /// Undoes changes of this session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "UndoWhat")]
 pub enum Undo {
     /// All changes that are not undone yet, newest first.
     Everything,

@@ -31,10 +31,10 @@ const PARTS: &[(&str, &str)] = &[
     ("Input", "A question (`inputs`, advanced)"),
     ("Choice", "An answer of a choice (`choices`, advanced)"),
     (
-        "Agreed",
+        "AgreedAnswer",
         "An answer that was already agreed (`agreed`, advanced)",
     ),
-    ("Decision", "A decision (`decision`, advanced)"),
+    ("DecisionScreen", "A decision (`decision`, advanced)"),
     ("DecisionFact", "A row of a decision (`facts`, advanced)"),
     (
         "Evidence",
@@ -49,13 +49,13 @@ const PARTS: &[(&str, &str)] = &[
         "GroupNeeds",
         "A group that the inventory must have (`needs.groups`, advanced)",
     ),
-    ("End", "An early end (`ends`, advanced)"),
-    ("InDoubt", "An unknown result (`in_doubt`, advanced)"),
+    ("EarlyEnd", "An early end (`ends`, advanced)"),
+    ("InDoubtRule", "An unknown result (`in_doubt`, advanced)"),
     (
         "OutlineItem",
         "An item of the checklist (`outline`, advanced)",
     ),
-    ("Clock", "A clock (`clocks`, advanced)"),
+    ("RunbookClock", "A clock (`clocks`, advanced)"),
     ("Branch", "A condition in words (`branches`, advanced)"),
     (
         "HostColumn",
@@ -77,13 +77,13 @@ const ENTRIES: &[(&str, &str)] = &[
 /// The parts of an inventory below its top level.
 const INVENTORY: &[(&str, &str)] = &[
     ("RawCluster", "cluster"),
-    ("Api", "cluster: api"),
-    ("Ssh", "ssh"),
+    ("ApiConfig", "cluster: api"),
+    ("SshConfig", "ssh"),
     ("RawService", "services"),
     ("FlagCommands", "services: flags"),
     ("RawFirewall", "firewall (inventory)"),
-    ("Group", "groups"),
-    ("HostKeys", "groups: hosts"),
+    ("HostGroup", "groups"),
+    ("InventoryHostKeys", "groups: hosts"),
     ("SshReach", "groups: hosts: reach: ssh"),
 ];
 

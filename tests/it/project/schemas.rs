@@ -72,7 +72,7 @@ pub fn runbook() -> Value {
         "Action",
         "Gate",
         "Guard",
-        "Undoing",
+        "UndoAction",
         "OfferedAction",
         "Watch",
         "Check",
@@ -112,7 +112,7 @@ pub fn runbook() -> Value {
     });
     insert_before(&mut schema["$defs"]["Step"], "undo", "checks", checks);
     add_definitions(&mut schema);
-    allow_text(&mut schema, "Item", "The text alone.");
+    allow_text(&mut schema, "ChecklistItem", "The text alone.");
     for (_, _, fields) in &kinds {
         let pointer = fields.get("$ref").unwrap().as_str().unwrap();
         let kind = schema.pointer_mut(&pointer[1..]).unwrap();
@@ -135,7 +135,7 @@ pub fn runbook() -> Value {
     }
 
     // serde needs a form without a tag last. Messages and the manual name the usual forms first.
-    for (name, position) in [("Target", 0), ("Undo", 1)] {
+    for (name, position) in [("Target", 0), ("UndoPolicy", 1)] {
         schema["$defs"][name]["anyOf"].as_array_mut().unwrap()[position..].rotate_right(1);
     }
     finish(schema, "Firstlight runbook, format 1")
@@ -235,7 +235,7 @@ pub fn inventory() -> Value {
         .to_value();
     allow_text(
         &mut schema,
-        "Host",
+        "InventoryHost",
         "The name of a host that another group describes.",
     );
     finish(schema, "Firstlight inventory, format 1")

@@ -28,7 +28,6 @@ const COPIED_WITHIN_MS: i64 = 15 * 60_000;
 
 /// One directory: what a replica would find in it, Aurora's contents, and its surroundings.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Directory")]
 pub(super) struct InspectedDirectory {
     /// The contents.
     #[serde(flatten)]
@@ -42,7 +41,6 @@ pub(super) struct InspectedDirectory {
 
 /// The assumptions of the verdict.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Assumed")]
 pub(super) struct Assumptions {
     /// The quorum (`-native_log_quorum_size`).
     pub quorum: u32,
@@ -56,7 +54,6 @@ pub(super) struct Assumptions {
 
 /// The verdict over several directories.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Judged")]
 pub(super) struct InspectVerdict {
     /// `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`.
     pub decision: String,
@@ -76,7 +73,6 @@ pub(super) struct InspectVerdict {
 
 /// The output of `log inspect --json`.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Report")]
 pub(super) struct InspectReport {
     /// The directories, in the order in which they were named.
     pub directories: Vec<InspectedDirectory>,

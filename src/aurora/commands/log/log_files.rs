@@ -76,7 +76,6 @@ pub(super) type LocationsByHost = BTreeMap<String, Vec<LogLocation>>;
 
 /// A file that could not be read.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "NotRead")]
 pub(super) struct UnreadFile {
     /// The file or directory.
     pub place: String,

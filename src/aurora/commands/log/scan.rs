@@ -132,7 +132,6 @@ impl HostLog {
 
 /// A leadership.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Led")]
 pub(super) struct HostLeaderTerm {
     /// The leader.
     pub host: String,
@@ -145,7 +144,6 @@ pub(super) struct HostLeaderTerm {
 
 /// The output of `log scan --json`.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Report")]
 pub(super) struct ScanReport {
     /// The logs of each host.
     pub hosts: BTreeMap<String, HostLog>,

@@ -38,7 +38,6 @@ pub enum DiffError {
 
 /// One of the two backups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
-#[schemars(rename = "Side")]
 pub struct DiffSide {
     /// When it was taken, in milliseconds since the epoch.
     pub timestamp_ms: Option<i64>,
@@ -58,7 +57,6 @@ pub struct DiffSide {
 
 /// Tasks that only one backup has.
 #[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
-#[schemars(rename = "OneSided")]
 pub struct OneSidedTasks {
     /// How many.
     pub count: u64,

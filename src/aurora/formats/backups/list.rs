@@ -94,7 +94,6 @@ impl ListedBackup {
 
 /// A place that could not be listed, or a file that could not be opened.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "NotListedPlace")]
 pub struct UnreadLocation {
     /// Host and path.
     pub place: String,
@@ -151,7 +150,6 @@ pub struct BackupList {
 
 /// A time without a usable backup.
 #[derive(Debug, PartialEq, Serialize, JsonSchema)]
-#[schemars(rename = "Gap")]
 pub struct BackupGap {
     /// The backup before it, in milliseconds since the epoch.
     pub from_ms: i64,

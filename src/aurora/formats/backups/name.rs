@@ -19,7 +19,6 @@ const ZONE_RANGE_MINUTES: std::ops::RangeInclusive<i64> = -720..=840;
 
 /// The time in the name, compared with the time inside.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Claimed")]
 pub struct NameTime {
     /// The minute, without a zone: `2026-11-22 16:04`.
     pub minute: String,

@@ -19,7 +19,6 @@ pub const FORMAT: u32 = 1;
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "Verdict")]
 pub enum BackupVerdict {
     /// Safe to restore, as far as this can be checked without a scheduler.
     Fit,
@@ -42,7 +41,6 @@ const UNREADABLE: [ProblemCode; 5] = [
 /// Problems of the file, its name or its time.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "FileCode")]
 pub enum FileProblemCode {
     /// The file does not exist.
     NotThere,
@@ -62,7 +60,6 @@ pub enum FileProblemCode {
 /// Type of a problem or warning.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
-#[schemars(rename = "Code")]
 pub enum BackupProblemCode {
     /// About the content.
     Inside(ProblemCode),
@@ -72,7 +69,6 @@ pub enum BackupProblemCode {
 
 /// A problem or a warning.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Said")]
 pub struct BackupProblem {
     /// What kind.
     pub code: BackupProblemCode,
@@ -83,7 +79,6 @@ pub struct BackupProblem {
 /// Number of entries of each kind. `null` if unknown, because the file could not be read completely, or because
 /// its release stores them as SQL statements.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Hash, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Counts")]
 pub struct ReportCounts {
     /// Tasks in any state.
     pub tasks: Option<u64>,

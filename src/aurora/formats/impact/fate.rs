@@ -11,7 +11,6 @@ use crate::types::ScheduleStatus;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "Fate")]
 pub enum TaskFate {
     /// Running, but not in the backup: killed.
     Killed,

@@ -52,7 +52,6 @@ pub struct OtherFramework {
 
 /// The judgement about the framework.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "FrameworkJudged")]
 pub struct FrameworkCheck {
     /// Id in the backup.
     pub id: Option<String>,

@@ -143,7 +143,6 @@ impl Instances {
 
 /// A role or an environment.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Group")]
 pub struct ImpactGroup {
     /// Name; empty for tasks with an unknown job.
     pub name: String,

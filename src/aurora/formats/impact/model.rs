@@ -21,7 +21,6 @@ pub const FORMAT: u32 = 1;
 /// The result as one word.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "Verdict")]
 pub enum ImpactVerdict {
     /// No running task would be killed.
     KillsNone,
@@ -35,7 +34,6 @@ pub enum ImpactVerdict {
 
 /// A message with a code for scripts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Note")]
 pub struct ImpactNote {
     /// Code, in lower case with dashes.
     pub code: String,
@@ -80,7 +78,6 @@ pub struct LiveFacts {
 
 /// The effect of a restore.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Impact")]
 pub struct RestoreImpact {
     /// Format of this value.
     pub format: u32,

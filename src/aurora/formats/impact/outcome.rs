@@ -55,7 +55,6 @@ pub enum FrameworkOutcome {
 
 /// The real effect, compared with the prediction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Outcome")]
 pub struct RestoreOutcome {
     /// Format of this value.
     pub format: u32,

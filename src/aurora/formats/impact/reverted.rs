@@ -28,7 +28,6 @@ const CONFIGS_MAX: usize = 8;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "Change")]
 pub enum RevertedChange {
     /// Created since the backup: gone after the restore.
     Vanishes,
@@ -48,7 +47,6 @@ pub enum RevertedChange {
 
 /// One reverted item.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Item")]
 pub struct RevertedItem {
     /// The change.
     pub change: RevertedChange,
@@ -63,7 +61,6 @@ pub struct RevertedItem {
 
 /// Items of one kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Section")]
 pub struct RevertedSection {
     /// Number in the backup; `None` if they are stored as SQL statements.
     pub in_backup: Option<u64>,

@@ -9,7 +9,6 @@ use crate::releases::Feature;
 /// Whether the two releases fit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "VersionFit")]
 pub enum VersionCompatibility {
     /// The same release.
     Same,
@@ -23,7 +22,6 @@ pub enum VersionCompatibility {
 
 /// The judgement about the versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "VersionJudged")]
 pub struct VersionCheck {
     /// Version that wrote the backup, if known.
     pub written_by: Option<String>,

@@ -156,7 +156,6 @@ pub struct NotListed {
 
 /// The scheduler that wrote a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Writer")]
 pub struct BackupWriter {
     /// Version of the scheduler, if its build has one.
     pub version: Option<String>,

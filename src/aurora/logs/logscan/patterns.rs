@@ -20,7 +20,6 @@ use serde::Serialize;
 /// The meaning of a line for the health of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Health")]
 pub enum LineHealth {
     /// Something works.
     Good,

@@ -26,7 +26,6 @@ pub(super) fn plural(number: u64, noun: &str) -> String {
 
 /// A line kept as evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Sample")]
 pub struct SampleLine {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
@@ -88,7 +87,6 @@ impl KindCount {
 /// The reason why a leader ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "End")]
 pub enum LeaderEnd {
     /// A staged backup was committed.
     Commit,
@@ -120,7 +118,6 @@ pub enum LeaderEnd {
 
 /// One scheduler's time as leader.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Election")]
 pub struct LeaderTerm {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
@@ -269,7 +266,6 @@ pub(super) type HostScans = BTreeMap<String, LogScan>;
 
 /// A sequence of zeros in a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(rename = "Zeros")]
 pub struct ZeroRange {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
@@ -282,7 +278,6 @@ pub struct ZeroRange {
 
 /// An abbreviation of a time zone with several meanings: `CST` is used in Chicago and in Shanghai.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(rename = "ZoneWord")]
 pub struct AmbiguousZone {
     /// The abbreviation.
     pub word: String,

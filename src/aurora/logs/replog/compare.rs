@@ -42,7 +42,6 @@ pub struct ReplicaGroup {
 
 /// One replica in the comparison.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Member")]
 pub struct ComparisonMember {
     /// Its host, or its directory.
     pub name: String,
@@ -72,7 +71,6 @@ pub struct ComparisonMember {
 /// The effect of a restart of the whole group on one replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Restart")]
 pub enum RestartOutcome {
     /// It votes.
     Votes,
@@ -93,7 +91,6 @@ pub enum RestartOutcome {
 
 /// A position with more than one learned value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Difference")]
 pub struct ValueDifference {
     /// The position.
     pub position: u64,
@@ -103,7 +100,6 @@ pub struct ValueDifference {
 
 /// The result.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Comparison")]
 pub struct ReplicaComparison {
     /// The replicas in the order given.
     pub members: Vec<ComparisonMember>,

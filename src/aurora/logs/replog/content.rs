@@ -30,7 +30,6 @@ const SNAPSHOTS_MAX: usize = 64;
 
 /// A complete snapshot in the log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "SnapshotAt")]
 pub struct LogSnapshot {
     /// Its positions, the frame header included.
     pub positions: PositionSpan,
@@ -50,7 +49,6 @@ pub struct LogSnapshot {
 /// The state of a scheduler after it replayed this log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Replay")]
 pub enum ReplayOutcome {
     /// No entry of Aurora.
     #[default]
@@ -76,7 +74,6 @@ impl ReplayOutcome {
 
 /// The log's content as Aurora sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Content")]
 pub struct LogContent {
     /// Result of a replay.
     pub replay: ReplayOutcome,

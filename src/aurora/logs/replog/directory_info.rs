@@ -11,7 +11,6 @@ use super::finding::{FindingSeverity, LogFinding};
 /// Type of a directory entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "FileSort")]
 pub enum DirEntryKind {
     /// A regular file.
     File,
@@ -29,7 +28,6 @@ pub enum DirEntryKind {
 
 /// Facts about one directory entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(rename = "FileFacts")]
 pub struct DirEntryInfo {
     /// Its name; `.` is the directory itself.
     pub name: String,
@@ -87,7 +85,6 @@ impl Account {
 /// Whether a replica has the directory open.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "state")]
-#[schemars(rename = "Lock")]
 pub enum LockStatus {
     /// A process holds the lock: a replica is using this directory.
     Held {
@@ -112,7 +109,6 @@ pub enum LockStatus {
 
 /// Surroundings of one directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(rename = "Surroundings")]
 pub struct DirectoryInfo {
     /// The directory.
     pub path: String,

@@ -10,7 +10,6 @@ use super::positions::{PositionSpan, describe_spans};
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Severity")]
 pub enum FindingSeverity {
     /// Normal, but worth knowing.
     Info,
@@ -22,7 +21,6 @@ pub enum FindingSeverity {
 
 /// One finding. The serialized form is a contract: `code` is stable, `message` is for people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Finding")]
 pub struct LogFinding {
     /// Stable code: lower case, words joined with dashes.
     pub code: String,

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
-#[schemars(rename = "Span")]
 pub struct PositionSpan {
     /// First position.
     pub first: u64,

@@ -71,7 +71,6 @@ pub struct Reading<'s> {
 
 /// What replicas with the same log have together. Each list has at most 64 spans.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(rename = "History")]
 pub struct HistorySummary {
     /// The replicas.
     pub replicas: Vec<String>,

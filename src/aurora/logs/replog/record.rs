@@ -17,7 +17,6 @@ use super::leveldb::ByteCursor;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "UPPERCASE")]
-#[schemars(rename = "Status")]
 pub enum VotingStatus {
     /// It votes.
     Voting,

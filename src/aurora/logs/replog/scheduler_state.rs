@@ -33,7 +33,6 @@ const LISTED_MAX: usize = 500;
 
 /// A role's quota.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "HeldQuota")]
 pub struct QuotaSummary {
     /// Whose.
     pub role: String,
@@ -47,7 +46,6 @@ pub struct QuotaSummary {
 
 /// A job update.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "HeldUpdate")]
 pub struct JobUpdateInfo {
     /// `role/environment/name`.
     pub job: String,
@@ -59,7 +57,6 @@ pub struct JobUpdateInfo {
 
 /// The state of a scheduler after it replayed the log.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Held")]
 pub struct StateSummary {
     /// Tasks, ended ones too.
     pub tasks: u64,

@@ -13,7 +13,6 @@ use crate::replog::{
 /// An answer of the engineer, or of the evidence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Answer")]
 pub enum TriageAnswer {
     /// Yes.
     Yes,
@@ -49,7 +48,6 @@ pub struct TriageAnswers {
 /// The leadership, according to logs and ZooKeeper.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Leadership")]
 pub enum LeaderStability {
     /// One stable leader.
     Stable,
@@ -74,7 +72,6 @@ pub struct UnusualMessages {
 /// Purpose of the verdict.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[schemars(rename = "Mode")]
 pub enum VerdictMode {
     /// Something is wrong: is it the log?
     #[default]
@@ -142,7 +139,6 @@ impl ReplicaEvidence {
 /// The recommended action.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "decision")]
-#[schemars(rename = "Decision")]
 pub enum LogDecision {
     /// The log is healthy.
     Healthy,
@@ -222,7 +218,6 @@ impl LogDecision {
 
 /// The place at which to see a reason.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Pointer")]
 pub struct EvidencePointer {
     /// The replica; absent for the scheduler logs.
     pub replica: Option<String>,
@@ -267,7 +262,6 @@ impl EvidencePointer {
 
 /// A sentence and its evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Reason")]
 pub struct VerdictReason {
     /// The sentence.
     pub text: String,
@@ -323,7 +317,6 @@ impl VerdictReason {
 
 /// One of the three questions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Question")]
 pub enum TriageQuestion {
     /// Does the scheduler keep failing over?
     A1,
@@ -356,7 +349,6 @@ impl TriageQuestion {
 /// The engineer's answer and the evidence for one question.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 // Programs may refer to this name in the schema of `log inspect --json`.
-#[schemars(rename = "Beside")]
 pub struct AnswerCheck {
     /// The question.
     pub question: TriageQuestion,
@@ -413,7 +405,6 @@ impl VerdictInput {
 
 /// One replica, judged, as a table row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Judged")]
 pub struct ReplicaVerdict {
     /// Its host.
     pub host: String,
@@ -427,7 +418,6 @@ pub struct ReplicaVerdict {
 
 /// The decision and its reasons.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Verdict")]
 pub struct LogVerdict {
     /// The recommended action.
     pub decision: LogDecision,
