@@ -60,15 +60,14 @@ pub fn journal_show(root: &Path, id: &str, as_json: bool) -> Result<String> {
             }
         }
         folded => {
-            for record in &records {
-                let event =
-                    serde_json::to_string(&record.event).unwrap_or_else(|error| error.to_string());
+            let events = sessions.stored_events(&session, records.len())?;
+            for (record, event) in records.iter().zip(events) {
                 writeln!(
                     out,
                     "{:>6}  {}  {}",
                     record.seq,
                     utc_text(record.at.utc_ms),
-                    escape_invisible(&event)
+                    escape_invisible(&event.to_string())
                 )?;
             }
             damage = damage.or(folded.err().map(|error| error.to_string()));

@@ -97,7 +97,7 @@ impl WaitTimes {
         match &record.event {
             // Nobody was there before, even if the last process ended without a record.
             Event::Resumed { .. } => self.has_person = true,
-            event if session::old_journals::is_takeover(event, state.has_old_writer) => {}
+            event if event.is_takeover() => {}
             _ if !self.has_person => {}
             _ if !self.has_begun => self.before_start_ms += elapsed_ms,
             _ => {
@@ -124,7 +124,7 @@ impl WaitTimes {
             self.steps.remove(&step.id);
         }
         self.has_begun |= matches!(record.event, Event::Began);
-        if state.is_unattended(&record.event) {
+        if record.event.is_unattended() {
             self.has_person = false;
             self.steps.clear();
         }

@@ -7,7 +7,7 @@ use engine::journal::JournalRecord;
 use runbook::model::HostName;
 use runbook::output::Output as _;
 use session::shared_outputs::{Advice, EntryName};
-use session::{AttemptId, Cause, Event, Finding, Outcome, RecordedAnswer, State, old_journals};
+use session::{AttemptId, Cause, Event, Finding, Outcome, RecordedAnswer, State};
 
 /// Something that happened during the drill, and how long it took until someone reacted.
 #[derive(Debug)]
@@ -228,27 +228,23 @@ fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurpris
     if happened.what == SurpriseKind::SessionKilled {
         return matches!(event, Event::Resumed { .. });
     }
-    let (hosts, cause, text) = match event {
+    let (hosts, cause) = match event {
         Event::Observed {
             host,
             finding,
-            seen,
             cause,
             ..
-        } if *finding != Finding::Holds => (from_ref(host), cause.as_ref(), seen.as_str()),
-        Event::Rechecked {
-            host,
-            finding,
-            seen,
-            ..
-        } if *finding != Finding::Holds => (from_ref(host), None, seen.as_str()),
+        } if *finding != Finding::Holds => (from_ref(host), cause.as_ref()),
+        Event::Rechecked { host, finding, .. } if *finding != Finding::Holds => {
+            (from_ref(host), None)
+        }
         Event::AttemptFinished {
             attempt, outcome, ..
         } => match outcome {
-            Outcome::Refused { why, cause, .. } | Outcome::Failed { why, cause } => {
-                (host_of(records, *attempt), cause.as_ref(), why.as_str())
+            Outcome::Refused { cause, .. } | Outcome::Failed { cause, .. } => {
+                (host_of(records, *attempt), cause.as_ref())
             }
-            Outcome::InDoubt { why } => (host_of(records, *attempt), None, why.as_str()),
+            Outcome::InDoubt { .. } => (host_of(records, *attempt), None),
             Outcome::Done(report) => {
                 let lists = report
                     .outputs
@@ -265,11 +261,10 @@ fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurpris
             }
             Outcome::Cancelled { .. } => return false,
         },
-        Event::RowStopped { host, why, .. } => (from_ref(host), None, why.as_str()),
-        Event::HostExcluded { host, .. } | Event::ExcludedHostObserved { host, .. } => {
-            (from_ref(host), None, "")
-        }
-        Event::StepReopened { hosts, why, .. } => (hosts.as_slice(), None, why.as_str()),
+        Event::RowStopped { host, .. }
+        | Event::HostExcluded { host, .. }
+        | Event::ExcludedHostObserved { host, .. } => (from_ref(host), None),
+        Event::StepReopened { hosts, .. } => (hosts.as_slice(), None),
         _ => return false,
     };
     let is_affected = |host: &HostName| happened.host.as_deref() == Some(host.as_str());
@@ -278,14 +273,7 @@ fn reveals(records: &[JournalRecord], event: &Event, happened: &TriggeredSurpris
             is_affected(host)
         }
         Some(Cause::UnusableFile) => happened.file.is_some(),
-        _ => {
-            let is_old = records
-                .first()
-                .is_some_and(|first| old_journals::begins_with(&first.event));
-            let mut names = happened.host.iter().chain(&happened.file);
-            hosts.iter().any(is_affected)
-                || is_old && names.any(|name| old_journals::names(text, name))
-        }
+        _ => hosts.iter().any(is_affected),
     }
 }
 

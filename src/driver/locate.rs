@@ -24,6 +24,7 @@ use runbook::{
     Mode, Problem, ProblemSeverity, Problems,
     includes::{self, Origins},
     inventory::{Inventory, check_needs, load_inventory},
+    load::Origin,
     locate::parse_structure,
     model::Runbook,
     problem::most_similar,
@@ -206,10 +207,12 @@ pub(crate) fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
-        recent_runbooks::load(shipped.file, shipped.yaml().as_bytes()).is_ok_and(|runbook| {
-            let mut groups = runbook.needs.groups.keys();
-            groups.all(|group| inventory.groups.contains_key(group))
-        })
+        recent_runbooks::load(Origin::Author, shipped.file, shipped.yaml().as_bytes()).is_ok_and(
+            |runbook| {
+                let mut groups = runbook.needs.groups.keys();
+                groups.all(|group| inventory.groups.contains_key(group))
+            },
+        )
     });
     match matching.filter(|other| other.name != name) {
         Some(other) => {
@@ -343,7 +346,7 @@ fn is_path(cluster: &str) -> bool {
 }
 
 pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
-    let runbook = recent_runbooks::load(&source.name, &source.bytes)
+    let runbook = recent_runbooks::load(Origin::Author, &source.name, &source.bytes)
         .map_err(|problems| source.origins.relocate(problems))?;
     if runbook.is_team_file() {
         return Err(bad_input(format!(

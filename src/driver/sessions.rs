@@ -13,6 +13,7 @@ use super::{
 use engine::journal::{
     JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
 };
+use runbook::load::Origin;
 use session::{ApplyError, Event, State};
 use text::{clean, units::Stamp};
 use ui::report::StatusReport;
@@ -328,8 +329,12 @@ fn fold(mut events: impl Iterator<Item = (Stamp, Event)>) -> Result<State, Apply
     let Some((at, Event::Opened(opened))) = events.next() else {
         return Err(ApplyError::NotOpened);
     };
-    let runbook = recent_runbooks::load(&opened.runbook_name, opened.runbook.as_bytes())
-        .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
+    let runbook = recent_runbooks::load(
+        Origin::Journal,
+        &opened.runbook_name,
+        opened.runbook.as_bytes(),
+    )
+    .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
     let mut state = State::with_runbook(*opened, runbook, at);
     events.try_for_each(|(at, event)| state.apply(at, &event))?;
     Ok(state)

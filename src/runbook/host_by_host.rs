@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::{
     checker::Checker,
     inventory::Inventory,
-    load::load_repaired,
+    load::{Origin, load_repaired},
     model::{HostName, InputId, InputKind, Runbook, SUBSECTION_MARK, Step, StepId, Target},
     names::steps_with_paths,
     team,
@@ -97,7 +97,9 @@ impl Runbook {
         let Ok((Some(mut unrolled), ..)) = loaded else {
             unreachable!("a valid runbook cannot be read after its groups are written out");
         };
-        drop(team::insert_steps(&mut unrolled));
+        if let Err(problems) = team::insert_steps(Origin::Journal, &mut unrolled) {
+            unreachable!("the team's steps were read before: {problems}");
+        }
         Self {
             needs: self.needs,
             ..unrolled

@@ -46,6 +46,7 @@ mod short_form;
 mod slips;
 pub mod slot_values;
 mod step;
+pub mod stored;
 pub mod team;
 pub mod template;
 pub mod text;
@@ -53,7 +54,7 @@ mod undo_policy;
 mod watch;
 
 pub use checker::parse_duration_ms;
-pub use load::{CHANGES_NOTHING, load_runbook};
+pub use load::{CHANGES_NOTHING, load_runbook, load_stored};
 pub use problem::{Problem, ProblemSeverity, Problems};
 pub use step::CountsFor;
 

@@ -120,9 +120,6 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
             lint_secrets(&mut checker, runbook, kind, &path);
             slips::lint_argv(&mut checker, kind, &path);
             kind.lint(&mut checker, &path.key(kind.name()));
-            if let Some(why) = kind.why_never() {
-                checker.error(&path, why);
-            }
             let output = kind
                 .get::<Command>()
                 .and_then(|command| command.output.as_ref());

@@ -147,20 +147,49 @@ pub(crate) fn read_runbook_structure(bytes: &[u8]) -> Option<YamlNode> {
 /// # Errors
 /// Everything that is wrong with it.
 pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
-    let mut runbook = load_edited(name, bytes, |_| {})?;
-    team::insert_steps(&mut runbook)?;
+    load_whole(Origin::Author, name, bytes)
+}
+
+/// Reads the runbook in a journal. Its session has begun, so a rule that came later does not count for it.
+///
+/// # Errors
+/// It does not have the shape of a runbook of this release or an earlier one.
+pub fn load_stored(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
+    load_whole(Origin::Journal, name, bytes)
+}
+
+/// Where the text of a runbook comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    Author,
+    Journal,
+}
+
+/// Reads a runbook with its team's steps.
+pub fn load_whole(origin: Origin, name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
+    let mut runbook = load_edited(origin, name, bytes, |_| {})?;
+    team::insert_steps(origin, &mut runbook)?;
     Ok(runbook)
 }
 
 /// `edit` gets the values after their short forms are written out.
 pub(crate) fn load_edited(
+    origin: Origin,
     name: &str,
     bytes: &[u8],
     edit: fn(&mut Value),
 ) -> Result<Runbook, Problems> {
     let (runbook, shape, problems) = load_repaired(name, bytes, &edit)?;
+    let has_shape = shape.problems.0.is_empty();
     let problems = merge_problems(shape, problems);
-    runbook.filter(|_| problems.0.is_empty()).ok_or(problems)
+    let is_accepted = match origin {
+        Origin::Author => problems.0.is_empty(),
+        Origin::Journal => has_shape,
+    };
+    match runbook {
+        Some(runbook) if is_accepted => Ok(runbook),
+        _ => Err(problems),
+    }
 }
 
 /// Reads a runbook as far as possible, and returns it with the problems of its shape and all others. If there are any,

@@ -25,6 +25,7 @@ mod problems;
 mod progress;
 mod protocol;
 mod state;
+mod stored;
 mod values;
 
 pub use apply::ApplyError;
@@ -49,7 +50,6 @@ pub use protocol::cause::Cause;
 pub use protocol::command::{Command, GivenAnswer};
 pub use protocol::effect::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Effect};
 pub use protocol::event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
-pub use protocol::old_journals;
 pub use values::context::{RenderContext, is_advised, is_usable};
 pub use values::shared_outputs;
 
@@ -81,6 +81,7 @@ pub use state::{
     OperatorNote, Recheck, RowStatus, SessionDefinition, SessionLifecycle, State, StepRow,
     StepState, StepStatus, UndoEntry, UndoStatus,
 };
+pub use stored::Upgrader;
 pub use text::units::Stamp;
 pub use values::foresight::{Basis, Foresight};
 pub use values::later_actions::needed_programs;

@@ -147,7 +147,7 @@ impl DrillRules for Aurora {
     }
 
     fn smallest_loss(&self, state: &State, is_damaged: &dyn Fn(&str) -> bool) -> Option<u64> {
-        // The last comparison knew the most. Sessions of earlier releases have none.
+        // The last comparison knew the most. Without one, the logs and the backups that were read count.
         let mut comparisons = ["replayed", "repaired", "plans"]
             .into_iter()
             .flat_map(|register| state.results::<PlansOutputs>(register));

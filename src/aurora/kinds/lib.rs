@@ -14,6 +14,7 @@ pub mod outputs;
 pub mod plans;
 mod remote_check;
 mod schedulers;
+mod stored;
 mod tasks;
 
 pub use backup_files::backups::{

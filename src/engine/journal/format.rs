@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::LineDamage;
-use session::Event;
+use session::{Event, Upgrader};
 use text::units::Stamp;
 
 /// Version of the written format. Other versions are not read.
@@ -75,22 +75,34 @@ struct LineIn {
     utc_ms: i64,
     mono_ms: u64,
     prev: String,
-    event: Event,
+    event: serde_json::Value,
     #[serde(rename = "crc")]
     _crc: String,
 }
 
 impl LineIn {
-    fn into_record(self, line: &[u8]) -> JournalRecord {
-        JournalRecord {
+    fn into_record(
+        self,
+        line: &[u8],
+        upgrader: &mut Upgrader,
+    ) -> Result<JournalRecord, LineDamage> {
+        let event = upgrader
+            .upgrade(self.event)
+            .map_err(|error| classify_event(&error))?;
+        if !event.is_durable() {
+            return Err(LineDamage::UnknownEvent(
+                "an event that is never kept".to_owned(),
+            ));
+        }
+        Ok(JournalRecord {
             seq: self.seq,
             at: Stamp {
                 utc_ms: self.utc_ms,
                 mono_ms: self.mono_ms,
             },
-            event: self.event,
+            event,
             hash: LineHash::from_line(line),
-        }
+        })
     }
 }
 
@@ -131,8 +143,18 @@ pub fn encode(seq: u64, at: Stamp, prev: LineHash, event: &Event) -> Result<Vec<
     }
 }
 
-/// Reads a line with its end. It must have this number and follow a line with this hash.
+/// Reads one line with its end, without the events before it. It must have this number and follow a line with this hash.
 pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<JournalRecord, LineDamage> {
+    decode_next(line, seq, prev, &mut Upgrader::default())
+}
+
+/// The same with an upgrader that has read the lines before it.
+pub(super) fn decode_next(
+    line: &[u8],
+    seq: u64,
+    prev: LineHash,
+    upgrader: &mut Upgrader,
+) -> Result<JournalRecord, LineDamage> {
     let parsed = parse(line)?;
     if parsed.seq != seq {
         return Err(LineDamage::Sequence {
@@ -146,17 +168,12 @@ pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<JournalRecord, Li
     if parsed.at != utc_text(parsed.utc_ms) {
         return Err(LineDamage::Time);
     }
-    if !parsed.event.is_durable() {
-        return Err(LineDamage::UnknownEvent(
-            "an event that is never kept".to_owned(),
-        ));
-    }
-    Ok(parsed.into_record(line))
+    parsed.into_record(line, upgrader)
 }
 
 /// Reads a line with its end, without looking at the previous one.
 pub(super) fn decode_unchained(line: &[u8]) -> Result<JournalRecord, LineDamage> {
-    Ok(parse(line)?.into_record(line))
+    parse(line)?.into_record(line, &mut Upgrader::default())
 }
 
 fn parse(line: &[u8]) -> Result<LineIn, LineDamage> {
@@ -197,6 +214,11 @@ fn classify_damage(body: &[u8], error: &serde_json::Error) -> LineDamage {
     {
         return LineDamage::Version(v);
     }
+    LineDamage::Shape(clipped(&error.to_string()))
+}
+
+/// Finds the problem with the event of a record.
+fn classify_event(error: &serde_json::Error) -> LineDamage {
     let message = error.to_string();
     match message
         .strip_prefix("unknown variant `")

@@ -8,9 +8,10 @@ use std::{
 
 use super::{
     JournalError, JournalRecord, LINE_BYTES_MAX, LineDamage, LineHash, decode,
-    format::decode_unchained, store::io_error,
+    format::{decode_next, decode_unchained},
+    store::io_error,
 };
-use session::Event;
+use session::{Event, Upgrader};
 use text::units::Stamp;
 
 /// Largest journal in bytes. A whole recovery needs a few megabytes.
@@ -95,6 +96,18 @@ pub(super) fn first_record(path: &Path) -> Option<JournalRecord> {
     decode(&line, 1, LineHash::NONE).ok()
 }
 
+/// The JSON of the events in these many lines, which the caller knows to be intact.
+pub(super) fn stored_events(path: &Path, count: usize) -> io::Result<Vec<serde_json::Value>> {
+    #[derive(serde::Deserialize)]
+    struct Line {
+        event: serde_json::Value,
+    }
+    let lines = BufReader::new(File::open(path)?).lines().take(count);
+    lines
+        .map(|line| Ok(serde_json::from_str::<Line>(&line?)?.event))
+        .collect()
+}
+
 /// The end of a finished session.
 pub(super) struct RecordedEnd {
     pub outcome: session::OutcomeParts,
@@ -121,9 +134,9 @@ pub(super) fn read_session_end(path: &Path) -> Option<RecordedEnd> {
         for line in lines.into_iter().rev() {
             let record = decode_unchained(line).ok()?;
             match &record.event {
-                Event::Ended { outcome, parts } => {
+                Event::Ended { parts, .. } => {
                     return Some(RecordedEnd {
-                        outcome: session::OutcomeParts::recorded(outcome, parts.as_ref()),
+                        outcome: parts.clone(),
                         last: last.unwrap_or(record),
                     });
                 }
@@ -148,6 +161,7 @@ pub(super) fn scan(
 ) -> Result<Option<TornTail>, JournalError> {
     let mut input = BufReader::with_capacity(1 << 16, input.take(FILE_BYTES_MAX + 1));
     let (mut line, mut seq, mut offset, mut prev) = (Vec::new(), 0, 0_u64, LineHash::NONE);
+    let mut upgrader = Upgrader::default();
     loop {
         line.clear();
         (&mut input)
@@ -165,7 +179,7 @@ pub(super) fn scan(
         let decoded = if line.len() > LINE_BYTES_MAX {
             Err(LineDamage::TooLong)
         } else {
-            decode(&line, seq + 1, prev)
+            decode_next(&line, seq + 1, prev, &mut upgrader)
         };
         match decoded {
             Ok(record) => {

@@ -312,6 +312,16 @@ impl SessionStore {
         Ok((records, end.err()))
     }
 
+    /// The events of a session's first lines as they are written, without what [`session::Upgrader`] changes.
+    pub fn stored_events(
+        &self,
+        id: &str,
+        count: usize,
+    ) -> Result<Vec<serde_json::Value>, JournalError> {
+        let path = self.existing_dir(id)?.journal();
+        read::stored_events(&path, count).map_err(io_error("reading", &path))
+    }
+
     /// All sessions, newest first.
     pub fn list(&self) -> Result<Vec<SessionListing>, JournalError> {
         Ok(self
@@ -433,9 +443,9 @@ impl SessionListing {
                     started: record.at,
                 });
             }
-            Event::Ended { outcome, parts } => {
+            Event::Ended { parts, .. } => {
                 self.status = StoredStatus::Ended {
-                    outcome: session::OutcomeParts::recorded(outcome, parts.as_ref()),
+                    outcome: parts.clone(),
                 }
             }
             _ => {}

@@ -249,7 +249,7 @@ outputs! {
         loss: String,
         /// The number of objects or keys that it removes or sets back.
         lost: Option<usize> as OrNull,
-        /// Their names. Release 0.5.0 has recorded only the number.
+        /// Their names, if they are known.
         loses: Option<AgreedLosses>,
     }
 

@@ -190,10 +190,13 @@ impl Spec for Command {
         self.named_programs()
     }
 
-    fn why_never(&self) -> Option<String> {
-        let is_possible = self.ok.is_empty() || self.ok.iter().any(|code| (0..256).contains(code));
-        (!is_possible)
-            .then(|| "no exit code can match `ok`: write numbers from 0 to 255".to_owned())
+    fn lint(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        if !self.ok.is_empty() && !self.ok.iter().any(|code| (0..256).contains(code)) {
+            checker.error(
+                path,
+                "no exit code can match `ok`: write numbers from 0 to 255",
+            );
+        }
     }
 
     fn may_install_program(&self, program: &str) -> bool {

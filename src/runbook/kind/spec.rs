@@ -67,7 +67,7 @@ pub trait Spec: Fields + ErasedSpec {
     /// rendered.
     fn validate(&self, _: &mut Checker<'_>, _: &DocPath) {}
 
-    /// Warns of what is valid, but probably a mistake.
+    /// Reports what is valid, but probably or certainly a mistake. Only `lint` asks.
     fn lint(&self, _: &mut Checker<'_>, _: &DocPath) {}
 
     /// Returns each text that needs a certain format. Wrong values in the inventory are then found before a session
@@ -103,11 +103,6 @@ pub trait Spec: Fields + ErasedSpec {
     /// Returns the programs that it needs on a host, by name or absolute path.
     fn programs(&self, _: &HostVars<'_>) -> Vec<String> {
         Vec::new()
-    }
-
-    /// Says why it fails on every host. Unlike `validate`, this lets a stored runbook load; only `lint` reports it.
-    fn why_never(&self) -> Option<String> {
-        None
     }
 
     /// True if it checks whether later steps can work.

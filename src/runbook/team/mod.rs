@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::{
     Problems,
-    load::load_edited,
+    load::{Origin, load_edited},
     model::{Condition, Needs, Phase, Runbook, Step, StepId, UndoPolicy},
     overview::OutlineItem,
     scripts,
@@ -86,11 +86,12 @@ impl Point {
 }
 
 /// Moves the steps in `team_steps` to their points.
-pub(crate) fn insert_steps(runbook: &mut Runbook) -> Result<(), Problems> {
+pub(crate) fn insert_steps(origin: Origin, runbook: &mut Runbook) -> Result<(), Problems> {
     let (Some(source), Some(points)) = (&runbook.team_steps, runbook.points.clone()) else {
         return Ok(());
     };
     let team = load_edited(
+        origin,
         &source.file,
         source.text.as_bytes(),
         own_names::prefix_values,
@@ -152,7 +153,7 @@ fn undo_step(team: &Runbook) -> Result<Option<Step>, Problems> {
     let Some(timeout_ms) = undone.map(|step| step.timeout_ms).max() else {
         return Ok(None);
     };
-    let written = load_edited("", UNDO.as_bytes(), |_| {})?;
+    let written = load_edited(Origin::Author, "", UNDO.as_bytes(), |_| {})?;
     let step = written.all_steps().next().cloned();
     // No step that an author writes can have this id.
     Ok(step.map(|step| Step {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use crate::{
     AttemptId, Cause, Event, Finding, Outcome, Report, ServiceChange, Stamp, UnknownCheck,
     problems::failed_answers::Failure,
-    protocol::old_journals::{cause_in, replaced_path_in},
     state::{Attempt, RowStatus, State, UndoStatus},
     values::shared_outputs::{Enforcement, Undone},
 };
@@ -99,7 +98,6 @@ impl State {
             return self.attempt_doubted(id, why, false, false, at);
         }
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
-        let is_old = self.has_old_writer;
         match outcome {
             Outcome::Done(report) => self.attempt_done(attempt, report, at)?,
             Outcome::Refused {
@@ -114,9 +112,7 @@ impl State {
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
                 row.was_refused = true;
                 row.stopped_by = unknown_guard.clone().map(UnknownCheck::Guard);
-                row.cause = cause
-                    .clone()
-                    .or_else(|| cause_in(why, &attempt.host).filter(|_| is_old));
+                row.cause = cause.clone();
             }
             Outcome::Failed { why, cause } => {
                 self.mark_acted(&attempt, &Value::Null)?;
@@ -129,9 +125,7 @@ impl State {
                 self.begin_recheck();
                 self.stop_row(&attempt, why.clone(), false)?;
                 let row = self.row_mut(&attempt.step, &attempt.row_host)?;
-                row.cause = cause
-                    .clone()
-                    .or_else(|| cause_in(why, &attempt.host).filter(|_| is_old));
+                row.cause = cause.clone();
                 if attempt.kind.is_read_only()
                     && attempt.undoes.is_none()
                     && row.cause.as_ref().is_some_and(Cause::leaves_unknown)
@@ -200,8 +194,7 @@ impl State {
             .extend(attempt.kind.blocks_start().then(|| attempt.host.clone()));
         // A later block does not clear this, because its result may be lost.
         if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role()
-            && (Enforcement::read(&report.outputs).enforced == Some(false)
-                || crate::protocol::old_journals::is_unenforced_block(&report.seen))
+            && Enforcement::read(&report.outputs).enforced == Some(false)
         {
             self.unenforced_blocks
                 .push((attempt.host.clone(), attempt.step.clone()));
@@ -234,9 +227,7 @@ impl State {
             let seen = report.seen.clone();
             self.undo_mut(entry)?.status = match report.finding {
                 Finding::Holds => {
-                    let replaced = Undone::read(&report.outputs)
-                        .replaced
-                        .or_else(|| replaced_path_in(&report.seen).map(str::to_owned));
+                    let replaced = Undone::read(&report.outputs).replaced;
                     UndoStatus::Undone {
                         at,
                         message: seen,

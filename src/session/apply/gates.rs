@@ -55,7 +55,6 @@ impl State {
         else {
             return Ok(());
         };
-        let is_old = self.has_old_writer;
         if let Some(register) = self.gate_register(step, *gate).cloned()
             && *finding == Finding::Holds
         {
@@ -70,10 +69,7 @@ impl State {
             finding: *finding,
             message: seen.clone(),
             details: details.clone(),
-            cause: cause.clone().or_else(|| {
-                crate::protocol::old_journals::cause_in(seen, host)
-                    .filter(|_| is_old && *finding == Finding::Unknown)
-            }),
+            cause: cause.clone(),
             since,
             checked_at: at,
         });

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use crate::{
-    AttemptId, Event, OutcomeParts, RecordedAnswer, Stamp, UndoId,
+    AttemptId, Event, RecordedAnswer, Stamp, UndoId,
     state::{CloseReason, EndReason, OperatorNote, RowStatus, SessionLifecycle, State, UndoStatus},
 };
 use runbook::model::{HostName, InputId, StepId};
@@ -101,9 +101,7 @@ impl State {
         if event.is_durable() {
             self.seq += 1;
         }
-        if matches!(event, Event::Resumed { .. })
-            || crate::protocol::old_journals::is_takeover(event, self.has_old_writer)
-        {
+        if matches!(event, Event::Resumed { .. }) || event.is_takeover() {
             // The time without a driver belongs to no step.
             self.step_times.follow(None, self.last_event_at);
         }
@@ -146,11 +144,12 @@ impl State {
                 self.step_mut(step)?.is_cut_off = is_cut_off;
                 self.close_step(step, at, CloseReason::NotNeeded { why: why.clone() })?;
             }
-            Event::Confirmed { step, .. } => {
+            Event::Confirmed {
+                step, unattended, ..
+            } => {
                 self.clear_recovered_results(step);
-                let is_unattended = self.is_unattended(event);
                 let step = self.step_mut(step)?;
-                step.is_unattended = is_unattended;
+                step.is_unattended = *unattended;
                 (step.confirmed, step.phrase_predates_resume) = (true, false);
             }
             Event::StepStarted { step, hosts } => self.step_started(step, hosts, at)?,
@@ -176,16 +175,7 @@ impl State {
                 by_person,
                 outputs,
             } => {
-                self.doubt_settled(
-                    *attempt,
-                    *happened,
-                    (
-                        how,
-                        *by_person || crate::protocol::old_journals::is_said_by_person(how),
-                    ),
-                    outputs,
-                    at,
-                )?;
+                self.doubt_settled(*attempt, *happened, (how, *by_person), outputs, at)?;
             }
             Event::RowVerifying {
                 step,
@@ -349,13 +339,10 @@ impl State {
                     },
                 };
             }
-            Event::Ended { outcome, parts } => {
-                let outcome = self
-                    .outcome_parts
-                    .insert(OutcomeParts::recorded(outcome, parts.as_ref()))
-                    .describe();
+            Event::Ended { outcome: _, parts } => {
+                self.outcome_parts = Some(parts.clone());
                 self.lifecycle = SessionLifecycle::Ended {
-                    outcome,
+                    outcome: parts.describe(),
                     why: self.end_reason().cloned(),
                     at,
                 };
@@ -414,7 +401,6 @@ impl State {
                 if self.only_release.as_deref() != Some(version) {
                     self.only_release = None;
                 }
-                self.has_old_writer = crate::protocol::old_journals::is_old(version);
                 self.current_operator.clone_from(operator);
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;

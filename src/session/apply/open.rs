@@ -19,7 +19,7 @@ const CHECK_INTERVAL_MS_MIN: u64 = 250;
 impl State {
     /// The state after the first event.
     pub fn open(opened: SessionStart, at: Stamp) -> Result<Self, ApplyError> {
-        let runbook = runbook::load_runbook(&opened.runbook_name, opened.runbook.as_bytes())
+        let runbook = runbook::load_stored(&opened.runbook_name, opened.runbook.as_bytes())
             .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
         Ok(Self::with_runbook(opened, runbook, at))
     }
@@ -47,7 +47,6 @@ impl State {
             .collect();
         Self {
             only_release: Some(session.opened.version.as_str().into()),
-            has_old_writer: crate::protocol::old_journals::is_old(&session.opened.version),
             current_operator: session.opened.operator.clone(),
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
             steps,

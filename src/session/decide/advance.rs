@@ -194,7 +194,7 @@ impl DecisionDraft<'_> {
         };
         self.emit(Event::Ended {
             outcome: parts.describe(),
-            parts: Some(parts),
+            parts,
         })
     }
 

@@ -20,13 +20,6 @@ pub struct OutcomeParts {
 }
 
 impl OutcomeParts {
-    /// Takes the members of an [`Event::Ended`](crate::Event::Ended).
-    pub fn recorded(outcome: &str, parts: Option<&Self>) -> Self {
-        parts
-            .cloned()
-            .unwrap_or_else(|| crate::protocol::old_journals::parts_of(outcome))
-    }
-
     pub fn describe(&self) -> String {
         self.whole("must be repaired")
     }

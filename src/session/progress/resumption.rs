@@ -120,9 +120,7 @@ impl State {
             Event::ForecastExpected
             | Event::LockMissing { .. }
             | Event::InventoryReplaced { .. } => return Ok(()),
-            _ if !event.is_durable()
-                || crate::protocol::old_journals::is_takeover(event, self.has_old_writer) =>
-            {
+            _ if !event.is_durable() || event.is_takeover() => {
                 return Ok(());
             }
             Event::Resumed { asks_first, .. } => {

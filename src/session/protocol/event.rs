@@ -1,6 +1,6 @@
 //! The events of a session. The journal keeps them, and they contain everything that is needed to rebuild the state
 //! without the files of the runbook and the inventory. Their format is a promise: `FORMAT` counts its versions, and a
-//! journal with unknown events is not read.
+//! journal with unknown events is not read. Stored events are read only through [`Upgrader`](crate::Upgrader).
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -328,8 +328,7 @@ pub enum Event {
     /// The session is over.
     Ended {
         outcome: String,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        parts: Option<OutcomeParts>,
+        parts: OutcomeParts,
     },
     /// A host was excluded.
     #[serde(rename = "host_left_out")]
@@ -429,6 +428,28 @@ impl Event {
             takes_over: false,
             automatic: false,
         }
+    }
+
+    /// True if another person takes the session over.
+    pub fn is_takeover(&self) -> bool {
+        matches!(
+            self,
+            Self::Noted {
+                takes_over: true,
+                ..
+            }
+        )
+    }
+
+    /// True for a confirmation by an answers file.
+    pub fn is_unattended(&self) -> bool {
+        matches!(
+            self,
+            Self::Confirmed {
+                unattended: true,
+                ..
+            }
+        )
     }
 
     /// True for events that may follow the end of the session.

@@ -5,4 +5,3 @@ pub mod command;
 pub mod effect;
 pub mod event;
 pub mod ids;
-pub mod old_journals;

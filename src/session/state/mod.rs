@@ -50,7 +50,6 @@ pub enum Recheck {
 /// The state of a session at one moment. Each change makes a new state, which shares its unchanged parts with the old
 /// one.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct State {
     pub session: Arc<SessionDefinition>,
     /// The person who opened or last resumed it, and the machine.
@@ -149,8 +148,6 @@ pub struct State {
     pub missing_lock: Option<String>,
     /// Known once the session has ended.
     pub outcome_parts: Option<crate::OutcomeParts>,
-    /// True while the events come from a release that left some facts to its sentences.
-    pub has_old_writer: bool,
     /// The release that has written all events; `None` if there were several.
     pub(crate) only_release: Option<Arc<str>>,
     pub is_paused: bool,

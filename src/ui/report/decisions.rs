@@ -74,7 +74,7 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
             Event::Confirmed { step, typed, .. } => {
                 let was_asked = std::mem::take(&mut is_just_resumed);
                 let continued = continuation(&state, step, &mut covers_nothing)
-                    .filter(|_| !state.is_unattended(event));
+                    .filter(|_| !event.is_unattended());
                 decision_for_confirmation(&state, step, typed.clone(), was_asked).or(continued)
             }
             _ => decision_for_event(&state, event, at.since(last_driven)),
@@ -91,7 +91,7 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
                 ..decision
             });
         }
-        if !session::old_journals::is_takeover(event, state.has_old_writer) {
+        if !event.is_takeover() {
             last_driven = *at;
         }
         if let Event::StepDone { step } = event
@@ -126,7 +126,6 @@ fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option
         return None;
     }
     let verb = match (std::mem::take(covers_nothing), &step.reopen_reason) {
-        _ if state.has_old_writer => return None,
         (_, Some(_)) => "Repeated",
         (true, None) => "Continued with",
         (false, None) => return None,
@@ -140,7 +139,6 @@ fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option
 
 fn why_repeated(state: &State, step: &StepState) -> Option<String> {
     match &step.reopened_before {
-        _ if state.has_old_writer => None,
         Some(rerun) => Some(format!(
             "it was outdated, as was “{}”",
             state.step_title(rerun)
@@ -262,7 +260,7 @@ fn decision_for_event(state: &State, event: &Event, away_ms: u64) -> Option<Deci
             by_person: false,
             how,
             ..
-        } if !session::old_journals::is_said_by_person(how) => {
+        } => {
             decision.is_interlude = true;
             let attempt = state.attempts.get(attempt)?;
             (

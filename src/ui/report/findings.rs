@@ -181,15 +181,12 @@ fn of_losses(
     losses: &Losses,
     now: Stamp,
 ) -> Vec<OutcomeFinding> {
-    let restored = losses.say_committed(Topic::Restored);
-    // Older journals have only the long sentences.
-    let has_short_words = !restored.is_empty();
     let mut all = vec![
         same(
             Subject::Problem,
             prefixed("before the abort: ", summary.problem_at_abort.as_ref()),
         ),
-        same(Subject::Restored, restored),
+        same(Subject::Restored, losses.say_committed(Topic::Restored)),
         same(Subject::Guessed, losses.say_committed(Topic::Guessed)),
     ];
     match &losses.so_far {
@@ -203,10 +200,8 @@ fn of_losses(
     }
     let mut besides = same(Subject::Besides, losses.say_committed(Topic::Besides));
     let mut watch = same(Subject::Watch, summary.watch.clone().unwrap_or_default());
-    if has_short_words {
-        besides.headline = losses.say_committed(Topic::BesidesInShort);
-    }
-    if has_short_words && !state.has_taken_offer {
+    besides.headline = losses.say_committed(Topic::BesidesInShort);
+    if !state.has_taken_offer {
         watch.headline = losses.say_committed(Topic::Resumed)
             + &prefixed(". ", non_empty(&losses.say_committed(Topic::HowToStop)));
     }
@@ -350,7 +345,6 @@ fn work(summary: &SessionSummary, losses: &Losses) -> Vec<OutcomeFinding> {
             "its configuration may be outdated",
         ),
     ] {
-        // Older journals do not say who has to act.
         let has_no_owner = losses.to_act.is_empty() && !names.is_empty();
         all.push(finding(
             subject,

@@ -27,7 +27,7 @@ use runbook::{
 };
 use session::{
     AttemptId, CloseReason, Event, Finding, Outcome, RenderContext, State, StepStatus,
-    display_status, old_journals,
+    display_status,
 };
 use text::compose::only_if;
 use text::{units::Stamp, words::duration};
@@ -152,12 +152,7 @@ impl<'a> Gatherer<'a> {
             text,
             words,
         });
-        let is_old = self
-            .report
-            .presences
-            .last()
-            .is_some_and(|last| old_journals::is_old(&last.version));
-        if !old_journals::is_takeover(event, is_old) {
+        if !event.is_takeover() {
             self.last_driven = *at;
             if let Some(presence) = self.report.presences.last_mut() {
                 presence.to = self.at.clone();

@@ -47,7 +47,7 @@ impl From<FoundLoss<'_>> for Impact {
             } else {
                 Stage::Predicted
             },
-            found: found.outputs.clone(),
+            found: runbook::stored::as_recorded(found.outputs),
             loss: found.loss,
         }
     }

@@ -29,7 +29,6 @@ use runbook::{
 use session::{
     Availability, ClusterHealth, Countdown, EndReason, Finding, Happened, OutageStatus,
     RecordedAnswer, RenderContext, SessionLifecycle, State, StepLoss, StepState, StepStatus, Tense,
-    old_journals,
     shared_outputs::{Amendment, EntryNotes},
 };
 use text::compose::{JoinExt, only_if, prefixed};
@@ -281,6 +280,16 @@ impl PointOfNoReturn {
     }
 }
 
+/// A runbook may put this warning into its `outcome`, but every page has a line of its own for it.
+fn without_warning(outcome: &str, warning: &str) -> String {
+    if warning.is_empty() {
+        return outcome.to_owned();
+    }
+    outcome
+        .replacen(&format!(", {warning}"), "", 1)
+        .replacen(warning, "", 1)
+}
+
 impl SessionSummary {
     fn new(state: &State, now: Stamp, tense: Tense, losses: &Losses) -> Self {
         let ended = model::end_time(state);
@@ -303,8 +312,7 @@ impl SessionSummary {
             .as_ref()
             .map(session::OutcomeParts::result_with_repairs);
         let ongoing = |has_taken_offer| losses.say_committed(Topic::Ongoing { has_taken_offer });
-        let ending =
-            old_journals::without_warning(result.as_ref().unwrap_or(&outcome), &ongoing(false));
+        let ending = without_warning(result.as_ref().unwrap_or(&outcome), &ongoing(false));
         let watch = non_empty(&ongoing(state.has_taken_offer)).map(|watch| {
             watch.to_owned() + &prefixed(". ", non_empty(&losses.say_committed(Topic::HowToStop)))
         });

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Port, Process, Service};
-use aurora_kinds::outputs::CostRows;
+use aurora_kinds::outputs::{CostRows, CountedJob, LossTotals};
 use aurora_kinds::{
     Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, NewestBackup, OtherRestore,
     Presence, RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
@@ -165,6 +165,7 @@ Typed::LogBegin(begin) => log_begin(begin, known),
                     "kills_text": format!("{} running tasks will be KILLED", kills + 1), "setbacks_text": "", "gone_text": "", "unknown_text": "", "orphans_text": if cluster.orphaned { "1 task will be orphaned." } else { "" }, "goes_on": "",
                     "rows": Value::from(CostRows { restores: "the backup of 03:00:00 UTC".to_owned(), kills: format!("{} tasks", kills + 1), orphans: text::compose::text_if(cluster.orphaned, "1 task"), ..CostRows::default() }),
                     "goes_on_if_paused": "Paused: www/prod/web.", "killed_jobs": [{ "job": "www/prod/web", "kills": kills + 1 }],
+                    "totals": totals_of_web(kills + 1),
                     "updates": "www/prod/web 1", "updated_jobs": "www/prod/web", "drain_commands": "",
                     "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],
                     "owners_text": owners, "list": "list.txt" }))
@@ -175,6 +176,7 @@ Typed::LogBegin(begin) => log_begin(begin, known),
         Typed::Outcome(_) => is(
             cluster.tasks <= TASKS_IN_BACKUP,
             "what was to be killed is gone", ).with_outputs(json!({ "as_predicted": "yes", "lost": [], "killed": super::cluster::TASKS - cluster.tasks,
+            "totals": totals_of_web(super::cluster::TASKS - cluster.tasks),
             "lost_jobs": [{ "job": "www/prod/web", "tasks": super::cluster::TASKS - cluster.tasks }] })),
         Typed::StartLog(_) => holds(json!({ "warning": "" })),
         Typed::LostTasks(_) => holds(json!({})),
@@ -704,4 +706,14 @@ fn log_begin(begin: &aurora_kinds::LogBegin, known: &EarlierOutputs) -> Report {
         (BEYOND.to_string(), "somewhere")
     };
     holds(json!({ "at": at, "old": old, "sure": "yes" }))
+}
+
+/// The output `totals`, if the one job of the model loses these tasks.
+fn totals_of_web(tasks: u32) -> Value {
+    let job = CountedJob {
+        job: "www/prod/web".to_owned(),
+        tasks: tasks.into(),
+        ..CountedJob::default()
+    };
+    LossTotals::of(&[job]).into()
 }

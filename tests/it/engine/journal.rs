@@ -65,6 +65,15 @@ pub fn opened(id: &str) -> SessionStart {
     }
 }
 
+fn result(text: &str) -> session::OutcomeParts {
+    session::OutcomeParts {
+        health: None,
+        result: text.to_owned(),
+        aftermath: Vec::new(),
+        to_repair: Vec::new(),
+    }
+}
+
 fn note(text: &str) -> Event {
     Event::note(text.to_owned())
 }
@@ -104,7 +113,7 @@ fn decisions() -> Vec<Vec<Event>> {
         ],
         vec![Event::Ended {
             outcome: "recovered".to_owned(),
-            parts: None,
+            parts: result("recovered"),
         }],
     ]
 }
@@ -829,7 +838,7 @@ fn unfinished_sessions_are_found_newest_first() {
             .unwrap();
         let end = Event::Ended {
             outcome: "done".to_owned(),
-            parts: None,
+            parts: result("done"),
         };
         let more = if n % 2 == 0 {
             vec![note("it goes on")]
@@ -847,7 +856,7 @@ fn unfinished_sessions_are_found_newest_first() {
             3,
             Some(at(6)),
             StoredStatus::Ended {
-                outcome: session::OutcomeParts::recorded("done", None)
+                outcome: result("done")
             }
         )
     );

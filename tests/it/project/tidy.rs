@@ -606,10 +606,12 @@ fn outputs_are_read_as_types() {
         ("actions/kinds/files/aside.rs", "the manifest on a host"),
         ("aurora/kinds/client/", "Aurora's pages"),
         ("aurora/kinds/remote_check.rs", "a request from any version"),
+        ("aurora/kinds/stored.rs", "the outputs of earlier releases"),
         ("drills/debrief.rs", "the inventory"),
         ("drills/watch.rs", "a line of the journal"),
         ("etcd/formats/", "objects of Kubernetes"),
         ("session/hosts/inventory_change.rs", "the inventory"),
+        ("session/stored/", "the events of earlier releases"),
     ];
     let looks_up = |source: &Source| {
         let code = source.code();

@@ -5,6 +5,7 @@ pub mod recorded_sessions;
 pub mod sessions;
 mod stored;
 mod team_files;
+mod upgrade;
 
 use std::collections::BTreeSet;
 

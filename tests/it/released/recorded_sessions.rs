@@ -9,6 +9,7 @@ use engine::journal::{FORMAT, JournalRecord, LineHash, read, utc_text};
 use runbook::{
     model::{ItemId, Step},
     output::{Output as _, Scalar, Shape},
+    stored::as_recorded,
 };
 use session::{
     CloseReason, Command, Event, RowStatus, SessionLifecycle, State, StepStatus, UndoStatus, decide,
@@ -62,8 +63,18 @@ pub fn journal(lines: &str) -> String {
     journal
 }
 
+/// Returns the JSON of each event, as its release wrote it.
+pub fn stored_events(lines: &str) -> impl Iterator<Item = Value> {
+    let texts = lines.lines().filter_map(|line| line.splitn(3, ' ').last());
+    texts.map(|text| serde_json::from_str(text).unwrap())
+}
+
 pub fn records(packed: &[u8]) -> Vec<JournalRecord> {
-    let journal = journal(&unpacked(packed));
+    read_lines(&unpacked(packed))
+}
+
+pub fn read_lines(lines: &str) -> Vec<JournalRecord> {
+    let journal = journal(lines);
     let (mut records, torn) = read(journal.as_bytes(), "journal.jsonl".as_ref()).unwrap();
     assert_eq!(torn, None);
     for record in &mut records {
@@ -142,7 +153,11 @@ fn state_facts(state: &State, out: &mut String) {
     }
     for (register, hosts) in state.outputs.iter() {
         for (host, value) in hosts.iter() {
-            let _ = writeln!(out, "output {register} of {host}: {}", short_hash(value));
+            let _ = writeln!(
+                out,
+                "output {register} of {host}: {}",
+                short_hash(&as_recorded(value))
+            );
         }
     }
     for entry in state.undo.iter() {
@@ -229,7 +244,7 @@ fn misfits(name: &str, shape: &Shape, value: &Value) -> Vec<String> {
 fn lost_outputs(state: &State) -> Vec<String> {
     let mut lost = Vec::new();
     for (register, by_host) in state.outputs.iter() {
-        for outputs in by_host.values() {
+        for outputs in by_host.values().map(as_recorded) {
             let writers = state
                 .runbook()
                 .all_steps()
@@ -237,7 +252,7 @@ fn lost_outputs(state: &State) -> Vec<String> {
                 .filter(|(name, _)| *name == register);
             lost.extend(
                 writers
-                    .map(|(_, kind)| misfits(kind.name(), &kind.outputs().shape, outputs))
+                    .map(|(_, kind)| misfits(kind.name(), &kind.outputs().shape, &outputs))
                     .min_by_key(Vec::len)
                     .unwrap(),
             );
@@ -306,22 +321,26 @@ fn the_last_event_names_the_loss_and_the_updates_once() {
     }
 }
 
+/// Returns the facts of a recorded session's state and report, and the state.
+pub fn facts(lines: &str) -> (String, State) {
+    let records = read_lines(lines);
+    let state = replayed(&records);
+    let mut out = format!("{} events\n", records.len());
+    state_facts(&state, &mut out);
+    let report = report::json(&report::build_report(&records, &state));
+    report_facts("report", &report, &mut out);
+    (out, state)
+}
+
 #[test]
 fn recorded_sessions_replay_to_the_same_state_and_report() {
     assert_eq!(FORMAT, 1);
     let (mut out, mut lost) = (String::new(), BTreeSet::new());
     assert!(ids().len() >= 128);
     for name in ids() {
-        let records = records(&fs::read(dir().join(format!("{name}.gz"))).unwrap());
-        let state = replayed(&records);
+        let (facts, state) = facts(&lines_of(&name));
         lost.extend(lost_outputs(&state));
-        let _ = writeln!(out, "== {name}, {} events", records.len());
-        state_facts(&state, &mut out);
-        report_facts(
-            "report",
-            &report::json(&report::build_report(&records, &state)),
-            &mut out,
-        );
+        let _ = write!(out, "== {name}, {facts}");
     }
     assert!(lost.is_empty(), "{lost:?}");
     let file = dir().join("facts.txt");

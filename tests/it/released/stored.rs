@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs};
 
 use serde_json::Value;
 
-use super::recorded_sessions::{dir, ids, journal, lines_of};
+use super::recorded_sessions::{dir, ids, journal, lines_of, stored_events};
 use crate::e2e::rig::Rig;
 use driver::run::reopen;
 use engine::journal::SessionStore;
@@ -178,4 +178,18 @@ fn a_finished_record_does_not_claim_that_something_is_left() {
     assert_eq!(report["stays"], Value::Null);
     let brief = rig.run(&["brief", id]).expect(0).out;
     assert!(!brief.contains("still in place"), "{brief}");
+}
+
+#[test]
+fn journal_show_prints_an_old_event_as_it_is_written() {
+    let rig = Rig::bare();
+    let id = "20261220-141906-west-bkfb";
+    let lines = lines_of(id);
+    put_journal(&rig, id, &lines);
+    let shown = rig.run(&["journal", "show", "--json", id]).expect(0).out;
+    let events = shown.lines().map(|line| {
+        let (_, event) = line.split_once("Z  ").unwrap();
+        serde_json::from_str::<Value>(event).unwrap()
+    });
+    assert!(events.eq(stored_events(&lines)));
 }

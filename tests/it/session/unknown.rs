@@ -8,9 +8,7 @@ use super::sim::{Sim, World};
 use crate::typed::{Typed, typed};
 use driver::plain::{ParsedInput, current_question, parse_line};
 use runbook::{Mode, kind::Kind};
-use session::{
-    ActionRequest, CheckRequest, Command, Finding, Outcome, OutcomeParts, Refusal, Report,
-};
+use session::{ActionRequest, CheckRequest, Command, Finding, Outcome, Refusal, Report};
 use ui::report::{build_report, markdown};
 
 const RUNBOOK: &str = r#"
@@ -264,65 +262,4 @@ fn after_a_change_by_hand_the_step_still_reads_what_later_ones_need() {
     assert!(sim.question().contains("`left.rows` on s2"));
     sim.type_line(":value 0").unwrap();
     assert_eq!(sim.world.ran.last().unwrap(), "s2: tell 0");
-}
-
-#[test]
-fn in_an_old_journal_a_silent_host_is_not_mistaken_for_the_host_of_the_action() {
-    use session::{Cause, old_journals::cause_in};
-    let silent = |host: &str| Some(Cause::HostUnreachable { host: host.into() });
-    let guard = "the result of its safety check (process) is unknown: s2: s2 does not answer; nothing was done there";
-    assert_eq!(cause_in(guard, &"s1".into()), silent("s2"));
-    assert_eq!(
-        cause_in("ssh failed; nothing was asked of it", &"s1".into()),
-        silent("s1")
-    );
-    assert_eq!(cause_in("exit code 1", &"s1".into()), None);
-}
-
-#[test]
-fn an_old_outcome_is_taken_apart() {
-    let parts_of = |outcome| OutcomeParts::recorded(outcome, None);
-    let parts = parts_of(
-        "west DOES NOT SERVE (s1: no; s2: no); aborted: a; b; s2 and s3 has to be seen to on its return",
-    );
-    assert_eq!(
-        parts.health.as_deref(),
-        Some("west DOES NOT SERVE (s1: no; s2: no)")
-    );
-    assert_eq!(
-        (parts.result.as_str(), parts.to_repair.len()),
-        ("aborted: a; b", 2)
-    );
-    let plain = "completed; 1 change is still on the cluster";
-    assert_eq!(
-        parts_of(plain),
-        OutcomeParts {
-            health: None,
-            result: plain.to_owned(),
-            aftermath: Vec::new(),
-            to_repair: Vec::new()
-        }
-    );
-}
-
-#[test]
-fn a_message_is_read_for_its_cause_only_after_an_old_release() {
-    for (version, cause) in [
-        ("0.1.0", Some(&session::Cause::IgnoresStop)),
-        ("0.5.0", None),
-    ] {
-        let yaml = "{ format: 1, id: x, title: X, phases: [{ title: A, steps: [{ title: B, do: [{ wait: { for: 1s } }] }] }] }";
-        let mut sim = Sim::new(yaml, Mode::Recovery, super::sim::Healthy);
-        sim.begin();
-        let (state, why) = (&mut sim.state, "it ignores its stop command");
-        for event in [
-            serde_json::json!({ "resumed": { "operator": "a", "machine": "m", "version": version, "pid": 1 } }),
-            serde_json::json!({ "attempt_finished": { "attempt": 1, "took_ms": 1, "outcome": { "failed": { "why": why } } } }),
-        ] {
-            state
-                .apply(state.last_event_at, &serde_json::from_value(event).unwrap())
-                .unwrap();
-        }
-        assert_eq!(state.steps[0].rows[0].stop_cause(), cause);
-    }
 }

@@ -318,15 +318,32 @@ fn a_journal_of_format_1_keeps_its_bytes_and_its_state() {
     }
     let (records, state) = golden();
     let mut prev = LineHash::NONE;
+    let mut upgraded = Vec::new();
     for (record, line) in records.iter().zip(
         fs::read_to_string(data("v1.jsonl"))
             .unwrap()
             .split_inclusive('\n'),
     ) {
         let again = encode(record.seq, record.at, prev, &record.event).unwrap();
-        assert_eq!(String::from_utf8(again).unwrap(), line);
+        if again != line.as_bytes() {
+            upgraded.push(&record.event);
+        }
         prev = record.hash;
     }
+    // These two have only a sentence for a fact that is a member today.
+    assert!(
+        matches!(
+            upgraded[..],
+            [
+                Event::DoubtSettled {
+                    by_person: true,
+                    ..
+                },
+                Event::Ended { .. }
+            ]
+        ),
+        "{upgraded:?}"
+    );
     assert_eq!(state.seq, records.len() as u64);
     assert!(
         state

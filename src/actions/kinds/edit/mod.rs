@@ -269,11 +269,9 @@ impl Spec for Edit {
         }
     }
 
-    fn why_never(&self) -> Option<String> {
-        match self {
-            Self::Set { file, keep: Some(keep), .. } | Self::Write { file, keep: Some(keep), .. } if Path::new(file.as_str()) == Path::new(keep.as_str()) =>
-                Some("`keep` is the file itself, so its original would be lost: name another path, or leave `keep` out".to_owned()),
-            _ => self.file_and_wanted().0.as_str().is_empty().then(|| "`file` is empty: write its path".to_owned()),
+    fn lint(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        if let Some(why) = self.why_impossible() {
+            checker.error(path, why);
         }
     }
 
@@ -430,9 +428,18 @@ impl PreparedEdit {
 }
 
 impl Edit {
+    /// Says why it fails on every host.
+    fn why_impossible(&self) -> Option<String> {
+        match self {
+            Self::Set { file, keep: Some(keep), .. } | Self::Write { file, keep: Some(keep), .. } if Path::new(file.as_str()) == Path::new(keep.as_str()) =>
+                Some("`keep` is the file itself, so its original would be lost: name another path, or leave `keep` out".to_owned()),
+            _ => self.file_and_wanted().0.as_str().is_empty().then(|| "`file` is empty: write its path".to_owned()),
+        }
+    }
+
     async fn prepare(&self, context: &Context<'_>) -> Result<PreparedEdit, ActionError> {
         let (file, wanted) = self.file_and_wanted();
-        if let Some(why) = self.why_never() {
+        if let Some(why) = self.why_impossible() {
             return refused(why);
         }
         let [content] = read_files(context, [file.as_str()]).await?;

@@ -2,9 +2,7 @@
 //! `sentences` words them for every summary, and `report` for the report's own sections.
 
 mod report;
-mod sentences;
-
-use std::{cmp::Reverse, collections::BTreeMap};
+pub(crate) mod sentences;
 
 use crate::outputs::{
     CountedJob, CountedTasks, ImpactOutputs, KillsAtStart, LossTotals, OutcomeOutputs,
@@ -38,16 +36,9 @@ impl TaskLoss {
             .iter()
             .map(CountedJob::from)
             .collect();
-        // Older journals have only `jobs`, and no totals.
-        if jobs.is_empty() {
-            jobs.extend(affected_jobs(&prediction));
-        }
         jobs.retain(|job| job.tasks > 0);
-        let totals = prediction
-            .killed
-            .totals
-            .clone()
-            .unwrap_or_else(|| LossTotals::of(&jobs));
+        // Without totals, it lists no job.
+        let totals = prediction.killed.totals.clone().unwrap_or_default();
         Self {
             prediction,
             source: Source::Backup,
@@ -72,72 +63,12 @@ impl TaskLoss {
     pub fn counted(outcome: OutcomeOutputs, prediction: ImpactOutputs) -> Self {
         let mut loss = Self::predicted(prediction);
         if let Some(counted) = &outcome.counted {
-            loss.jobs = if counted.lost_jobs.is_empty() {
-                loss.jobs_by_id(counted)
-            } else {
-                counted.lost_jobs.clone()
-            };
-            loss.totals = counted
-                .totals
-                .clone()
-                .unwrap_or_else(|| LossTotals::of(&loss.jobs));
+            loss.jobs = counted.lost_jobs.clone();
+            loss.totals = counted.totals.clone().unwrap_or_default();
         }
         loss.source = Source::Count(outcome.into());
         loss
     }
-
-    /// Older journals have only the ids of the tasks. Their jobs and owners are in the prediction.
-    fn jobs_by_id(&self, counted: &CountedTasks) -> Vec<CountedJob> {
-        let known: Vec<_> = self
-            .jobs
-            .iter()
-            .cloned()
-            .chain(affected_jobs(&self.prediction))
-            .collect();
-        let mut by_job = BTreeMap::new();
-        for task in &counted.lost {
-            let mut matching: Vec<_> = known
-                .iter()
-                .filter(|job| is_task_of_job(task, &job.job))
-                .collect();
-            matching.dedup_by_key(|job| &job.job);
-            let name = if let [only] = matching[..] {
-                &only.job
-            } else {
-                task
-            };
-            let job = by_job.entry(name).or_insert_with(|| CountedJob {
-                job: name.clone(),
-                owners: matching
-                    .last()
-                    .map(|job| job.owners.clone())
-                    .unwrap_or_default(),
-                ..CountedJob::default()
-            });
-            job.tasks += 1;
-        }
-        let mut jobs: Vec<_> = by_job.into_values().collect();
-        jobs.sort_by_key(|job| Reverse(job.tasks));
-        jobs
-    }
-}
-
-fn affected_jobs(prediction: &ImpactOutputs) -> impl Iterator<Item = CountedJob> {
-    prediction.jobs.iter().map(|job| CountedJob {
-        job: job.job.clone(),
-        tasks: job.kills,
-        restarts: None,
-        owners: job.owners.clone(),
-    })
-}
-
-/// True if a task's id is one of this job: role, environment, name, instance and a unique part.
-fn is_task_of_job(task: &str, job: &str) -> bool {
-    let rest = task.strip_prefix(&(aurora::mesos::state::job_in_task_id(job) + "-"));
-    rest.and_then(|rest| rest.split_once('-'))
-        .is_some_and(|(instance, _)| {
-            !instance.is_empty() && instance.bytes().all(|byte| byte.is_ascii_digit())
-        })
 }
 
 impl Loss for TaskLoss {
@@ -272,17 +203,5 @@ mod tests {
         let loss =
             predicted(&json!({ "running": 9, "starts": 5, "counts": { "pending-runs": 1 } }));
         assert!(format!("{:?}", loss.details()).contains("or scheduled: 6"));
-    }
-
-    #[test]
-    fn a_task_id_matches_only_its_own_job() {
-        let id = "search-prod-indexer-3-2681cb9e-5d6b-4064-acea-ef845ec9533a";
-        assert!(is_task_of_job(id, "search/prod/indexer"));
-        assert!(is_task_of_job("www-prod-api-v2-3-2681", "www/prod/api.v2"));
-        assert!(
-            !is_task_of_job(id, "search/prod/index")
-                && !is_task_of_job(id, "search/prod")
-                && !is_task_of_job("", "a/b/c")
-        );
     }
 }

@@ -85,7 +85,7 @@ fn describe_as_predicted(outcome: &OutcomeOutputs) -> Option<String> {
 }
 
 /// The jobs that are gone, and the changes that are set back.
-fn lost_besides_tasks(prediction: &ImpactOutputs) -> String {
+pub(crate) fn lost_besides_tasks(prediction: &ImpactOutputs) -> String {
     let jobs = match prediction.gone.as_slice() {
         [] => String::new(),
         [job] => format!("The job {job} is gone. "),

@@ -144,7 +144,7 @@ outputs! {
         evidence: Option<EvidenceFile>,
     }
 
-    /// Not every release has counted the optional ones.
+    /// An optional number is `None` if it was not counted.
     pub struct CountedTasks {
         killed: u64,
         killed_besides: u64,

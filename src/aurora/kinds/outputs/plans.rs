@@ -75,7 +75,7 @@ outputs! {
         adopts: Vec<String>,
         loses_nothing: bool,
         completeness: Option<Completeness>,
-        /// By job. Release 0.5.0 has recorded only the numbers.
+        /// By job, if they are known.
         killed: Option<AgreedLosses>,
         set_back: Option<AgreedLosses>,
     }

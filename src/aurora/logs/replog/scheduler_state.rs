@@ -91,8 +91,7 @@ pub struct StateSummary {
 
 impl StateSummary {
     pub fn knows_tasks(&self) -> bool {
-        // The journals of earlier releases do not say what is missing.
-        self.complete || !self.unknown.is_empty() && !self.unknown.has(StoreName::Tasks)
+        !self.unknown.has(StoreName::Tasks)
     }
 }
 
