@@ -11,6 +11,7 @@ macro_rules! tell {
 
 mod absence;
 pub mod appearance;
+mod cannot_resume;
 pub mod cluster_identity;
 pub mod cluster_locks;
 pub mod connect;

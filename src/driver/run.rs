@@ -14,6 +14,7 @@ use anyhow::{Context as _, Result};
 use tokio::{task::JoinHandle, time::timeout};
 
 use super::{
+    cannot_resume::ensure_resumable,
     cluster_locks::{ClusterLocks, UnfinishedPolicy},
     connect,
     corrected_inventory::replace_inventory,
@@ -181,6 +182,9 @@ pub fn reopen(sessions: &SessionStore, id: &str) -> Result<OpenSession> {
         Err(error) => return Err(intact_copy::suggest_copy(sessions, id, error)),
     };
     let state = replay(records)?;
+    if journal.is_ok() {
+        ensure_resumable(&state)?;
+    }
     crate::runbook_notes::note_changed_files(&state);
     Ok(OpenSession {
         id: id.to_owned(),

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, io::Write as _, path::Path, time::Duration};
 use anyhow::{Context as _, Result};
 
 use super::{
+    cannot_resume::ensure_resumable,
     cluster_identity,
     cluster_locks::{self, how_to_continue, local_session_dir, state_from_copy, with_newest_copy},
     connect,
@@ -79,7 +80,8 @@ pub fn take_over(sessions: &SessionStore, host: &str, args: &TakeOver<'_>) -> Re
             how_to_continue(sessions, &holder, cluster.unwrap_or(&holder.owner.cluster))
         )));
     }
-    // A file that is refused must not take the session from its driver.
+    // A refusal must not take the session from its driver.
+    ensure_resumable(&state)?;
     if let Some(answers) = args.answers {
         match args.inventory {
             Some(cluster) => ensure_same_plan(answers, &load_corrected(&state, cluster)?.next)?,

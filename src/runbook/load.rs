@@ -215,11 +215,12 @@ pub(crate) fn load_repaired(
             .parse::<BTreeMap<String, Vec<Gate>>>(checks, what, &shape)
             .is_some()
     });
-    let mut runbook = readable
+    let mut runbook: Option<Runbook> = readable
         .then(|| checker.parse(&value, what, &shape))
         .flatten();
     checker.values = value;
     if let Some(runbook) = &mut runbook {
+        runbook.retired = shape.retired.iter().map(|(retired, _)| *retired).collect();
         checker.check_runbook(runbook);
         if !has_repaired_definitions(&shape.repaired) {
             runbook.needs = names::check_names(runbook, &mut checker);
@@ -231,7 +232,11 @@ pub(crate) fn load_repaired(
 /// Joins the problems of shape with the later ones, except those about repaired values.
 pub fn merge_problems(shape: ShapeReport, later: Problems) -> Problems {
     let mut problems = shape.problems;
-    let repaired: Vec<DocPath> = shape.repaired.iter().flat_map(affected_paths).collect();
+    let mut repaired: Vec<DocPath> = shape.repaired.iter().flat_map(affected_paths).collect();
+    for (_, problem) in shape.retired {
+        repaired.extend(affected_paths(&problem.path));
+        problems.0.push(problem);
+    }
     let unrelated = later
         .0
         .into_iter()

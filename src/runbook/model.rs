@@ -93,6 +93,9 @@ pub struct Runbook {
     pub team_steps: Option<crate::team::TeamFile>,
     #[serde(skip)]
     pub pause_steps: Vec<Step>,
+    /// The retired keys and kinds of a runbook in a journal.
+    #[serde(skip)]
+    pub retired: Vec<&'static crate::retired::Retired>,
     /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
 }

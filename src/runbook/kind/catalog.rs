@@ -11,7 +11,7 @@ use std::{
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{Kind, Spec};
+use super::{Kind, RetiredKind, Spec};
 use crate::text::Text;
 use text::table::Table;
 
@@ -70,6 +70,14 @@ pub struct KindType {
     id: TypeId,
     pub(super) from_json: fn(Value) -> serde_json::Result<Arc<dyn Spec>>,
 }
+
+/// The type of every retired kind. It is in no catalog.
+pub(super) static RETIRED: KindType = KindType {
+    name: "retired",
+    system: None,
+    id: TypeId::of::<RetiredKind>(),
+    from_json: |_| unreachable!("no name leads to this type"),
+};
 
 impl KindType {
     pub const fn new<S: Spec + DeserializeOwned>(

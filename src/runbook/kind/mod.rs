@@ -12,6 +12,7 @@ mod field;
 pub mod loss;
 mod possible;
 mod programs;
+mod retired;
 mod spec;
 mod undo;
 
@@ -34,8 +35,10 @@ use serde_json::{Map, Value};
 
 use super::{
     model::Danger,
+    retired::Retired,
     text::{Text, TextSlot},
 };
+use retired::RetiredKind;
 
 /// An action or a check. It has all methods of [`Spec`].
 #[derive(Clone)]
@@ -89,9 +92,14 @@ impl<'de> Deserialize<'de> for Kind {
         let (Some((name, fields)), None) = (entries.next(), entries.next()) else {
             return Err(D::Error::custom("expected exactly one kind"));
         };
-        let kind_type = catalog()
-            .by_name(&name)
-            .ok_or_else(|| D::Error::custom(format!("unknown kind `{name}`")))?;
+        let Some(kind_type) = catalog().by_name(&name) else {
+            let retired = Retired::kind(&name)
+                .ok_or_else(|| D::Error::custom(format!("unknown kind `{name}`")))?;
+            return Ok(Self {
+                kind_type: &catalog::RETIRED,
+                spec: Arc::new(RetiredKind { retired, fields }),
+            });
+        };
         let spec = (kind_type.from_json)(fields).map_err(D::Error::custom)?;
         Ok(Self { kind_type, spec })
     }
@@ -100,7 +108,13 @@ impl<'de> Deserialize<'de> for Kind {
 impl Kind {
     /// The word that names this kind in a runbook.
     pub fn name(&self) -> &'static str {
-        self.kind_type.name
+        self.retired()
+            .map_or(self.kind_type.name, |retired| retired.name)
+    }
+
+    /// Only a kind from a journal can be retired.
+    pub fn retired(&self) -> Option<&'static Retired> {
+        self.get::<RetiredKind>().map(|kind| kind.retired)
     }
 
     /// Its name, with its verb if it has one, such as `files: remove`.

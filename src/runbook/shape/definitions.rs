@@ -30,6 +30,12 @@ pub(super) struct Definitions<'a> {
     defaults: Vec<(&'a Value, String, Definition)>,
 }
 
+impl Definitions<'_> {
+    pub(super) fn is_for_runbook(&self) -> bool {
+        self.condition_schema.is_some()
+    }
+}
+
 #[derive(Clone)]
 struct Definition {
     value: Value,
@@ -201,6 +207,9 @@ impl<'a> Walker<'a> {
     /// Reads the defaults of one kind. If it has verbs, a key is for every verb that has it, unless it is below one.
     fn define_defaults(&mut self, (entry, value, path): Member<'_>) {
         let kind = entry.key.as_str();
+        if self.accept_retired_kind(kind, entry.key_position, &DocPath::root().key("defaults")) {
+            return;
+        }
         let schema = (catalog().by_name(kind))
             .and_then(|_| property(self.root.pointer("/$defs/Check")?, kind));
         let Some(schema) = schema.map(|schema| self.resolve(schema)) else {
@@ -252,7 +261,11 @@ impl<'a> Walker<'a> {
                     .push((target, key.clone(), default));
             }
         }
-        if self.definitions.defaults.len() == before {
+        let mut map = member.2.clone();
+        map.0.pop();
+        if self.definitions.defaults.len() == before
+            && !self.accept_retired_key(key, member.0.key_position, &map)
+        {
             let known = targets
                 .iter()
                 .copied()

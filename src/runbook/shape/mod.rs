@@ -10,12 +10,14 @@
 //! problems there would be about something that nobody wrote.
 
 mod definitions;
+mod retired;
 
 use serde_json::{Map, Number, Value};
 
 use super::{
     locate::{YamlContent, YamlEntry, YamlNode},
     problem::{DocPath, FilePosition, Problem, Problems, did_you_mean, most_similar, one_of},
+    retired::Retired,
     schema::{NEEDED_KEYWORD, TEXT_KEYWORD},
 };
 use text::units::yes_no;
@@ -32,6 +34,8 @@ pub struct ShapeReport {
     pub problems: Problems,
     /// The paths at which a value was replaced.
     pub repaired: Vec<DocPath>,
+    /// The retired keys and kinds, each with its problem for an author. A key is removed, and a kind stays.
+    pub retired: Vec<(&'static Retired, Problem)>,
 }
 
 /// Checks `value` against `schema` and repairs it.
@@ -251,6 +255,7 @@ impl<'a> Walker<'a> {
             keyword(schema, "additionalProperties").filter(|schema| schema.is_object());
         let mut unknown = Vec::new();
         let mut unlisted = Vec::new();
+        let mut has_retired_kind = false;
         for YamlEntry {
             key,
             key_position: key_place,
@@ -265,6 +270,14 @@ impl<'a> Walker<'a> {
                     path: path.key(key),
                 }),
                 (Some(_), None) => {}
+                (None, _)
+                    if takes_kind(schema) && self.accept_retired_kind(key, *key_place, &path) =>
+                {
+                    has_retired_kind = true;
+                }
+                (None, _) if self.accept_retired_key(key, *key_place, &path) => {
+                    map.remove(key);
+                }
                 (None, _) if unknown.len() == UNKNOWN_KEYS_MAX => {
                     map.remove(key);
                     unlisted.push(*key_place);
@@ -302,7 +315,9 @@ impl<'a> Walker<'a> {
             self.shape.problems.0.push(problem);
         }
         self.insert_defaults(schema, map, &path);
-        self.check_needed_keys(schema, map, &unknown, node, path);
+        if !has_retired_kind {
+            self.check_needed_keys(schema, map, &unknown, node, path);
+        }
     }
 
     /// Reports keys that are missing, unless they were misspelt, and keys that exclude each other.
@@ -588,6 +603,11 @@ fn properties(schema: &Value) -> Option<&Map<String, Value>> {
 
 fn property<'a>(schema: &'a Value, key: &str) -> Option<&'a Value> {
     properties(schema)?.get(key)
+}
+
+/// True for the schema of an action or a check.
+fn takes_kind(schema: &Value) -> bool {
+    key_sets(schema).is_some_and(|sets| sets.contains(&vec!["command"]))
 }
 
 /// Returns the sets of keys of which a map must have exactly one. A set is recognised by its first key.

@@ -116,6 +116,7 @@ pub(crate) fn insert_steps(origin: Origin, runbook: &mut Runbook) -> Result<(), 
         }
     }
     runbook.secrets.extend(team.secrets);
+    runbook.retired.extend(team.retired);
     add_needs(&mut runbook.needs, team.needs);
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! The one door for stored events. Journals of every release pass through [`Upgrader::upgrade`], and come out as today's
 //! events, so no other code knows what an earlier release has written. The file stays as it is, with its chain of hashes.
 //!
-//! A system adds what its kinds' old outputs lack through [`OldOutputs`]. The runbook in the first event stays a text, which
-//! `runbook::load_stored` reads.
+//! A system adds what its kinds' old outputs lack through [`OldOutputs`]. The runbook in the first event stays a text, so that
+//! its hash stays true. `runbook::load_stored` reads it, with the same list of [retired](runbook::retired) keys and kinds.
 
 mod sentences;
 
@@ -18,6 +18,7 @@ use runbook::{
     kind::{Kind, ReportRole},
     model::{HostName, StepId},
     output::Output,
+    retired,
     stored::OldOutputs,
 };
 use text::units::release;
@@ -46,6 +47,7 @@ pub struct Upgrader {
 impl Upgrader {
     /// Turns the JSON of the next stored event into an event. One that this release has written stays the same.
     pub fn upgrade(&mut self, mut json: Value) -> serde_json::Result<Event> {
+        retired::remove_keys(&mut json);
         if let Some(Value::Object(ended)) = json.get_mut("ended")
             && !ended.contains_key("parts")
             && let Some(Value::String(outcome)) = ended.get("outcome")

@@ -232,6 +232,9 @@ pub struct ChangeEntry {
     /// True if its undo starts a service.
     #[serde(skip)]
     pub starts_service: bool,
+    /// True if its undo lifts the block of a start.
+    #[serde(skip)]
+    pub lifts_block: bool,
     /// True if its action was not completed. It may have left nothing.
     #[serde(skip)]
     pub is_partial: bool,
@@ -284,6 +287,13 @@ impl ChangeEntry {
             is_of_team: entry.step.is_of_team(),
             moves_back: matches!(entry.kind.role(), Some(Role::Restores { .. })),
             starts_service: entry.kind.starts_service(),
+            lifts_block: matches!(
+                entry.kind.role(),
+                Some(Role::Blocks {
+                    is_release: true,
+                    ..
+                })
+            ),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod digests;
 pub mod recorded_sessions;
+mod retired;
 pub mod sessions;
 mod stored;
 mod team_files;
