@@ -58,13 +58,15 @@
 //! 12. `State::outdated` is the only function that decides whether the result of an earlier step is still valid.
 //! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
-//! 14. Code decides on typed facts, such as a failure's `Cause`, and new code never on Firstlight's own sentences.
-//!     `session/protocol/old_journals.rs` reads those, for events of releases that recorded nothing else. A kind's outputs
+//! 14. Code decides on typed facts, such as a failure's `Cause`, and never on Firstlight's own sentences. A kind's outputs
 //!     are a type (`outputs!`) for writing, for reading and for `lint`. Raw JSON is for templates, users' commands and
 //!     the formats of other programs.
 //! 15. `State::question` says what a person answers next, and `State::problem` what blocks a step. Views only present them.
 //! 16. A change has happened, has not, or may have (`Happened`). Safety rules treat "may have" as done, and no text does.
 //!     Every summary lays out one account, `StatusReport`.
+//! 17. Stored data has one door: `session::Upgrader` turns a journal's JSON into today's events, in memory, so no view and
+//!     no report knows which release wrote a record. A stored runbook is read, and not checked again. A key or a kind can be
+//!     retired (`runbook::retired`): its journals still open, and a session that needs it is not resumed.
 //!
 //! # Words in the code
 //!
@@ -95,7 +97,7 @@
 //! | point | a place in a runbook for a team's own steps. Those of `on_pause` are in no phase, and run after the session was left |
 //! | sweep | Aurora's first implicit reconciliation after a restore. It kills running tasks that Aurora does not know |
 //!
-//! Events, YAML keys and JSON members never change, so some have older words than the code around them, such as `seen`
+//! Some events, YAML keys and JSON members are stored or documented under other words than the code uses, such as `seen`
 //! for a message, `look` for a check and `mend` for advice.
 //!
 //! # Packages and folders
@@ -151,7 +153,7 @@
 //!   trait object. A list that is passed in would have to reach every `Deserialize` of a runbook or an event.
 //!   Only `command`, `possible` and `undo` have their fields in `runbook`, because they are part of its language.
 //!   The shipped runbooks are registered in the same way, by the package whose kinds they use.
-//! - *The general kind `port` can check a Mesos master's address.* Released runbooks write it so, and a kind has one package.
+//! - *The general kind `port` can check a Mesos master's address.* The manual documents it there, and a kind has one package.
 //! - *This machine reads without a shell.* All hosts make changes with the same scripts, over ssh or in a local `sh`.
 //!   `LocalHost` adds direct reads of files and processes, because a session makes hundreds of them, and direct starts
 //!   of programs, which must end if Firstlight is killed. One contract test covers both.

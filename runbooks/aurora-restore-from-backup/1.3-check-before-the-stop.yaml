@@ -17,8 +17,7 @@ steps:
   holds_until: stop-schedulers
   warning: "{{ outputs.starts.warning }}"
   gates:
-    # Released answers files accept a flag of another release with an override of the next step, and one broken host with
-    # an override of the start.
+    # An answers file accepts a wrong flag with an override of the next step, and one broken host with an override of the start.
     - can_start: { overridden_with: way-is-open, started_by: start-normal }
       register: starts
       say: each scheduler can start

@@ -75,7 +75,7 @@ pub struct Runbook {
     /// Words that `firstlight plan` prints in place of conditions.
     #[serde(default)]
     pub branches: Vec<Branch>,
-    /// Other words for the commands in `by_hand` and `on_paper`, such as those of an older release.
+    /// Other words for the commands in `by_hand` and `on_paper`, such as those of your system's older releases.
     #[serde(default)]
     pub reword: Vec<Rewording>,
     /// More columns for the wizard's table of hosts.
@@ -297,7 +297,7 @@ pub struct Step {
     /// How the engineer confirms the step. Needed if an action changes something. A step that a person does has `key`.
     #[serde(default)]
     pub confirm: Confirm,
-    /// An earlier wording of the phrase. It is accepted too, so that existing answers files stay valid.
+    /// Another wording of the phrase, which is accepted too. Answers files then stay valid if you reword it.
     pub former_phrase: Option<Text>,
     /// Phrases that agree to more harm than the step does. An answers file may have one instead; a person cannot.
     #[serde(default)]
