@@ -1127,6 +1127,20 @@ async fn newest_backup_is_compared_with_the_age_limit() {
 }
 
 #[tokio::test]
+async fn log_lines_of_an_altered_log_are_unknown() {
+    let log = tempfile::NamedTempFile::new().unwrap();
+    fs::write(
+        &log,
+        "I1122 16:03:37.694 [main, L] Elected as lead=\ning scheduler!\n",
+    )
+    .unwrap();
+    let check = json!({ "log_lines": { "file": log.path(), "at_most": 0 } });
+    let seen = run_check(&single_host_world(), check, &EarlierOutputs::new()).await;
+    assert_eq!(seen.finding, Finding::Unknown, "{seen:?}");
+    assert!(seen.seen.contains("quoted-printable"), "{seen:?}");
+}
+
+#[tokio::test]
 async fn log_lines_includes_rotated_files() {
     let world = single_host_world();
     let dir = tempfile::TempDir::new().unwrap();

@@ -470,6 +470,10 @@ fn scan_locations(
             }
             (Err(why), LogLocation::Stdin | LogLocation::Journal(_)) => return Err(why),
         }
+        // A verdict without this file could be wrong.
+        if let Some(why) = scanner.end_file() {
+            return Err(format!("{name}: {why}"));
+        }
         names.push(name);
     }
     if names.is_empty() {

@@ -133,6 +133,9 @@ pub(crate) async fn check_on_host(context: &Context<'_>, check: &LogLines) -> Ch
                 log_source::read(context, source, since_ms, &mut |bytes| scanner.feed(bytes))
                     .await?,
             );
+            if let Some(why) = scanner.end_file() {
+                return Err(format!("{}: {why}", source.name()));
+            }
         }
         return Ok(scan_report(check, &scanner.finish(), since_ms, &notes));
     }

@@ -11,9 +11,8 @@ use serde_json::Value;
 use super::{
     csv_table::CsvTable,
     json_document::JsonDocument,
-    line::{parse, unwrap_line},
+    line::{line_starts, parse, unwrap_line},
     log_store::StoreEntry,
-    reformatted::Reformatted,
     time::LogClock,
 };
 use text::{ArchiveFormat, decode::Decoder};
@@ -30,6 +29,10 @@ const REORDER_MS_MAX: i64 = 2_000;
 const BACKWARD_ONE_IN: usize = 5;
 /// The number of lines at the beginning that may contain the head of a table.
 const HEADER_LINES_MAX: usize = 12;
+/// The longest line of a mail in quoted-printable.
+const MAIL_WIDTH: usize = 76;
+/// With fewer lines than this, it may be chance that they are joined or have the same end.
+const ALTERED_LINES_MIN: usize = 3;
 
 /// Reads a file's bytes in portions of any size.
 #[derive(Default)]
@@ -60,7 +63,8 @@ enum LogFormat {
     Archive(&'static str),
     Document(JsonDocument),
     Table(CsvTable),
-    Reformatted(Reformatted),
+    /// A log that a tool has altered, so that lines would be missed. This is the cause, with advice.
+    Altered(&'static str),
 }
 
 /// The receiver of text that is read line by line.
@@ -98,10 +102,9 @@ impl FileReader {
     fn read_text(&mut self, text: &[u8], out: &mut FormatOutput<'_>) {
         match &mut self.format {
             LogFormat::Lines => (out.lines)(&normalize_line_ends(text)),
-            LogFormat::Archive(_) => {}
+            LogFormat::Archive(_) | LogFormat::Altered(_) => {}
             LogFormat::Document(document) => document.feed(text, out),
             LogFormat::Table(table) => table.feed(&normalize_line_ends(text), out),
-            LogFormat::Reformatted(reformatted) => reformatted.feed(text, out.lines),
             LogFormat::NewestFirst(waiting) => {
                 waiting.extend_from_slice(text);
                 if let Some(end) = memrchr(b'\n', waiting) {
@@ -162,6 +165,14 @@ impl FileReader {
         }
     }
 
+    /// Returns how a tool has altered a log that was not read, and what to do.
+    pub fn alteration(&self) -> Option<&'static str> {
+        match self.format {
+            LogFormat::Altered(why) => Some(why),
+            _ => None,
+        }
+    }
+
     /// Ends the file, and returns the entries, oldest first.
     pub fn finish(&mut self, clock: &LogClock, lines: &mut LineSink<'_>) -> Vec<StoreEntry> {
         let mut out = FormatOutput {
@@ -176,7 +187,10 @@ impl FileReader {
         }
         let has_entries = !self.entries.is_empty() || !out.entries.is_empty();
         match &mut self.format {
-            LogFormat::Unknown | LogFormat::Lines | LogFormat::Archive(_) => {}
+            LogFormat::Unknown
+            | LogFormat::Lines
+            | LogFormat::Archive(_)
+            | LogFormat::Altered(_) => {}
             LogFormat::NewestFirst(line) => out.add_lines(line),
             // The rest was cut off. It may still contain a line, which belongs after the others.
             LogFormat::Document(document) if has_entries => {
@@ -184,7 +198,6 @@ impl FileReader {
             }
             LogFormat::Document(document) => (out.lines)(document.buffer.trim_ascii()),
             LogFormat::Table(table) => table.end_row(&mut out),
-            LogFormat::Reformatted(reformatted) => reformatted.finish(out.lines),
         }
         self.add_entries(out);
         sort_by_time(std::mem::take(&mut self.entries))
@@ -297,8 +310,8 @@ fn detect_format(begin: &[u8], clock: &LogClock) -> LogFormat {
             LogFormat::Document(JsonDocument::default())
         };
     }
-    if let Some(reformatted) = Reformatted::detect(&normalize_line_ends(begin)) {
-        return LogFormat::Reformatted(reformatted);
+    if let Some(why) = describe_altered_lines(begin) {
+        return LogFormat::Altered(why);
     }
     // A table may have a title above its head, or instructions for a spreadsheet.
     let table = CsvTable::detect(first).or_else(|| {
@@ -312,6 +325,36 @@ fn detect_format(begin: &[u8], clock: &LogClock) -> LogFormat {
         None if is_out_of_order(begin, clock) => LogFormat::NewestFirst(Vec::new()),
         None => LogFormat::Lines,
     }
+}
+
+/// Returns why a log cannot be read whose line ends a tool has changed. Some of its lines would still match, and give a
+/// verdict without the others.
+fn describe_altered_lines(begin: &[u8]) -> Option<&'static str> {
+    let text = String::from_utf8_lossy(begin);
+    let lines: Vec<&str> = text
+        .split(['\n', '\r'])
+        .filter(|line| !line.is_empty())
+        .collect();
+    let starts = line_starts(begin).count();
+    if starts > ALTERED_LINES_MIN && starts > 2 * lines.len() {
+        return Some("its line ends are missing: scan the original file");
+    }
+    let is_narrow = lines.iter().all(|line| line.len() <= MAIL_WIDTH);
+    let has_mail_header = lines.contains(&"Content-Transfer-Encoding: quoted-printable");
+    let has_broken_line = lines
+        .iter()
+        .any(|line| line.ends_with('=') && !line.ends_with("=="));
+    if has_broken_line && (is_narrow || has_mail_header) {
+        return Some(
+            "it is encoded for mail (quoted-printable): decode it with `python3 -m quopri -d`",
+        );
+    }
+    // The last line may be incomplete.
+    let shown_ends = lines.iter().filter(|line| line.ends_with('$')).count();
+    if shown_ends >= ALTERED_LINES_MIN && shown_ends + 1 >= lines.len() {
+        return Some("its lines end with `$`, as `cat -A` shows them: scan the original file");
+    }
+    None
 }
 
 /// Returns whether a line is an object of journald or of a container. They write one per line, oldest first.

@@ -22,7 +22,6 @@ mod loopback;
 mod matching;
 mod open_errors;
 mod patterns;
-mod reformatted;
 mod rotation;
 mod rules;
 mod scanner;

@@ -234,18 +234,20 @@ impl Scanner {
         self.read_entries(&entries);
     }
 
-    /// Ends the current file.
-    fn end_file(&mut self) {
+    /// Ends the current file. If it is a log that cannot be read because a tool has altered it, returns the cause.
+    pub fn end_file(&mut self) -> Option<&'static str> {
         let (mut reader, clock) = (std::mem::take(&mut self.reader), self.clock.clone());
         let entries = reader.finish(&clock, &mut |text| self.read_text(text, &mut |_| ()));
-        if let Some(archive) = reader.archive_advice() {
-            self.count_unread(archive.as_bytes());
+        // Its times are unknown, so it counts in every period.
+        if let Some(why) = reader.archive_advice().or(reader.alteration()) {
+            self.add_unread(why.as_bytes(), 1);
         }
         self.reader.is_following = reader.is_following;
         self.read_entries(&entries);
         self.flush_partial_line(&mut |_| ());
         self.count_truncated();
         self.wrapped_line = None;
+        reader.alteration()
     }
 
     fn read_text(&mut self, bytes: &[u8], on_match: &mut OnMatch<'_>) {

@@ -1145,3 +1145,13 @@ fn one_process_with_two_time_zones_is_not_a_mixed_log() {
         (None, Some("VOTING"))
     );
 }
+
+#[test]
+fn an_archive_counts_as_unread_after_a_file_outside_the_period() {
+    let mut scanner = Scanner::new(clock());
+    scanner.set_period(Some(i64::MAX), None);
+    scanner.feed_line("I1122 15:35:34.175 [main, L] Elected as leading scheduler!");
+    scanner.begin_file("s.log.zip", None);
+    scanner.feed(b"PK\x03\x04 and the rest");
+    assert_eq!(scanner.finish().unread, 1);
+}

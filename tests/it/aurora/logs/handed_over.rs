@@ -299,10 +299,6 @@ fn quoting_wrapping_and_encoding_do_not_change_the_result() {
         ),
         ("by tail", format!("==> a/s.log <==\n{plain}").into_bytes()),
         (
-            "in a string",
-            format!("\"{}\"", plain.replace('\n', "\\n")).into_bytes(),
-        ),
-        (
             "with a column for the level",
             LINES
                 .iter()
@@ -317,7 +313,6 @@ fn quoting_wrapping_and_encoding_do_not_change_the_result() {
         ),
         ("broken at 70", wrapped(70).into_bytes()),
         ("broken at 50", wrapped(50).into_bytes()),
-        ("in one line", plain.replace('\n', " ").into_bytes()),
         ("by a shell on Windows", utf16),
         (
             "of an editor on Windows",
@@ -342,6 +337,49 @@ fn quoting_wrapping_and_encoding_do_not_change_the_result() {
             "{name}: {value}"
         );
         assert_eq!(leaderships(&value), leaderships(&wanted), "{name}");
+    }
+}
+
+/// Asserts that both commands refuse these bytes as the newest file of a healthy log, with this cause.
+fn assert_refused(bytes: &[u8], cause: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    write_file(dir.path(), "logs/s.log.1", log("s2"));
+    let altered = write_file(dir.path(), "logs/s.log", bytes);
+    for command in [
+        &["log", "scan", "logs"][..],
+        &["log", "inspect", "db", "--logs", "logs"],
+    ] {
+        let output = Command::new(crate::binary())
+            .args(command)
+            .current_dir(dir.path())
+            .output()
+            .unwrap();
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(13), "{altered}: {said}");
+        assert!(
+            said.contains("logs/s.log: ") && said.contains(cause),
+            "{said}"
+        );
+        assert!(output.stdout.is_empty(), "{said}");
+    }
+}
+
+#[test]
+fn a_log_with_altered_line_ends_gets_no_verdict() {
+    let plain = log("s1");
+    let mail = plain.replace("Lifecycle] ", "Lifecycle] =\r\n");
+    let header = format!(
+        "Subject: {}\nContent-Transfer-Encoding: quoted-printable\n\n",
+        "log ".repeat(30)
+    );
+    for (text, cause) in [
+        (plain.replace('\n', " "), "line ends are missing"),
+        (plain.replace('\n', "\\n"), "line ends are missing"),
+        (plain.replace('\n', "$\n"), "cat -A"),
+        (header + &mail, "quoted-printable"),
+        (mail, "quoted-printable"),
+    ] {
+        assert_refused(text.as_bytes(), cause);
     }
 }
 
