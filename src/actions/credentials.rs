@@ -11,7 +11,7 @@ use std::{
 use crate::ensemble::{EnsembleAccess, EnsembleError};
 use hosts::tls::CA_BYTES_MAX;
 use runbook::inventory::{Inventory, PasswordSource};
-use text::{decode, secret::Secret};
+use text::secret::Secret;
 
 /// Maximum size of a password file.
 pub const SECRET_BYTES_MAX: u64 = 64 << 10;
@@ -30,9 +30,8 @@ pub fn read_secret(source: &PasswordSource) -> Result<Secret, String> {
             let read = read_limited(path.as_ref(), SECRET_BYTES_MAX);
             let (bytes, mode) = check_size(read, path, SECRET_BYTES_MAX)?;
             check_mode(path, mode)?;
-            let bytes = decode::to_utf8(&bytes);
-            let text = str::from_utf8(&bytes)
-                .map_err(|_| format!("{path} cannot be used: it is not text"))?;
+            let text =
+                text::from_bytes(&bytes).map_err(|why| format!("{path} cannot be used: {why}"))?;
             match text.lines().next() {
                 None | Some("") => Err(format!("{path} is empty")),
                 Some(first) => Ok(Secret::new(first.to_owned())),

@@ -97,22 +97,14 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
     let file = page.display();
     let bytes = input_file::read_or_stdin(page, FILE_BYTES_MAX)
         .with_context(|| format!("reading the page {file}"))?;
-    let bytes = text::decode::to_utf8(&bytes);
-    let markdown = str::from_utf8(&bytes)
-        .ok()
-        .filter(|text| !text.contains('\0'))
-        .ok_or_else(|| {
-            bad_input(format!(
-                "{file} is not text in UTF-8: save the page as Markdown in UTF-8"
-            ))
-        })?;
+    let markdown = text::from_bytes(&bytes).map_err(|why| bad_input(format!("{file}: {why}")))?;
     let beginning = markdown.trim_start().to_lowercase();
     if beginning.starts_with("<!doctype") || beginning.starts_with("<html") {
         return Err(bad_input(format!(
             "{file} is HTML: export the page as Markdown, or convert it with `pandoc -t gfm`"
         )));
     }
-    let imported = runbook_from_page(name, markdown, section).map_err(|error| {
+    let imported = runbook_from_page(name, &markdown, section).map_err(|error| {
         bad_input(match error {
             ImportError::Empty => format!("{file} has no steps: it has no text"),
             ImportError::UnclearSection(all) if all.is_empty() => {

@@ -15,9 +15,7 @@ pub fn run(name: Option<&str>) -> anyhow::Result<()> {
     if runbook::shipped::by_file(&source.name).is_some() {
         print_exact(&driver::runbook_notes::copy_comment())?;
     }
-    print_exact(&String::from_utf8_lossy(&text::decode::to_utf8(
-        &source.bytes,
-    )))
+    print_exact(&text::from_bytes(&source.bytes)?)
 }
 
 fn list() -> anyhow::Result<()> {

@@ -19,10 +19,12 @@ pub fn read_regular_yaml(path: impl AsRef<Path>) -> Option<Vec<u8>> {
     path.is_file().then(|| read_yaml(path).ok()).flatten()
 }
 
-/// Reads a file in UTF-8.
+/// Reads a text file.
 pub fn read_text(path: impl AsRef<Path>, bytes_max: usize) -> io::Result<String> {
-    String::from_utf8(read(path.as_ref(), bytes_max)?)
-        .map_err(|_| io::Error::new(ErrorKind::InvalidData, "the file is not UTF-8"))
+    let bytes = read(path.as_ref(), bytes_max)?;
+    let text =
+        text::from_bytes(&bytes).map_err(|why| io::Error::new(ErrorKind::InvalidData, why))?;
+    Ok(text.into_owned())
 }
 
 /// Reads a file, or standard input for `-`.
@@ -56,4 +58,16 @@ fn read(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
         return too_large(format!("at least {}", bytes.len()));
     }
     Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_byte_order_mark_is_no_part_of_a_secret_or_a_script() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\u{feff}secret").unwrap();
+        assert_eq!(read_text(&file, 100).unwrap(), "secret");
+    }
 }

@@ -48,7 +48,10 @@ pub(crate) fn note_hidden_file(shipped: &ShippedRunbook) {
 }
 
 pub(crate) fn note_old_copy(name: &str, bytes: &[u8]) {
-    let text = String::from_utf8_lossy(&text::decode::to_utf8(bytes)).into_owned();
+    // The loader reports a file that cannot be read.
+    let Ok(text) = text::from_bytes(bytes) else {
+        return;
+    };
     let id = text_of_key(&text, "id");
     let Some(shipped) = RUNBOOKS
         .iter()

@@ -88,6 +88,6 @@ pub fn read(path: &Path) -> Result<TeamFile> {
     if problems.has_errors() {
         return Err(problems.into());
     }
-    let text = String::from_utf8_lossy(&text::decode::to_utf8(&bytes)).into_owned();
+    let text = text::from_bytes(&bytes)?.into_owned();
     Ok(TeamFile { file, text })
 }

@@ -97,9 +97,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<String, String> {
             "the file has {size} bytes, more than the {FILE_BYTES_MAX} allowed"
         ));
     }
-    let bytes = text::decode::to_utf8(bytes);
-    let text = str::from_utf8(&bytes)
-        .map_err(|error| format!("the file is not UTF-8 after byte {}", error.valid_up_to()))?;
+    let text = text::from_bytes(bytes).map_err(|why| why.to_string())?;
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 

@@ -63,7 +63,10 @@ pub(crate) fn add_map(
     comment: &str,
     texts: &[(impl AsRef<str>, impl AsRef<str>)],
 ) -> Vec<u8> {
-    let text = String::from_utf8_lossy(&::text::decode::to_utf8(bytes)).into_owned();
+    let Ok(text) = ::text::from_bytes(bytes) else {
+        // The loader refuses these bytes, and names the cause.
+        return bytes.to_vec();
+    };
     // JSON strings are also valid YAML.
     let entries: Vec<String> = (texts.iter())
         .map(|(name, script)| {

@@ -3,10 +3,10 @@
 mod archive_format;
 pub mod clean;
 pub mod compose;
-pub mod decode;
 pub mod diff;
 pub mod digest;
 pub mod directory;
+mod from_bytes;
 pub mod instruction;
 pub mod mask;
 pub mod phrase;
@@ -18,4 +18,5 @@ pub mod words;
 mod wrap;
 
 pub use archive_format::ArchiveFormat;
+pub use from_bytes::{NotText, from_bytes};
 pub use wrap::{break_code, truncate, truncate_start, wrap, wrap_hanging};

@@ -134,9 +134,9 @@ pub fn parse(text: &[u8]) -> Result<ClustersFile, ClustersError> {
     if text.len() > CLUSTERS_BYTES_MAX {
         return Err(ClustersError::TooLong);
     }
-    let text = text::decode::to_utf8(text);
+    let text = text::from_bytes(text).map_err(|why| ClustersError::Json(why.to_string()))?;
     let value: Value =
-        serde_json::from_slice(&text).map_err(|error| ClustersError::Json(error.to_string()))?;
+        serde_json::from_str(&text).map_err(|error| ClustersError::Json(error.to_string()))?;
     let entries: Vec<Value> = match value {
         Value::Array(items) => items,
         Value::Object(members) => members.into_iter().map(|(_, item)| item).collect(),

@@ -48,7 +48,8 @@ pub fn discover(args: &DiscoverArgs, file: &Path) -> Result<Exit> {
     let name = file.display();
     let bytes =
         input_file::read_or_stdin(file, BYTES_MAX).with_context(|| format!("reading {name}"))?;
-    let listing = Listing::parse(&text::decode::to_utf8(&bytes)).map_err(|error| {
+    let json = text::from_bytes(&bytes).map_err(|why| bad_input(format!("{name}: {why}")))?;
+    let listing = Listing::parse(json.as_bytes()).map_err(|error| {
         bad_input(format!(
             "{name} is not the JSON of Ansible's hosts: {error}. {ADVICE}"
         ))

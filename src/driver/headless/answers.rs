@@ -14,7 +14,7 @@ use runbook::{
     problem::DocPath,
 };
 use session::{PreparedAnswers, State};
-use text::{decode, phrase};
+use text::phrase;
 
 /// Longest wait for the checks of one step if the file has no `wait`. A check for which the runbook allows more gets
 /// its time.
@@ -188,10 +188,9 @@ impl IdSelection {
 
 /// Reads and checks an answers file.
 pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
-    // Answers may be pasted from pages with unusual spaces.
-    let decoded = decode::to_utf8(bytes);
-    let plain = std::str::from_utf8(&decoded).map(phrase::normalize);
-    let bytes = plain.as_ref().map_or(&*decoded, |text| text.as_bytes());
+    // Answers may be pasted from pages with unusual spaces. `load_yaml` refuses bytes that are not text.
+    let plain = text::from_bytes(bytes).map(|text| phrase::normalize(&text).into_owned());
+    let bytes = plain.as_ref().map_or(bytes, String::as_bytes);
     load_yaml(
         name,
         bytes,

@@ -144,7 +144,7 @@ fn oversized_and_binary_files_are_refused() {
         ),
         (wide.into_bytes(), "more than the 50000 nodes allowed"),
         (long.into_bytes(), "more than the 1048576 allowed"),
-        (binary, "not UTF-8 after byte 14"),
+        (binary, "not UTF-8 in line 2"),
     ] {
         let problems = load_runbook("x.yaml", &bytes).unwrap_err().to_string();
         assert!(

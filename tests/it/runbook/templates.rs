@@ -494,3 +494,10 @@ fn a_value_cannot_cut_off_the_path_of_a_url() {
         assert_eq!(sent.ok().as_deref(), expected, "{url} with {value:?}");
     }
 }
+
+#[test]
+fn additions_to_a_runbook_do_not_hide_its_invalid_bytes() {
+    let whole = scripts::embed(b"format: 1\ntitle: Gr\xfc\xdfe\n", &[("a.sh", "ls\n")]);
+    let problems = runbook::lint::lint_source("own.yaml", &whole).to_string();
+    assert!(problems.contains("not UTF-8 in line 2"), "{problems}");
+}

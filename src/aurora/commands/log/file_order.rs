@@ -12,6 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use encoding_rs::Encoding;
 use jiff::{Timestamp, tz::TimeZone};
 
 use super::log_files::{file_name, modified_ms};
@@ -80,7 +81,10 @@ pub(super) fn read_preview(path: &Path) -> FilePreview {
             ..FilePreview::default()
         };
     }
-    let last_ms = scan_times(path, &end).last_ms;
+    // The end has the encoding that the beginning names.
+    let mark_len = Encoding::for_bom(&bytes).map_or(0, |(_, len)| len);
+    let marked_end = [bytes.split_at(mark_len).0, &end].concat();
+    let last_ms = scan_times(path, &marked_end).last_ms;
     end.drain(..end.len().saturating_sub(COMPARED_BYTES));
     FilePreview {
         head: text,
@@ -171,6 +175,17 @@ fn rank((file, preview): (&PathBuf, &FilePreview)) -> (u64, Reverse<usize>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_log_in_utf16_has_its_last_time() {
+        let lines = "I1122 15:35:34.175 [main, L] a\n".repeat(2000);
+        let text = format!("\u{feff}{lines}I1122 15:35:35.175 [main, L] b\n");
+        let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, bytes).unwrap();
+        let preview = read_preview(file.path());
+        assert_eq!(preview.last_ms.unwrap() - preview.first_ms.unwrap(), 1000);
+    }
 
     #[test]
     fn logs_that_share_only_their_beginning_are_not_copies() {

@@ -32,7 +32,6 @@ use logs::logscan::{
     MatchedLine, PatternTable, Scanner, align_clocks, diagnose_cluster, is_open_error,
 };
 use text::{
-    decode,
     units::{duration, zone},
     words,
 };
@@ -540,8 +539,7 @@ fn load_patterns(args: &ScanArgs) -> anyhow::Result<Arc<PatternTable>> {
         )));
     }
     let bytes = fs::read(path).with_context(|| format!("reading {name}"))?;
-    let text = String::from_utf8(decode::to_utf8(&bytes).into_owned())
-        .map_err(|_| bad_input(format!("{name} is not text: save it as UTF-8")))?;
+    let text = text::from_bytes(&bytes).map_err(|why| bad_input(format!("{name}: {why}")))?;
     PatternTable::with_user_patterns(&text).map_err(|error| bad_input(format!("{name}: {error}")))
 }
 

@@ -13,7 +13,7 @@ use super::{
     options::BasicLogin,
 };
 use actions::credentials::{check_mode, check_size, read_limited};
-use text::decode;
+use text::NotText;
 
 /// Returns the entry for a host in `$NETRC` or `~/.netrc`. A missing file means no credentials.
 pub(super) fn from_netrc(host: &str) -> Result<Option<BasicLogin>, String> {
@@ -35,8 +35,11 @@ fn netrc_login(path: &Path, host: &str) -> Result<Option<BasicLogin>, String> {
     let path = path.to_string_lossy();
     let (bytes, mode) = check_size(read, &path, NETRC_BYTES_MAX)?;
     // Invalid text and the permissions only matter if the file has an entry for this host.
-    let login = netrc::login(&String::from_utf8_lossy(&decode::to_utf8(&bytes)), host)
-        .map_err(|why| format!("{path}: {why}"))?;
+    let (text, _, _) = encoding_rs::UTF_8.decode(&bytes);
+    if text.contains('\0') {
+        return Err(format!("{path}: {}", NotText::ZeroBytes));
+    }
+    let login = netrc::login(&text, host).map_err(|why| format!("{path}: {why}"))?;
     if login.is_some() {
         check_mode(&path, mode)?;
     }
@@ -74,6 +77,7 @@ mod tests {
             ("x", 0o640, "chmod 600"),
             ("x", 0o604, "mode 604"),
             ("\nx", 0o600, "is empty"),
+            ("x\0y\0", 0o600, "UTF-16 without a byte order mark"),
         ] {
             assert!(read(text, mode).unwrap_err().contains(expected));
         }
@@ -86,6 +90,14 @@ mod tests {
             "FIRSTLIGHT_TEST_NO_SUCH_VARIABLE".to_owned(),
         ));
         assert!(missing.unwrap_err().contains("is not set"));
+    }
+
+    #[test]
+    fn a_netrc_in_utf16_without_a_mark_does_not_count_as_empty() {
+        let utf16 = "machine a login me password x\n".replace("", "\0");
+        let (_dir, path) = file(&utf16, 0o600);
+        let why = netrc_login(&path, "a").unwrap_err();
+        assert!(why.contains("UTF-16 without a byte order mark"), "{why}");
     }
 
     #[test]

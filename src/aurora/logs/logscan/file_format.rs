@@ -5,7 +5,8 @@
 
 use std::borrow::Cow;
 
-use memchr::{memchr_iter, memchr2, memrchr};
+use encoding_rs::{Decoder, UTF_8};
+use memchr::{memchr_iter, memchr2, memmem, memrchr};
 use serde_json::Value;
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
     log_store::StoreEntry,
     time::LogClock,
 };
-use text::{ArchiveFormat, decode::Decoder};
+use text::ArchiveFormat;
 
 /// The longest first line of a log, in bytes. A longer one may be a document.
 const DETECTION_BYTES: usize = 64 * 1024;
@@ -29,6 +30,8 @@ const REORDER_MS_MAX: i64 = 2_000;
 const BACKWARD_ONE_IN: usize = 5;
 /// The number of lines at the beginning that may contain the head of a table.
 const HEADER_LINES_MAX: usize = 12;
+/// The number of bytes that is enough to recognise every archive.
+const HEAD_BYTES: usize = 512;
 /// The longest line of a mail in quoted-printable.
 const MAIL_WIDTH: usize = 76;
 /// With fewer lines than this, it may be chance that they are joined or have the same end.
@@ -37,7 +40,9 @@ const ALTERED_LINES_MIN: usize = 3;
 /// Reads a file's bytes in portions of any size.
 #[derive(Default)]
 pub(super) struct FileReader {
-    decoder: Decoder,
+    decoder: Option<Decoder>,
+    /// The first bytes, as they are in the file.
+    head: Vec<u8>,
     format: LogFormat,
     /// The text so far, while the format is unknown.
     undetected: Vec<u8>,
@@ -93,10 +98,21 @@ impl FileReader {
             entries: Vec::new(),
             lines,
         };
-        let mut decoder = std::mem::take(&mut self.decoder);
-        self.read_text(decoder.feed(bytes), &mut out);
-        self.decoder = decoder;
+        self.head
+            .extend(bytes.iter().take(HEAD_BYTES - self.head.len()));
+        let text = self.decode(bytes, false);
+        self.read_text(text.as_bytes(), &mut out);
         self.add_entries(out);
+    }
+
+    /// Returns the next text. Invalid bytes are replaced, because the rest of their line still counts.
+    fn decode(&mut self, bytes: &[u8], is_last: bool) -> String {
+        let decoder = self.decoder.get_or_insert_with(|| UTF_8.new_decoder());
+        let capacity = decoder.max_utf8_buffer_length(bytes.len());
+        let mut text = String::with_capacity(capacity.unwrap_or(usize::MAX));
+        // With this capacity, it reads all bytes.
+        let _ = decoder.decode_to_string(bytes, &mut text, is_last);
+        text
     }
 
     fn read_text(&mut self, text: &[u8], out: &mut FormatOutput<'_>) {
@@ -117,7 +133,7 @@ impl FileReader {
                 let is_followed = self.is_following && self.undetected.contains(&b'\n');
                 if is_followed
                     || self.undetected.len() >= DETECTION_BYTES
-                    || self.undetected.contains(&0)
+                    || memmem::find(&self.undetected, &[0, 0]).is_some()
                 {
                     self.detect_and_read(out);
                 }
@@ -127,10 +143,12 @@ impl FileReader {
 
     fn detect_and_read(&mut self, out: &mut FormatOutput<'_>) {
         let begin = std::mem::take(&mut self.undetected);
-        self.format = if self.is_following {
+        self.format = if let Some(why) = describe_unmarked_utf16(&begin) {
+            LogFormat::Altered(why)
+        } else if self.is_following {
             LogFormat::Lines
         } else {
-            detect_format(&begin, out.clock)
+            detect_format(&self.head, &begin, out.clock)
         };
         self.read_text(&begin, out);
     }
@@ -180,8 +198,8 @@ impl FileReader {
             entries: Vec::new(),
             lines,
         };
-        let mut decoder = std::mem::take(&mut self.decoder);
-        self.read_text(decoder.finish(), &mut out);
+        let rest = self.decode(&[], true);
+        self.read_text(rest.as_bytes(), &mut out);
         if let LogFormat::Unknown = self.format {
             self.detect_and_read(&mut out);
         }
@@ -277,9 +295,9 @@ fn is_out_of_order(begin: &[u8], clock: &LogClock) -> bool {
         || far_back >= BACKWARD_STEPS_MIN && far_back * BACKWARD_ONE_IN > times.len()
 }
 
-/// Recognises the format by the beginning of the file.
-fn detect_format(begin: &[u8], clock: &LogClock) -> LogFormat {
-    if let Some(packed) = ArchiveFormat::detect(begin) {
+/// Recognises the format by the first bytes of the file, and the beginning of its text.
+fn detect_format(head: &[u8], begin: &[u8], clock: &LogClock) -> LogFormat {
+    if let Some(packed) = ArchiveFormat::detect(head) {
         return LogFormat::Archive(match packed {
             ArchiveFormat::Tar => "a tar archive: unpack it (tar xf), and name its directory",
             ArchiveFormat::Zip => "a zip archive: unpack it (unzip), and name its directory",
@@ -324,6 +342,20 @@ fn detect_format(begin: &[u8], clock: &LogClock) -> LogFormat {
         Some(table) => LogFormat::Table(table),
         None if is_out_of_order(begin, clock) => LogFormat::NewestFirst(Vec::new()),
         None => LogFormat::Lines,
+    }
+}
+
+/// Returns why a text with a zero next to each character cannot be read. Its zeros would count as those of a crash.
+fn describe_unmarked_utf16(begin: &[u8]) -> Option<&'static str> {
+    let parts = begin.split(|byte| *byte == 0);
+    let single_bytes = parts.filter(|part| part.len() == 1).count();
+    if single_bytes < 2 || single_bytes * 3 < begin.len() {
+        return None;
+    }
+    if begin.starts_with(&[0]) {
+        Some("it is UTF-16 without a byte order mark: convert it with `iconv -f UTF-16BE -t UTF-8`")
+    } else {
+        Some("it is UTF-16 without a byte order mark: convert it with `iconv -f UTF-16LE -t UTF-8`")
     }
 }
 
@@ -374,13 +406,13 @@ mod tests {
     type ExtractedEntry = (Option<String>, Option<i64>, String);
 
     /// Returns the entries and lines of a text that is read in portions of this size.
-    fn extract(text: &str, portion: usize) -> (Vec<ExtractedEntry>, String) {
+    fn extract(text: impl AsRef<[u8]>, portion: usize) -> (Vec<ExtractedEntry>, String) {
         let (mut reader, clock, mut lines) = (
             FileReader::default(),
             LogClock::fixed(1_795_400_000_000, 0),
             Vec::new(),
         );
-        for piece in text.as_bytes().chunks(portion) {
+        for piece in text.as_ref().chunks(portion) {
             reader.feed(piece, &clock, &mut |text| lines.extend_from_slice(text));
         }
         let entries = reader.finish(&clock, &mut |text| lines.extend_from_slice(text));
@@ -457,7 +489,7 @@ mod tests {
             ("\t", "Elected as leader!"),
         ] {
             let row = ["2026-11-22T15:35:34Z", "s1.test", message].join(separator);
-            let (entries, lines) = extract(&format!("{row}\n{row}\n"), 10);
+            let (entries, lines) = extract(format!("{row}\n{row}\n"), 10);
             assert_eq!((entries.len(), lines.as_str()), (2, ""), "{row}");
             assert_eq!(
                 entries[0],
@@ -502,6 +534,20 @@ mod tests {
         }
         let once = [old.as_slice(), &old].concat().join("\n");
         assert_eq!(extract(&once, 100), (Vec::new(), once));
+    }
+
+    #[test]
+    fn a_byte_order_mark_counts_at_any_portion_size() {
+        let text = "I1122 15:35:33.175 [main, L] Gr\u{fc}\u{df}e \u{1f980}\r\n";
+        let marked = format!("\u{feff}{text}");
+        let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [marked.as_bytes(), &little, &big] {
+            for portion in [1, 3, 1000] {
+                assert_eq!(extract(bytes, portion).1, text, "{bytes:?} in {portion}");
+            }
+        }
+        assert_eq!(extract(b"a \xfc b\n", 1).1, "a \u{fffd} b\n");
     }
 
     #[test]

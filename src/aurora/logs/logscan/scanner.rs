@@ -199,10 +199,12 @@ impl Scanner {
 
     /// Counts this many zeros, which did not have to be read.
     pub fn skip_zeros(&mut self, count: u64) {
-        let Some(others) = count.checked_sub(1) else {
+        if count == 0 {
             return;
-        };
-        self.feed(&[0]);
+        }
+        // Two zeros make the reader pass on the text before them.
+        let others = count.saturating_sub(2);
+        self.feed(&vec![0; (count - others) as usize]);
         self.count_zeros(self.byte_offset, others);
         self.byte_offset += others;
     }

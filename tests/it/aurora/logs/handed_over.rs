@@ -384,6 +384,15 @@ fn a_log_with_altered_line_ends_gets_no_verdict() {
 }
 
 #[test]
+fn a_log_in_utf16_without_a_mark_gets_no_verdict() {
+    let plain = log("s1");
+    let little: Vec<u8> = plain.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let big: Vec<u8> = plain.encode_utf16().flat_map(u16::to_be_bytes).collect();
+    assert_refused(&little, "iconv -f UTF-16LE");
+    assert_refused(&big, "iconv -f UTF-16BE");
+}
+
+#[test]
 fn unreadable_scheduler_lines_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let well = log("s2");
