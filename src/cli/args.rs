@@ -6,8 +6,8 @@ use anyhow::Result;
 use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
-    brief, completions, help, journal, lint, man, manual, new, pasted_args, plan, practice, report,
-    resume, run, runbooks, schema, sessions, settle, start,
+    brief, completions, help, journal, lint, man, manual, new, plan, practice, report, resume, run,
+    runbooks, schema, sessions, settle, start,
 };
 use crate::{
     aurora_commands::{cluster, log},
@@ -193,17 +193,14 @@ pub fn main() -> ExitCode {
 }
 
 fn parse() -> Result<Cli, clap::Error> {
-    let args = pasted_args::arguments();
-    let other = super::cluster_arg::other_form(args.clone());
-    let matches = match other.and_then(|args| help::command().try_get_matches_from(args).ok()) {
-        Some(matches) => matches,
-        None if args.get(1).is_some_and(|first| first == "-h") => help::command()
-            .override_help(help::short())
-            .try_get_matches_from(&args)?,
-        None => help::command()
-            .try_get_matches_from(&args)
-            .map_err(|error| help::with_hint(error, &args))?,
-    };
+    let args: Vec<_> = std::env::args_os().collect();
+    let mut command = help::command();
+    if args.get(1).is_some_and(|first| first == "-h") {
+        command = command.override_help(help::short());
+    }
+    let matches = command
+        .try_get_matches_from(&args)
+        .map_err(|error| help::with_hint(error, &args))?;
     Cli::from_arg_matches(&matches)
 }
 

@@ -28,10 +28,8 @@ mod dry_run;
 
 // For all commands.
 mod args;
-mod cluster_arg;
 mod help;
 mod help_notes;
-mod pasted_args;
 mod remote_helper;
 
 pub use args::main;

@@ -1,4 +1,4 @@
-//! Reads what people type or paste: answers, phrases and options.
+//! Reads what people type or paste: answers and phrases.
 
 use std::borrow::Cow;
 
@@ -20,15 +20,6 @@ fn keyboard_char(char: char) -> Option<char> {
         _ if is_unusual(char) => Some(' '),
         _ => Some(char),
     }
-}
-
-/// Returns the first character that [`normalize`] changes, such as U+00A0, and its position, counted from 1.
-pub fn first_unusual_char(text: &str) -> Option<(String, usize)> {
-    let (index, char) = text
-        .chars()
-        .enumerate()
-        .find(|(_, char)| is_unusual(*char))?;
-    Some((format!("U+{:04X}", u32::from(char)), index + 1))
 }
 
 const NO_BREAK_HYPHEN: char = '\u{2011}';
@@ -57,11 +48,6 @@ mod tests {
     #[test]
     fn pasted_text_is_normalized() {
         assert_eq!(normalize("go\u{a0}on\u{200b}\n\tü"), "go on\n\tü");
-        assert_eq!(
-            first_unusual_char("ü go\u{a0}on"),
-            Some(("U+00A0".to_owned(), 5))
-        );
-        assert_eq!(first_unusual_char("ü go on"), None);
     }
 
     #[test]

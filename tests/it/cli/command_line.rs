@@ -151,7 +151,7 @@ fn resume_last_picks_the_unfinished_session_or_names_its_copy() {
 }
 
 #[test]
-fn invisible_characters_in_pasted_input_are_cleaned_up() {
+fn invisible_characters_in_pasted_answers_are_cleaned_up() {
     let home = Home::new();
     home.cluster("shop");
     let input = "        inputs:\n          - { id: go, title: What now?, type: choice, choices: [go on, stop here] }\n";
@@ -171,17 +171,6 @@ fn invisible_characters_in_pasted_input_are_cleaned_up() {
     );
     let (code, _, said) = home.walk("ask", "shop");
     assert_eq!(code, Some(0), "{said}");
-    let (code, _, said) = home.run(&[
-        "plan",
-        "./ask.yaml",
-        "--cluster\u{a0}./shop.yaml",
-        "--mode",
-        "recovery\u{200b}",
-    ]);
-    assert!(
-        code == Some(0) && said.contains("U+00A0") && said.contains("U+200B"),
-        "{said}"
-    );
 }
 
 #[test]
