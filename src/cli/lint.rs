@@ -8,7 +8,7 @@ use crate::{
     systems::DRILLS,
 };
 use driver::{exit::Exit, locate, output::print};
-use runbook::lint::lint_source;
+use runbook::{lint::lint_source, locate::parse_structure, team};
 
 /// Lists the problems of every file. In the directory of a practice system, checks all its files. The exit code says whether all are good.
 pub fn run(names: &[String]) -> anyhow::Result<Exit> {
@@ -33,7 +33,10 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
                 source => source?,
             }
         };
-        if is_inventory(&source.bytes) {
+        // `lint_source` reports a file that cannot be parsed.
+        let root = parse_structure(&source.name, &source.bytes).ok();
+        let has_key = |key| root.as_ref().is_some_and(|root| root.has_key(key));
+        if has_key("groups") && has_key("cluster") && !has_key("phases") {
             writeln!(
                 out,
                 "{0}: this is an inventory, not a runbook. Check it with `firstlight doctor {0}`",
@@ -42,7 +45,7 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             exit = Exit::BadInput;
             continue;
         }
-        let problems = if drills::is_surprises_file(&source.bytes) {
+        let problems = if has_key("surprises") {
             let loaded = drills::load_surprises(&source.name, &source.bytes, &DRILLS);
             for warning in loaded
                 .iter()
@@ -51,8 +54,8 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
                 writeln!(out, "{}: warning: {warning}", source.name)?;
             }
             loaded.err().unwrap_or_default()
-        } else if runbook::team::file::is_team_file(&source.bytes) {
-            runbook::team::file::lint(&source.name, &source.bytes)
+        } else if root.as_ref().is_some_and(team::file::has_points) {
+            team::file::lint(&source.name, &source.bytes)
         } else {
             source
                 .origins
@@ -70,11 +73,4 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
     }
     print(&out)?;
     Ok(exit)
-}
-
-/// Recognises an inventory by its keys, because its problems as a runbook would mean nothing.
-fn is_inventory(bytes: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(bytes);
-    ["groups:", "cluster:", "phases:"].map(|key| text.lines().any(|line| line.starts_with(key)))
-        == [true, true, false]
 }

@@ -56,9 +56,7 @@ pub use hand_over::adopt_drill;
 pub use list::DrillListFormat;
 pub use report::build_report;
 
-pub use surprise::{
-    is_surprises_file, load_surprises, new_surprises, surprise_warnings, surprises_schema,
-};
+pub use surprise::{load_surprises, new_surprises, surprise_warnings, surprises_schema};
 
 /// Longest wait of a check if there are surprises and no person: a dead host never answers.
 const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);

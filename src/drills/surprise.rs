@@ -396,13 +396,6 @@ pub fn new_surprises(path: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// True if a file has surprises and is no runbook.
-pub fn is_surprises_file(bytes: &[u8]) -> bool {
-    String::from_utf8_lossy(bytes)
-        .lines()
-        .any(|line| line.starts_with("surprises:"))
-}
-
 /// Reads and checks a file with surprises.
 pub fn load_surprises(
     name: &str,
@@ -564,7 +557,6 @@ mod tests {
         for (name, text) in BUILTIN.iter().copied().chain([("new", TEMPLATE)]) {
             let (_, surprises) = load_surprises(name, text.as_bytes(), &DRILLS).unwrap();
             assert!(!surprises.is_empty(), "{name}");
-            assert!(is_surprises_file(text.as_bytes()));
         }
     }
 

@@ -7,7 +7,7 @@ use std::{path::Path, sync::Mutex};
 use crate::{locate, own_runbooks, team_steps};
 use hosts::lock;
 use runbook::{
-    raw::text_of_key,
+    locate::parse_structure,
     shipped::{self, RUNBOOKS, ShippedRunbook},
 };
 use session::State;
@@ -49,13 +49,12 @@ pub(crate) fn note_hidden_file(shipped: &ShippedRunbook) {
 
 pub(crate) fn note_old_copy(name: &str, bytes: &[u8]) {
     // The loader reports a file that cannot be read.
-    let Ok(text) = text::from_bytes(bytes) else {
+    let (Ok(text), Ok(root)) = (text::from_bytes(bytes), parse_structure(name, bytes)) else {
         return;
     };
-    let id = text_of_key(&text, "id");
     let Some(shipped) = RUNBOOKS
         .iter()
-        .find(|shipped| Some(shipped.name) == id.as_deref())
+        .find(|shipped| Some(shipped.name) == root.text_at("id"))
     else {
         return;
     };

@@ -76,6 +76,19 @@ impl YamlNode {
         Some([vec![first], rest].concat())
     }
 
+    /// Returns whether this is a map with this key.
+    pub fn has_key(&self, key: &str) -> bool {
+        self.child(&PathSegment::Key(key.into())).is_some()
+    }
+
+    /// Returns the text below a key of this map, if it is a scalar.
+    pub fn text_at(&self, key: &str) -> Option<&str> {
+        match &self.child(&PathSegment::Key(key.into()))?.content {
+            YamlContent::Scalar { text, .. } => Some(text),
+            YamlContent::List(_) | YamlContent::Map(_) => None,
+        }
+    }
+
     pub(crate) fn child(&self, segment: &PathSegment) -> Option<&YamlNode> {
         match (&self.content, segment) {
             (YamlContent::Map(entries), PathSegment::Key(key)) => entries

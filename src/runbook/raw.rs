@@ -351,22 +351,3 @@ fn to_json(yaml: Yaml, node: &YamlNode) -> Result<Value, FilePosition> {
 pub fn to_yaml(value: &Value) -> String {
     serde_yaml::to_string(value).unwrap_or_default()
 }
-
-/// Returns a text from the top level of a YAML document that is no runbook. Only its own lines have to be valid.
-pub fn text_of_key(document: &str, key: &str) -> Option<String> {
-    let mut lines = document
-        .split_inclusive('\n')
-        .skip_while(|line| line.split(':').next() != Some(key));
-    let entry: String = lines
-        .next()
-        .into_iter()
-        .chain(lines.take_while(|line| line.starts_with(' ')))
-        .collect();
-    Some(
-        serde_yaml::from_str::<Yaml>(&entry)
-            .ok()?
-            .get(key)?
-            .as_str()?
-            .to_owned(),
-    )
-}

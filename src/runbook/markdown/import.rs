@@ -16,8 +16,9 @@ use super::{
     sections::{Part, Section, sections},
 };
 use crate::{
+    locate::parse_structure,
     model::SUBSECTION_MARK,
-    raw::{FORMAT, text_of_key, to_yaml},
+    raw::{FORMAT, to_yaml},
 };
 
 const ABORT_AND_ROLLBACK: &str = "An abort does not follow the rollback of the page. To follow it, skip the steps before its question instead.";
@@ -190,10 +191,18 @@ fn split_front_matter(page: &str) -> (Option<String>, &str) {
     let Some(found) = FRONT.captures(page) else {
         return (None, page);
     };
-    // A title in TOML is also one in YAML.
+    let mut yaml = found[1].to_owned();
+    if page.starts_with("+++") {
+        // With a colon, the line of TOML that has the title is YAML.
+        let line = found[1].lines().find(|line| line.starts_with("title"));
+        yaml = line.unwrap_or_default().replacen('=', ": ", 1);
+    }
+    let root = parse_structure("", yaml.as_bytes()).ok();
+    let title = root.as_ref().and_then(|root| root.text_at("title"));
     (
-        text_of_key(&found[1].replace(" = ", ": "), "title")
-            .filter(|title| !title.trim().is_empty()),
+        title
+            .filter(|title| !title.trim().is_empty())
+            .map(str::to_owned),
         page.strip_prefix(&found[0]).unwrap_or(page),
     )
 }
@@ -345,4 +354,30 @@ fn as_title(text: &str) -> String {
         .replace("{{", "{ {")
         .replace("{{", "{ {")
         .replace(SUBSECTION_MARK, " > ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_title_comes_from_front_matter_in_yaml_or_toml() {
+        for (page, title) in [
+            (
+                "---\ntags: [a]\n\"title\": 'Keys: a = b'\n---\ntext",
+                Some("Keys: a = b"),
+            ),
+            (
+                "+++\ntitle = \"Keys\"\n[extra]\na = 1\n+++\ntext",
+                Some("Keys"),
+            ),
+            ("---\ntitle:\n---\ntext", None),
+        ] {
+            assert_eq!(
+                split_front_matter(page),
+                (title.map(str::to_owned), "text"),
+                "{page}"
+            );
+        }
+    }
 }

@@ -59,15 +59,12 @@ impl Runbook {
 fn points_in(root: &YamlNode) -> impl Iterator<Item = Point> {
     Point::ALL
         .into_iter()
-        .filter(|point| root.child(&PathSegment::Key(point.key().into())).is_some())
+        .filter(|point| root.has_key(point.key()))
 }
 
-pub(crate) fn has_points(root: &YamlNode) -> bool {
-    points_in(root).next().is_some() && root.child(&PathSegment::Key("phases".into())).is_none()
-}
-
-pub fn is_team_file(bytes: &[u8]) -> bool {
-    parse_structure("", bytes).is_ok_and(|root| has_points(&root))
+/// Returns whether a document is a team's file.
+pub fn has_points(root: &YamlNode) -> bool {
+    points_in(root).next().is_some() && !root.has_key("phases")
 }
 
 /// Returns every problem of a team's file, with the paths that its author sees.

@@ -174,6 +174,28 @@ fn invisible_characters_in_pasted_answers_are_cleaned_up() {
 }
 
 #[test]
+fn lint_knows_a_file_by_its_keys_in_every_style_of_yaml() {
+    let home = Home::new();
+    home.write(
+        "west.yaml",
+        "\u{feff}{ format: 1, cluster: { name: west }, groups: {} }",
+    );
+    let (code, out, _) = home.run(&["lint", "west.yaml"]);
+    assert!(
+        code != Some(0) && out.contains("this is an inventory"),
+        "{out}"
+    );
+    assert_eq!(home.run(&["new", "--drill", "more.yaml"]).0, Some(0));
+    let template = fs::read_to_string(home.path().join("more.yaml")).unwrap();
+    home.write(
+        "more.yaml",
+        &template.replace("\nsurprises:", "\n\"surprises\":"),
+    );
+    let (code, out, _) = home.run(&["lint", "more.yaml"]);
+    assert!(code == Some(0) && out.contains("good"), "{out}");
+}
+
+#[test]
 fn no_option_is_silently_ignored() {
     let home = Home::new();
     let missing = home.path().join("nowhere").display().to_string();
