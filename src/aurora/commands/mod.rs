@@ -10,7 +10,6 @@ pub mod log;
 mod log_directories;
 pub(crate) mod practice;
 mod practice_cluster;
-mod suggested_command;
 pub mod survey;
 mod watch;
 

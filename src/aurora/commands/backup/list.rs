@@ -14,10 +14,7 @@ use super::{
     layout::{optional_cell, table_with_header},
     open, verdict,
 };
-use crate::aurora_commands::{
-    known_cluster::{self, ClusterRef},
-    suggested_command::{DirContents, find_dirs, is_backup, suggest_command},
-};
+use crate::aurora_commands::known_cluster::{self, ClusterRef};
 use aurora::{
     backups::{
         BackupList, BackupProblemCode, BackupVerdict, FileProblemCode, ListedBackup, NamedBackup,
@@ -39,6 +36,8 @@ use hosts::{Host, Hosts, clean};
 use runbook::inventory::Inventory;
 use text::{truncate_start, words};
 
+/// Levels of directories to search for backups.
+const DEPTH_MAX: usize = 3;
 /// Maximum number of backups to read in one directory, newest first by name. By default, a scheduler keeps 48.
 const BACKUPS_MAX: usize = 1_000;
 /// The host variable with the directory of its backups, as in the shipped runbooks.
@@ -86,7 +85,7 @@ pub(super) fn list(
 ) -> anyhow::Result<Exit> {
     let mut found = FoundBackups::default();
     for place in places {
-        scan_path(&mut found, place);
+        scan_path(&mut found, place, DEPTH_MAX);
     }
     if let Some(name) = cluster {
         scan_cluster(&mut found, name)?;
@@ -104,14 +103,6 @@ pub(super) fn list(
         print_json(&list)?;
     } else {
         print(&render(&list, found.skipped_old))?;
-        if list.backups.is_empty() && list.unread.is_empty() && cluster.is_none() {
-            for hint in places
-                .iter()
-                .filter_map(|place| suggest_command(place, DirContents::Backups))
-            {
-                tell!("firstlight: {hint}");
-            }
-        }
     }
     Ok(if !list.unread.is_empty() || !list.named.is_empty() {
         Exit::Unreadable
@@ -129,7 +120,13 @@ pub(super) fn list(
     })
 }
 
-fn scan_path(found: &mut FoundBackups, place: &str) {
+/// Returns whether a file is a backup by its name. People who collect backups from several hosts add a prefix.
+fn is_backup(name: &str) -> bool {
+    name.contains(BACKUP_NAME_PREFIX)
+}
+
+/// Adds a file, or the backups in a directory. If it has none, searches this many levels below it.
+fn scan_path(found: &mut FoundBackups, place: &str, levels: usize) {
     if !found.visit(place) {
         return;
     }
@@ -159,12 +156,11 @@ fn scan_path(found: &mut FoundBackups, place: &str) {
         }
     }
     // Backups that were collected from several hosts have a directory for each.
-    if !names.iter().any(|name| is_backup(name)) {
-        let below = find_dirs(Path::new(place), DirContents::Backups);
-        if !below.is_empty() {
-            return below
-                .iter()
-                .for_each(|dir| scan_path(found, &dir.to_string_lossy()));
+    if levels > 0 && !names.iter().any(|name| is_backup(name)) {
+        names.sort();
+        for name in names.extract_if(.., |name| is_searched(place, name)) {
+            let below = format!("{}/{name}", place.trim_end_matches('/'));
+            scan_path(found, &below, levels - 1);
         }
     }
     let total = names.len();
@@ -179,6 +175,12 @@ fn scan_path(found: &mut FoundBackups, place: &str) {
             found.add_file(&path);
         }
     }
+}
+
+/// Returns whether this is a directory to search. Links may form a loop, and only root can read `lost+found`.
+fn is_searched(parent: &str, name: &str) -> bool {
+    let metadata = Path::new(parent).join(name).symlink_metadata();
+    name != logs::replog::LOST_AND_FOUND && metadata.is_ok_and(|metadata| metadata.is_dir())
 }
 
 fn scan_cluster(found: &mut FoundBackups, name: &str) -> anyhow::Result<()> {

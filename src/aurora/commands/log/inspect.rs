@@ -8,13 +8,12 @@ use super::{
     inspect_report::{InspectOptions, build_report},
     inspect_text,
 };
-use crate::aurora_commands::suggested_command::{DirContents, suggest_command};
 use driver::{
     exit::{Exit, bad_input},
     output::{print, print_json},
 };
 use logs::replog::{
-    LevelDbVersion, NOT_A_LOG,
+    LevelDbVersion,
     verdict::{TriageAnswer, TriageAnswers},
 };
 
@@ -153,14 +152,6 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
         print_json(&inspected)?;
     } else {
         print(&inspect_text::page(&inspected, args.all))?;
-    }
-    let not_logs = inspected
-        .directories
-        .iter()
-        .filter(|dir| dir.summary.has_finding(NOT_A_LOG));
-    for hint in not_logs.filter_map(|dir| suggest_command(&dir.summary.path, DirContents::Replica))
-    {
-        tell!("firstlight: {hint}");
     }
     Ok(inspected.exit())
 }

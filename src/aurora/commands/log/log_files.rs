@@ -21,7 +21,6 @@ use super::{
     inspect::trim_end_slashes,
     progress::ReadProgress,
 };
-use crate::aurora_commands::suggested_command::{DirContents, dir_contains};
 use aurora::snapshot::{describe_replica_file_by_head, describe_replica_file_by_tail};
 use logs::logscan::{
     DateMatching, ExternalUnpacker, JOURNAL_ARGS, LogUnpacker, RotationAge, SVLOGD_CURRENT,
@@ -400,11 +399,6 @@ fn list_log_files(path: &str, not_read: &mut Vec<UnreadFile>) -> Result<Vec<Path
             "{path} is neither a file nor a directory; pipe it in and name it -"
         ));
     }
-    if dir_contains(&place, DirContents::Replica) && !dir_contains(&place, DirContents::Logs) {
-        return Err(format!(
-            "{path} is a replica of the replicated log, not a log file: use `firstlight log inspect {path}`"
-        ));
-    }
     let entries = fs::read_dir(&place).map_err(|error| format!("{path}: {error}"))?;
     let (mut logs, mut subdirs, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for entry in entries.take(NAMES_MAX) {
@@ -482,7 +476,7 @@ fn not_a_log_reason(path: &Path) -> Option<&'static str> {
 }
 
 /// Returns whether a file is certainly a log by its name.
-pub(crate) fn is_surely_log(file: &Path) -> bool {
+fn is_surely_log(file: &Path) -> bool {
     let name = file_name(file);
     let stem = name.strip_suffix(".log");
     // LevelDB's own files have such names.

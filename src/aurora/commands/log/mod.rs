@@ -23,5 +23,4 @@ mod scan_text;
 pub use args::{LogCommand, after_help, run};
 pub use directory_info::read_directory_info;
 pub use inspect_report::schema;
-pub(crate) use log_files::is_surely_log;
 pub use scan::scan_schema;

@@ -416,7 +416,7 @@ fn a_path_that_is_not_a_log_fails_quickly_and_is_named() {
 }
 
 #[test]
-fn a_wrong_directory_gets_a_hint_with_the_right_command() {
+fn a_wrong_directory_is_refused_with_the_cause() {
     let site = tempfile::tempdir().unwrap();
     let at = |name: &str| site.path().join(name).display().to_string();
     fs::create_dir_all(at("s1/scheduler/backups")).unwrap();
@@ -433,34 +433,19 @@ fn a_wrong_directory_gets_a_hint_with_the_right_command() {
     )
     .unwrap();
     for (command, place, says) in [
-        (
-            "log inspect",
-            "s1",
-            "firstlight log inspect ROOT/s1/scheduler/db`",
-        ),
-        ("log inspect", "s1/log", "firstlight log scan ROOT/s1/log`"),
-        (
-            "log inspect",
-            "s1/scheduler/backups",
-            "firstlight backup list ROOT/s1/scheduler/backups`",
-        ),
-        (
-            "log scan",
-            "s1/scheduler/db",
-            "firstlight log inspect ROOT/s1/scheduler/db`",
-        ),
-        ("backup list", "s1/log", "firstlight log scan ROOT/s1/log`"),
-        (
-            "backup list",
-            "s1/scheduler/db",
-            "firstlight log inspect ROOT/s1/scheduler/db`",
-        ),
+        ("log inspect", "s1", "is the path right?"),
+        ("log inspect", "s1/log", "is the path right?"),
+        ("log inspect", "s1/scheduler/backups", "is the path right?"),
+        ("log scan", "s1/scheduler/db", "firstlight log inspect"),
+        ("backup list", "s1/log", "no backups"),
+        ("backup list", "s1/scheduler/db", "no backups"),
     ] {
         let output = run(&command
             .split(' ')
             .chain([at(place).as_str()])
             .collect::<Vec<_>>());
-        let said = stderr(&output).replace(&at("")[..at("").len() - 1], "ROOT");
+        let said = stdout(&output) + &stderr(&output);
+        assert_ne!(code(&output), 0, "{command} {place}: {said}");
         assert!(said.contains(says), "{command} {place}: {said}");
     }
     // Backups are found in subdirectories, even if they were renamed when collected. Each is listed once.
