@@ -107,13 +107,6 @@ pub(super) fn overlap_in_time<'b>(logs: impl Iterator<Item = &'b FilePreview>) -
     })
 }
 
-/// Returns whether each of these logs certainly ends before the next one begins.
-pub(super) fn are_sequential<'b>(logs: impl Iterator<Item = &'b FilePreview> + Clone) -> bool {
-    logs.clone()
-        .all(|log| log.first_ms.is_some() && log.last_ms.is_some())
-        && !overlap_in_time(logs)
-}
-
 /// Reads the times in a part of a file.
 fn scan_times(path: &Path, text: &[u8]) -> LogScan {
     let mut scanner = Scanner::new(LogClock {

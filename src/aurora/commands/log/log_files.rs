@@ -17,14 +17,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
-    file_order::{FilePreview, are_sequential, find_copies, overlap_in_time, read_preview},
+    file_order::{FilePreview, find_copies, overlap_in_time, read_preview},
     inspect::trim_end_slashes,
     progress::ReadProgress,
 };
 use aurora::snapshot::{describe_replica_file_by_head, describe_replica_file_by_tail};
 use logs::logscan::{
-    DateMatching, ExternalUnpacker, JOURNAL_ARGS, LogUnpacker, RotationAge, SVLOGD_CURRENT,
-    Scanner, may_be_log, parse_rotated_name, strip_dates,
+    ExternalUnpacker, JOURNAL_ARGS, LogUnpacker, RotationAge, SVLOGD_CURRENT, Scanner, may_be_log,
+    parse_rotated_name,
 };
 use text::clean;
 
@@ -70,8 +70,15 @@ impl LogLocation {
     }
 }
 
-/// The sources of each host, oldest first.
-pub(super) type LocationsByHost = BTreeMap<String, Vec<LogLocation>>;
+/// The sources of one host.
+pub(super) struct HostSources {
+    /// Oldest first.
+    pub places: Vec<LogLocation>,
+    /// The common name of its files, unless the user named the host.
+    pub set_name: Option<String>,
+}
+
+pub(super) type LocationsByHost = BTreeMap<String, HostSources>;
 
 /// A file that could not be read.
 #[derive(Serialize, JsonSchema)]
@@ -173,7 +180,6 @@ pub(super) fn resolve_sources(
         }
     }
     let previews = remove_copies(&mut sources)?;
-    remove_dates(&mut sources, &previews);
     split_concurrent_logs(&mut sources, &previews);
     for unit in journal {
         let place = LogLocation::Journal(unit.clone());
@@ -188,9 +194,12 @@ pub(super) fn resolve_sources(
             .unwrap_or_else(|| names.name_for(&source));
         hosts.entry(host).or_default().push(source);
     }
-    let hosts = hosts
-        .into_iter()
-        .map(|(host, of_host)| (host, sort_by_age(of_host, &previews)));
+    let hosts = hosts.into_iter().map(|(host, of_host)| {
+        let unnamed = of_host.iter().find(|source| source.host.is_none());
+        let set_name = unnamed.map(|source| source.base.clone());
+        let places = sort_by_age(of_host, &previews);
+        (host, HostSources { places, set_name })
+    });
     Ok((hosts.collect(), not_read))
 }
 
@@ -260,31 +269,6 @@ fn first_ms(source: &FoundLog, previews: &Previews) -> Option<i64> {
     let first = previews.get(file).and_then(|begin| begin.first_ms);
     let is_empty = fs::metadata(file).is_ok_and(|metadata| metadata.len() == 0);
     first.or(is_empty.then_some(i64::MIN))
-}
-
-/// Removes dates from the directories' names. An ambiguous name counts as a date only if no two of its logs were
-/// written at the same time.
-fn remove_dates(sources: &mut [FoundLog], previews: &Previews) {
-    let mut sets: BTreeMap<(PathBuf, &str), Vec<&Path>> = BTreeMap::new();
-    for source in sources.iter() {
-        let dir = strip_dates(&source.dir, DateMatching::Loose);
-        let files = sets.entry((dir, &source.base)).or_default();
-        files.extend(source.location.file());
-    }
-    let is_ambiguous = sets
-        .values()
-        .any(|files| files.array_windows().any(|[a, b]| a.parent() != b.parent()));
-    let are_all_in_turn = sets
-        .values()
-        .all(|files| are_sequential(files.iter().filter_map(|file| previews.get(*file))));
-    let days = if is_ambiguous && are_all_in_turn {
-        DateMatching::Loose
-    } else {
-        DateMatching::Strict
-    };
-    for source in sources {
-        source.dir = strip_dates(&source.dir, days);
-    }
 }
 
 /// Removes copies of other files, and reports them. Returns the preview of each file if there are several. Refuses one
@@ -490,8 +474,7 @@ fn is_surely_log(file: &Path) -> bool {
         && (written || stem.is_some() || name == SVLOGD_CURRENT || name.starts_with('@'))
 }
 
-/// Finds the logs in a directory and below. Skips LevelDB's files. Directories named after days do not count as a
-/// level.
+/// Finds the logs in a directory and below. Skips LevelDB's files.
 fn find_logs(dir: &Path, levels: usize, not_read: &mut Vec<UnreadFile>) -> Vec<PathBuf> {
     let entries = match fs::read_dir(dir) {
         Ok(entries) => entries.flatten().take(NAMES_MAX),
@@ -508,18 +491,16 @@ fn find_logs(dir: &Path, levels: usize, not_read: &mut Vec<UnreadFile>) -> Vec<P
     {
         return Vec::new();
     }
-    // Links may form a loop.
-    let is_day = !dir.is_symlink()
-        && dir.parent().is_some_and(|above| {
-            strip_dates(dir, DateMatching::Strict) == strip_dates(above, DateMatching::Strict)
-        });
-    let levels = if is_day { levels } else { levels - 1 };
     let mut logs = Vec::new();
     for path in entries {
         match fs::metadata(&path) {
-            Ok(metadata) if metadata.is_dir() && levels > 0 => {
-                logs.extend(find_logs(&path, levels, not_read));
+            Ok(metadata) if metadata.is_dir() && levels > 1 => {
+                logs.extend(find_logs(&path, levels - 1, not_read));
             }
+            Ok(metadata) if metadata.is_dir() => not_read.push(UnreadFile {
+                place: path.display().to_string(),
+                why: "it is too far below the directory that you named: name each host's logs instead, as HOST=DIR".to_owned(),
+            }),
             Ok(metadata) if metadata.is_file() && is_surely_log(&path) => logs.push(path),
             Err(error) if is_surely_log(&path) => not_read.push(UnreadFile::new(&path, &error)),
             Ok(_) | Err(_) => {}

@@ -38,6 +38,7 @@ use text::{
 
 /// Largest file with patterns.
 const PATTERNS_BYTES_MAX: u64 = 4 << 20;
+const HOUR_MS: i64 = 3_600_000;
 
 /// Exit codes from good to worst. The worst ones can lead to the loss of the last copy.
 const EXITS_BY_SEVERITY: [Exit; 7] = [
@@ -309,7 +310,9 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
         by_host: args.host.is_none() && !args.files.iter().any(|file| file.contains('=')),
     };
     let hosts = if args.follow {
-        let mut all = found.iter().map(|(host, places)| (host, places.as_slice()));
+        let mut all = found
+            .iter()
+            .map(|(host, sources)| (host, sources.places.as_slice()));
         let (Some((host, [LogLocation::File(path)])), None) = (all.next(), all.next()) else {
             return Err(Exit::Usage.error("--follow needs exactly one file"));
         };
@@ -386,10 +389,25 @@ fn scan_hosts(
     not_read: &mut Vec<UnreadFile>,
 ) -> anyhow::Result<BTreeMap<String, HostLog>> {
     let mut hosts = BTreeMap::new();
-    for (name, places) in by_host {
+    let mut periods = Vec::new();
+    for (name, sources) in by_host {
         for (host, mut log) in
-            scan_locations(places, scanner.new_scanner(), not_read).map_err(unreadable)?
+            scan_locations(&sources.places, scanner.new_scanner(), not_read).map_err(unreadable)?
         {
+            if let (Some(set_name), Some(first_ms), Some(last_ms), Some(file)) = (
+                &sources.set_name,
+                log.scan.first_ms,
+                log.scan.last_ms,
+                log.sources.first(),
+            ) {
+                periods.push(LogPeriod {
+                    set_name,
+                    host: host.clone(),
+                    file: file.clone(),
+                    first_ms,
+                    last_ms,
+                });
+            }
             if let Some(zone) = &log.scan.zone_word
                 && zone.settled
                 && guesses_zone
@@ -409,7 +427,44 @@ fn scan_hosts(
             hosts.insert(host, log);
         }
     }
+    check_hosts_are_distinct(&periods).map_err(unreadable)?;
     Ok(hosts)
+}
+
+/// The times of a log whose host the user did not name.
+struct LogPeriod<'s> {
+    /// The common name of its files.
+    set_name: &'s str,
+    /// The host that its lines name, if its files have several.
+    host: Option<String>,
+    /// Its oldest file.
+    file: String,
+    first_ms: i64,
+    last_ms: i64,
+}
+
+/// Refuses logs with the same name that follow each other, as in a directory for each day or hour. One host could count
+/// as several, each with an old status.
+fn check_hosts_are_distinct(periods: &[LogPeriod<'_>]) -> Result<(), String> {
+    for earlier in periods {
+        for later in periods {
+            let is_alike = earlier.set_name == later.set_name && earlier.host == later.host;
+            let begins_in_later_hour = earlier.first_ms / HOUR_MS < later.first_ms / HOUR_MS;
+            if !is_alike || !begins_in_later_hour || earlier.last_ms > later.first_ms {
+                continue;
+            }
+            let advice = if earlier.host.is_some() {
+                "Join the files with `cat`, and scan the result"
+            } else {
+                "Name the host of each directory or file, as HOST=DIR; a host can have several"
+            };
+            return Err(format!(
+                "the log in {} ends before the one in {} begins, so it is unknown whether they belong to one host or to two. {advice}",
+                earlier.file, later.file
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Reads the log files of several hosts for the verdict on their replicas.
@@ -422,15 +477,18 @@ pub(super) fn summarize_logs(
         now_ms: Timestamp::now().as_millisecond(),
     };
     let (by_host, mut not_read) = resolve_sources(logs, None, &[]).map_err(unreadable)?;
-    let mut scans = BTreeMap::new();
-    for (name, places) in by_host {
-        let logs = scan_locations(&places, Scanner::new(clock.clone()), &mut not_read)
-            .map_err(unreadable)?;
-        scans.extend(
-            logs.into_iter()
-                .map(|(host, log)| (format!("{name} {}", host.unwrap_or_default()), log.scan)),
-        );
-    }
+    let scanner = ScannerOptions {
+        clock,
+        table: &PatternTable::built_in(),
+        from: None,
+        to: None,
+        by_host: false,
+    };
+    let hosts = scan_hosts(&by_host, &scanner, false, &mut not_read)?;
+    let mut scans = hosts
+        .into_iter()
+        .map(|(host, log)| (host, log.scan))
+        .collect();
     for failure in not_read {
         tell!(
             "firstlight: could not read {}: {}",

@@ -8,7 +8,6 @@
 mod clock_differences;
 mod cluster;
 mod csv_table;
-mod dated_directories;
 mod error_report;
 mod evidence;
 mod file_format;
@@ -36,7 +35,6 @@ mod unpack;
 
 pub use clock_differences::align_clocks;
 pub use cluster::{INCONCLUSIVE, diagnose_cluster};
-pub use dated_directories::{DateMatching, strip_dates};
 pub use evidence::{
     HostLogSummary, count_recent_elections, judge_leadership, mark_stopped_leaders,
     unusual_messages,

@@ -184,68 +184,44 @@ fn clock_skew_is_reported_and_does_not_reorder_the_leaders() {
 }
 
 #[test]
-fn directories_named_after_dates_are_not_taken_for_hosts() {
+fn directories_that_follow_each_other_need_the_names_of_their_hosts() {
     let [one, two, _] = site([0, 0, 0], true);
-    for days in [
-        ["2026-11-22", "2026-11-23"],
-        ["20261122", "20261123"],
-        ["22-11-2026", "01-12-2026"],
-        ["2026/11/22", "2026/12/01"],
-        ["logs-2026-11-22", "logs-2026-11-23"],
-        ["Nov-22", "Dec-01"],
-        ["day2", "day10"],
-    ] {
-        let dir = tempfile::tempdir().unwrap();
-        for (day, date) in days.iter().zip(["20261122", "20261201"]) {
-            for (host, log) in [("aurora1", &one), ("aurora2", &two)] {
-                write_file(
-                    dir.path(),
-                    &format!("all/{day}/{host}/scheduler.log"),
-                    log.replace("20261122", date),
-                );
-                write_file(
-                    dir.path(),
-                    &format!("flat/{day}/{host}.log"),
-                    log.replace("20261122", date),
-                );
-                write_file(
-                    dir.path(),
-                    &format!("sv/{host}/{day}/current"),
-                    log.replace("20261122", date),
-                );
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    let mut named = Vec::new();
+    // The names sort in another order than the days.
+    for (day, date) in [("day2", "20261122"), ("day10", "20261201")] {
+        for (host, log) in [("aurora1", &one), ("aurora2", &two)] {
+            for file in [
+                format!("all/{day}/{host}/scheduler.log"),
+                format!("flat/{day}/{host}.log"),
+                format!("sv/{host}/{day}/current"),
+                format!("deep/2026/11/{day}/{host}/scheduler.log"),
+            ] {
+                write_file(dir.path(), &file, log.replace("20261122", date));
             }
-            write_file(
-                dir.path(),
-                &format!("one/{day}/scheduler.log"),
-                one.replace("20261122", date),
-            );
+            named.push(format!("{host}={}", path(&format!("all/{day}/{host}"))));
         }
-        let of = |name: &str| scan(&[&dir.path().join(name).display().to_string()]).1;
-        let story = [
+    }
+    for layout in ["all", "flat", "sv", "deep"] {
+        let (code, page, error) = run(&[&path(layout)], "UTC");
+        assert_eq!((code, page.as_str()), (Some(13), ""), "{layout}: {error}");
+        assert!(error.contains("as HOST=DIR"), "{layout}: {error}");
+    }
+    let (_, value) = scan(&named.iter().map(String::as_str).collect::<Vec<_>>());
+    assert_eq!(
+        leaderships(&value),
+        [
             "aurora1 22 10:00",
             "aurora2 22 11:00",
             "aurora1 01 10:00",
-            "aurora2 01 11:00",
-        ];
-        for name in ["flat", "sv"] {
-            assert_eq!(leaderships(&of(name)), story, "{days:?} {name}");
-        }
-        let all = of("all");
-        assert_eq!(hosts(&all).len(), 2, "{days:?}: {:?}", hosts(&all));
-        assert!(
-            hosts(&all)
-                .iter()
-                .all(|host| host.contains("/aurora") && !host.contains(days[0])),
-            "{:?}",
-            hosts(&all)
-        );
-        let alone = of("one");
-        assert_eq!(
-            (hosts(&alone), leaderships(&alone).len()),
-            (vec!["scheduler"], 2),
-            "{days:?}"
-        );
-    }
+            "aurora2 01 11:00"
+        ]
+    );
+    // A directory that is too deep does not count as healthy next to one that was read.
+    write_file(dir.path(), "deep/aurora3/scheduler.log", &one);
+    let (code, value) = scan(&[&path("deep")]);
+    assert_eq!((code, hosts(&value).len()), (Some(13), 1), "{value}");
     // These logs cover the same time, so the directories are hosts despite their names.
     let dir = tempfile::tempdir().unwrap();
     write_file(dir.path(), "day1/current", &one);
