@@ -51,7 +51,7 @@ impl Environment {
             secrets,
             evidence: None,
             journal: None,
-            http: http_client::plain_client(&http_client::Proxy::None),
+            http: http_client::plain_client(&hosts::http::Proxy::None),
             caches: Caches::default(),
             earlier_stops: Vec::new(),
         }

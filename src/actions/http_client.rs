@@ -2,32 +2,38 @@
 
 use std::time::Duration;
 
-use reqwest::{Client, ClientBuilder, RequestBuilder, redirect::Policy};
+use reqwest::{Client, RequestBuilder};
 
 use crate::credentials::read_pem;
-use hosts::tls::{ClientCertificate, Trust, http_builder, https_builder};
+use hosts::{
+    http::{HttpSettings, Proxy},
+    tls::{ClientCertificate, Trust},
+};
 
 /// Longest time to connect.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 /// Maximum size of a saved body.
 pub const BODY_BYTES_MAX: usize = 1024 * 1024;
 
-pub enum Proxy {
-    None,
-    /// The one that the usual environment variables name.
-    Environment,
-    At(String),
+fn settings(https: bool, proxy: &Proxy) -> HttpSettings {
+    HttpSettings {
+        https,
+        proxy: proxy.clone(),
+        connect_timeout: Some(CONNECT_MAX),
+        ..HttpSettings::default()
+    }
 }
 
 /// Creates the client for `http://` addresses.
 pub fn plain_client(proxy: &Proxy) -> Result<Client, String> {
-    // The proxy may have an `https://` address.
-    let builder = match proxy {
-        Proxy::None => http_builder(),
-        _ => https_builder(&Trust::Machine, None).or_else(|_| http_builder()),
-    };
-    builder
-        .and_then(|builder| build_client(builder, proxy))
+    // A proxy may have an `https://` address. One without it must also work on a machine without CA certificates.
+    if !matches!(proxy, Proxy::None)
+        && let Ok(client) = settings(true, proxy).client()
+    {
+        return Ok(client);
+    }
+    settings(false, proxy)
+        .client()
         .map_err(|why| format!("cannot set up HTTP: {why}"))
 }
 
@@ -49,7 +55,12 @@ pub fn tls_client(
         }),
         None => None,
     };
-    build_client(https_builder(&trust, identity.as_ref())?, proxy)
+    let settings = HttpSettings {
+        trust,
+        identity,
+        ..settings(true, proxy)
+    };
+    settings.client()
 }
 
 fn read_pem_file(file: &str) -> Result<Vec<u8>, String> {
@@ -109,25 +120,6 @@ pub async fn send(request: RequestBuilder) -> Result<Response, HttpError> {
         }
     }
     Ok(result)
-}
-
-fn build_client(builder: ClientBuilder, proxy: &Proxy) -> Result<Client, String> {
-    let builder = match proxy {
-        Proxy::None => builder.no_proxy(),
-        Proxy::Environment => builder,
-        // The address may contain a password.
-        Proxy::At(url) => {
-            builder.proxy(reqwest::Proxy::all(url).map_err(|_| "`proxy` is not a URL")?)
-        }
-    };
-    let built = builder
-        .redirect(Policy::none())
-        .connect_timeout(CONNECT_MAX)
-        // Each request gets its own connection, because a kept one may be dead without notice.
-        .pool_max_idle_per_host(0)
-        .user_agent("firstlight")
-        .build();
-    built.map_err(|error| root_cause(&error))
 }
 
 fn classify_error(error: reqwest::Error) -> HttpError {

@@ -16,6 +16,7 @@ pub mod helper;
 mod host;
 mod host_dir;
 mod host_set;
+pub mod http;
 mod identity;
 pub mod known_digests;
 mod local;

@@ -54,11 +54,7 @@ mod tests {
         let said = format!("cannot resolve {name}");
         let error = connect(&format!("{name}:1")).await.unwrap_err();
         assert!(error.to_string().contains(&said), "{error}");
-        let client = crate::tls::http_builder()
-            .unwrap()
-            .no_proxy()
-            .build()
-            .unwrap();
+        let client = crate::http::HttpSettings::default().client().unwrap();
         let error = client
             .get(format!("http://{name}/"))
             .send()

@@ -110,7 +110,7 @@ impl ServerCertVerifier for PinningVerifier {
 }
 
 /// Returns the TLS configuration. Without TLS, no certificates are loaded and none would be accepted.
-fn tls(
+pub(crate) fn config(
     https: bool,
     trust: &Trust,
     identity: Option<&ClientCertificate>,
@@ -177,28 +177,4 @@ fn tls(
     config
         .with_client_auth_cert(certificates, key)
         .map_err(|error| format!("the client's certificate and its key cannot be used: {error}"))
-}
-
-/// Creates a client without TLS. reqwest still needs a TLS configuration and would panic without one.
-pub fn http_builder() -> Result<reqwest::ClientBuilder, String> {
-    client_builder(false, &Trust::Machine, None)
-}
-
-/// Creates a client with TLS and, optionally, a client certificate.
-pub fn https_builder(
-    trust: &Trust,
-    identity: Option<&ClientCertificate>,
-) -> Result<reqwest::ClientBuilder, String> {
-    client_builder(true, trust, identity)
-}
-
-/// The beginning of every HTTP client.
-pub fn client_builder(
-    https: bool,
-    trust: &Trust,
-    identity: Option<&ClientCertificate>,
-) -> Result<reqwest::ClientBuilder, String> {
-    Ok(reqwest::Client::builder()
-        .dns_resolver(crate::names::HttpResolver)
-        .tls_backend_preconfigured(tls(https, trust, identity)?))
 }

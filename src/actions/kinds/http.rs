@@ -8,12 +8,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    http_client::{self, BODY_BYTES_MAX, HttpError, Proxy, Response},
+    http_client::{self, BODY_BYTES_MAX, HttpError, Response},
     json_body::JsonBody,
     kinds::command::capture_outputs,
     prelude::*,
 };
-use hosts::OutputSink as _;
+use hosts::{OutputSink as _, http::Proxy};
 use runbook::{
     kind::{CaptureMode, KindField},
     model::Danger,

@@ -11,6 +11,7 @@ use aurora::{
 };
 
 use crate::web;
+use hosts::http::HttpSettings;
 
 const TRIES: usize = 120;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -55,7 +56,7 @@ pub fn run(args: &[String], log: &mut impl Write) -> Result<i32, Box<dyn Error +
         .and_then(|one| one["scheduler_uri"].as_str())
         .ok_or("No schedulers detected")?;
     let body = tjson::encode_message(&method.call(arguments, false))?;
-    let (client, runtime) = (web::client(|builder| builder)?, web::runtime(&root)?);
+    let (client, runtime) = (web::client(HttpSettings::default())?, web::runtime(&root)?);
     let send = || {
         runtime.block_on(async {
             let mut request = client

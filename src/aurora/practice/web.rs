@@ -11,7 +11,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
-use reqwest::{Client, ClientBuilder, redirect::Policy};
+use reqwest::Client;
 use serde::de::DeserializeOwned;
 use tokio::{
     net::TcpListener,
@@ -20,6 +20,7 @@ use tokio::{
 };
 
 use super::error::{IoContext as _, PracticeError, Result};
+use hosts::http::HttpSettings;
 
 /// The largest request: a log entry of the protocol is at most half a MiB, written as hexadecimal digits.
 const BODY_BYTES_MAX: usize = 256 << 20;
@@ -72,14 +73,13 @@ pub fn runtime(dir: &Path) -> Result<Runtime> {
         .context("starting a runtime for", dir)
 }
 
-/// Creates a client for calls between the cluster's processes; `set_timeout` sets its time limit.
-pub fn client(set_timeout: fn(ClientBuilder) -> ClientBuilder) -> Result<Client> {
-    let builder = hosts::tls::http_builder().map_err(PracticeError::Control)?;
-    set_timeout(builder)
-        .no_proxy()
-        .redirect(Policy::none())
-        .build()
-        .map_err(|error| PracticeError::Control(error.to_string()))
+/// Creates a client for the many calls between the cluster's processes.
+pub fn client(settings: HttpSettings) -> Result<Client> {
+    let settings = HttpSettings {
+        keeps_connections: true,
+        ..settings
+    };
+    settings.client().map_err(PracticeError::Control)
 }
 
 /// Reads a JSON answer. An empty one counts as `null`.

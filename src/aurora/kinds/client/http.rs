@@ -1,20 +1,18 @@
 //! Sends HTTP requests with limits for time and size.
 
-use std::{error::Error as _, iter::successors, time::Duration};
+use std::time::Duration;
 
 use reqwest::{
-    ClientBuilder, RequestBuilder, Response, StatusCode, Url,
+    RequestBuilder, Response, StatusCode, Url,
     header::{HeaderName, LOCATION, WWW_AUTHENTICATE},
 };
 
 use super::{
     error::{ClientError, Sent},
     options::{BasicLogin, ClientOptions},
-    routed::RoutedClient,
 };
 use actions::wait_message::with_wait_message;
-use hosts::tls::{ClientCertificate, Trust, client_builder};
-use text::compose::JoinExt;
+use hosts::http::{HttpSettings, RoutedClient, describe_causes};
 
 /// Maximum length of an unexpected body in an error.
 const QUOTED_BYTES_MAX: usize = 200;
@@ -54,15 +52,14 @@ impl HttpClient {
             let url = format!("{scheme}://…@{host}");
             return Err(bad_url(&url, "an address must not contain credentials"));
         }
-        let (https, own) = (scheme == "https", options.clone());
-        let client = RoutedClient::new(
-            options.connect_timeout.min(options.total_timeout),
-            move || {
-                Ok(direct_builder(https, &own.trust, None)?
-                    .read_timeout(own.read_timeout)
-                    .timeout(own.total_timeout))
-            },
-        )
+        let client = RoutedClient::new(HttpSettings {
+            https: scheme == "https",
+            trust: options.trust.clone(),
+            connect_timeout: Some(options.connect_timeout.min(options.total_timeout)),
+            read_timeout: Some(options.read_timeout),
+            total_timeout: Some(options.total_timeout),
+            ..HttpSettings::default()
+        })
         .map_err(|why| bad_url(base_url, why))?;
         let login = options.login_for(host).map_err(ClientError::Credentials)?;
         Ok(Self {
@@ -134,19 +131,6 @@ impl HttpClient {
 pub(super) fn path_prefix(base: &Url) -> &str {
     let prefix = base.path().trim_end_matches('/');
     prefix.strip_suffix("/api").unwrap_or(prefix)
-}
-
-/// Creates a client that uses no proxy, follows no redirects and sends nothing twice.
-pub(super) fn direct_builder(
-    https: bool,
-    trust: &Trust,
-    identity: Option<&ClientCertificate>,
-) -> Result<ClientBuilder, String> {
-    Ok(client_builder(https, trust, identity)?
-        .redirect(reqwest::redirect::Policy::none())
-        .retry(reqwest::retry::never())
-        .no_proxy()
-        .pool_max_idle_per_host(0))
 }
 
 fn bad_url(url: &str, why: impl Into<String>) -> ClientError {
@@ -277,17 +261,6 @@ fn transport_error(error: &reqwest::Error, url: &Url, sent: Sent) -> ClientError
         ClientError::Timeout { url, why }
     } else {
         ClientError::ConnectionLost { url, why }
-    }
-}
-
-/// Returns the error with its causes, without the address.
-pub(super) fn describe_causes(error: &reqwest::Error) -> String {
-    let causes = successors(error.source(), |&cause| cause.source()).map(ToString::to_string);
-    let text = causes.skip_while(String::is_empty).joined(": ");
-    if text.is_empty() {
-        "the request failed".to_owned()
-    } else {
-        text
     }
 }
 

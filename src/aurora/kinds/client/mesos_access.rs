@@ -9,12 +9,13 @@ use reqwest::{Response, StatusCode, Url};
 
 use super::{
     BasicLogin, credentials,
-    http::{describe_causes, direct_builder},
     mesos::{MasterError, MasterOptions},
-    routed::RoutedClient,
 };
 use actions::credentials::read_pem;
-use hosts::tls::{ClientCertificate, Trust};
+use hosts::{
+    http::{HttpSettings, RoutedClient, describe_causes},
+    tls::{ClientCertificate, Trust},
+};
 use runbook::inventory::ApiConfig;
 
 /// Part of rustls' errors about a server's certificate.
@@ -56,9 +57,13 @@ impl<'a> MasterClient<'a> {
             .filter(|_| https)
             .transpose()
             .map_err(no_access)?;
-        let read_timeout = options.read_timeout;
-        let client = RoutedClient::new(options.connect_timeout, move || {
-            Ok(direct_builder(https, &trust, identity.as_ref())?.read_timeout(read_timeout))
+        let client = RoutedClient::new(HttpSettings {
+            https,
+            trust,
+            identity,
+            connect_timeout: Some(options.connect_timeout),
+            read_timeout: Some(options.read_timeout),
+            ..HttpSettings::default()
         })
         .map_err(no_access)?;
         Ok(Self {

@@ -11,7 +11,6 @@ pub mod mesos;
 mod mesos_access;
 mod netrc;
 mod options;
-mod routed;
 mod scheduler;
 
 pub use admin_tool::AdminTool;

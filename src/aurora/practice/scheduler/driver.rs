@@ -26,6 +26,7 @@ use crate::{
     master::{MasterTask, RegisterRequest, RegisterResponse},
     web, zookeeper,
 };
+use hosts::http::HttpSettings;
 
 /// The pause between attempts to find a master.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -47,7 +48,10 @@ pub struct Driver {
 impl Driver {
     /// Creates a driver without starting it.
     pub fn new(core: Rc<Core>) -> Result<Self> {
-        let client = web::client(|builder| builder.connect_timeout(CONNECT_TIMEOUT))?;
+        let client = web::client(HttpSettings {
+            connect_timeout: Some(CONNECT_TIMEOUT),
+            ..HttpSettings::default()
+        })?;
         Ok(Self { core, client })
     }
 

@@ -28,6 +28,7 @@ use crate::{
     plan::PlannedScheduler,
     web::{self, AbortOnDrop, HttpRequest, HttpResponse},
 };
+use hosts::http::HttpSettings;
 
 /// The time limit for an answer. A replica on this machine answers in milliseconds, and a dead one refuses
 /// immediately.
@@ -73,7 +74,10 @@ impl NativeLog {
         members: Rc<Members>,
     ) -> Result<(Rc<Self>, AbortOnDrop)> {
         let replica = PaxosReplica::open(path)?;
-        let client = web::client(|builder| builder.timeout(PEER_TIMEOUT))?;
+        let client = web::client(HttpSettings {
+            total_timeout: Some(PEER_TIMEOUT),
+            ..HttpSettings::default()
+        })?;
         let log = Rc::new(Self {
             replica: RefCell::new(replica),
             members,
