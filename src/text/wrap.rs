@@ -1,6 +1,11 @@
 //! Breaks texts into lines, by their width in columns.
 
-use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
+use textwrap::{
+    core::{Word, break_words},
+    wrap_algorithms::wrap_first_fit,
+};
+use unicode_truncate::UnicodeTruncateStr as _;
+use unicode_width::UnicodeWidthStr as _;
 
 /// A word that is longer than a line can be broken after one of these characters.
 const BREAK_CHARS: &str = "/,;:=&?_-";
@@ -42,7 +47,7 @@ pub fn wrap_hanging(
 pub fn break_code(mut line: &str, first_width: usize, other_width: usize) -> Vec<&str> {
     let (mut pieces, mut width) = (Vec::new(), first_width);
     while line.width() > width {
-        let fitting: String = take_fitting(line.chars(), width).into_iter().collect();
+        let (fitting, _) = line.unicode_truncate(width.saturating_sub(1));
         let ends = [
             fitting
                 .rfind(' ')
@@ -67,60 +72,36 @@ pub fn break_code(mut line: &str, first_width: usize, other_width: usize) -> Vec
 
 /// Breaks one paragraph, with different widths for the first line and the others.
 fn wrap_paragraph(text: &str, first_width: usize, other_width: usize) -> Vec<String> {
-    let mut paragraph = Paragraph {
-        lines: Vec::new(),
-        line: String::new(),
-        used: 0,
-        width: first_width.max(1),
-        next_width: other_width.max(1),
-    };
+    let mut words = Vec::new();
     for part in text.split_inclusive(' ') {
-        let word = part.trim_end_matches(' ');
-        paragraph.break_unless_fits(word.width());
+        let width = if words.is_empty() {
+            first_width
+        } else {
+            other_width
+        };
+        let word = Word::from(part);
+        if word.word.width() <= width {
+            words.push(word);
+            continue;
+        }
         // A very long path or list is broken after one of its separators.
-        let fits = paragraph.used + word.width() <= paragraph.width;
-        for piece in word.split_inclusive(|char: char| !fits && BREAK_CHARS.contains(char)) {
-            paragraph.break_unless_fits(piece.width());
-            for char in piece.chars() {
-                let columns = char.width().unwrap_or(0);
-                paragraph.break_unless_fits(columns);
-                paragraph.line.push(char);
-                paragraph.used += columns;
-            }
+        let pieces = part.split_inclusive(|char| BREAK_CHARS.contains(char));
+        let mut pieces = break_words(pieces.map(Word::from), width);
+        if let Some(first) = pieces.first_mut() {
+            // A piece needs room for its penalty, so the word begins on a new line.
+            first.penalty = part;
         }
-        let blanks = part.len() - word.len();
-        paragraph.line.push_str(&" ".repeat(blanks));
-        paragraph.used += blanks;
+        words.extend(pieces);
     }
-    paragraph.end_line();
-    paragraph.lines
-}
-
-/// A paragraph that is being broken into lines.
-struct Paragraph {
-    lines: Vec<String>,
-    /// The current line, and how many columns it uses.
-    line: String,
-    used: usize,
-    /// Width of the current line.
-    width: usize,
-    /// Width of the lines after the first.
-    next_width: usize,
-}
-
-impl Paragraph {
-    /// Starts a new line if this many columns do not fit on the current one.
-    fn break_unless_fits(&mut self, columns: usize) {
-        if self.used > 0 && self.used + columns > self.width {
-            self.end_line();
-        }
+    let mut lines = Vec::new();
+    for line in wrap_first_fit(&words, &[first_width as f64, other_width as f64]) {
+        let text: String = line
+            .iter()
+            .flat_map(|word| [word.word, word.whitespace])
+            .collect();
+        lines.push(text.trim_end().to_owned());
     }
-
-    fn end_line(&mut self) {
-        let line = std::mem::take(&mut self.line);
-        self.lines.push(line.trim_end().to_owned());
-        (self.width, self.used) = (self.next_width, 0);
-    }
+    lines
 }
 
 /// Returns the start of a clean text that fits into `width`, with `ellipsis` if it was cut.
@@ -128,7 +109,7 @@ pub fn truncate(text: &str, width: usize, ellipsis: char) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
-    let mut out: String = take_fitting(text.chars(), width).into_iter().collect();
+    let mut out = text.unicode_truncate(width.saturating_sub(1)).0.to_owned();
     // Do not cut inside a word if the whole words before it fill half of the width.
     let in_word = !text
         .get(out.len()..)
@@ -149,23 +130,11 @@ pub fn truncate_start(text: &str, width: usize, ellipsis: char) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
-    let kept = take_fitting(text.chars().rev(), width);
-    (width > 0)
-        .then_some(ellipsis)
-        .into_iter()
-        .chain(kept.into_iter().rev())
-        .collect()
-}
-
-/// Returns the first characters that fit and leave a column for the ellipsis.
-fn take_fitting(chars: impl Iterator<Item = char>, width: usize) -> Vec<char> {
-    let mut used = 1;
-    chars
-        .take_while(|char| {
-            used += char.width().unwrap_or(0);
-            used <= width
-        })
-        .collect()
+    if width == 0 {
+        return String::new();
+    }
+    let (kept, _) = text.unicode_truncate_start(width - 1);
+    format!("{ellipsis}{kept}")
 }
 
 #[cfg(test)]
