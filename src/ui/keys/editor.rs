@@ -1,6 +1,7 @@
 //! A text field with one line.
 
 use crossterm::event::KeyCode;
+use tui_input::{Input, InputRequest};
 
 use crate::keys::key::KeyCombo;
 
@@ -9,8 +10,7 @@ const CHARS_MAX: usize = 256 * 1024;
 
 #[derive(Clone, Default)]
 pub struct Editor {
-    before: String,
-    after: String,
+    input: Input,
     /// True until the first key. A typed or pasted text then replaces this one.
     is_proposal: bool,
 }
@@ -31,12 +31,14 @@ impl Editor {
     }
 
     pub fn text(&self) -> String {
-        format!("{}{}", self.before, self.after)
+        self.input.value().to_owned()
     }
 
     /// The text before the cursor.
     pub fn before_cursor(&self) -> &str {
-        &self.before
+        let text = self.input.value();
+        let next = text.char_indices().nth(self.input.cursor());
+        next.map_or(text, |(at, _)| text.split_at(at).0)
     }
 
     /// Handles a key; false if the field does not use it.
@@ -45,67 +47,45 @@ impl Editor {
             && matches!(key.code, KeyCode::Char(_))
             && !key.ctrl
         {
-            self.before.clear();
+            self.input.reset();
         }
-        match (key.code, key.ctrl) {
-            (KeyCode::Char('u'), true) => self.before.clear(),
-            (KeyCode::Char('k'), true) => self.after.clear(),
-            (KeyCode::Char('w'), true) => self.erase_word(),
-            (KeyCode::Char('a'), true) | (KeyCode::Home, _) => {
-                self.after.insert_str(0, &self.before);
-                self.before.clear();
-            }
-            (KeyCode::Char('e'), true) | (KeyCode::End, _) => {
-                self.before.push_str(&self.after);
-                self.after.clear();
-            }
-            (KeyCode::Char('h'), true) | (KeyCode::Backspace, _) => drop(self.before.pop()),
-            (KeyCode::Delete, _) => drop(self.remove_next()),
-            (KeyCode::Left, _) => {
-                if let Some(char) = self.before.pop() {
-                    self.after.insert(0, char);
-                }
-            }
-            (KeyCode::Right, _) => {
-                let next = self.remove_next();
-                self.before.extend(next);
-            }
-            (KeyCode::Char(char), false) => self.insert(char),
+        let is_full = self.input.value().len() >= CHARS_MAX;
+        let request = match (key.code, key.ctrl) {
+            (KeyCode::Char('u'), true) => InputRequest::DeleteFromStart,
+            (KeyCode::Char('k'), true) => InputRequest::DeleteTillEnd,
+            (KeyCode::Char('w'), true) => InputRequest::DeletePrevWord,
+            (KeyCode::Char('a'), true) | (KeyCode::Home, _) => InputRequest::GoToStart,
+            (KeyCode::Char('e'), true) | (KeyCode::End, _) => InputRequest::GoToEnd,
+            (KeyCode::Char('h'), true) | (KeyCode::Backspace, _) => InputRequest::DeletePrevChar,
+            (KeyCode::Delete, _) => InputRequest::DeleteNextChar,
+            (KeyCode::Left, _) => InputRequest::GoToPrevChar,
+            (KeyCode::Right, _) => InputRequest::GoToNextChar,
+            (KeyCode::Char(char), false) if char.is_control() || is_full => return true,
+            (KeyCode::Char(char), false) => InputRequest::InsertChar(char),
             _ => return false,
-        }
+        };
+        self.input.handle(request);
         true
     }
 
     /// Inserts pasted text. Line ends become spaces, and other control characters are removed.
     pub fn paste(&mut self, text: &str) {
         if std::mem::take(&mut self.is_proposal) {
-            self.before.clear();
+            self.input.reset();
         }
         // Terminals send the line ends of a paste as carriage returns.
         let text = text.trim_end_matches(['\n', '\r']).replace("\r\n", "\n");
         let text = text.replace(['\n', '\r', '\t'], " ");
-        let space = CHARS_MAX.saturating_sub(self.text().chars().count());
-        self.before
-            .extend(text.chars().filter(|char| !char.is_control()).take(space));
-    }
-
-    /// Removes the character after the cursor.
-    fn remove_next(&mut self) -> Option<char> {
-        (!self.after.is_empty()).then(|| self.after.remove(0))
-    }
-
-    fn insert(&mut self, char: char) {
-        if !char.is_control() && self.before.len() + self.after.len() < CHARS_MAX {
-            self.before.push(char);
-        }
-    }
-
-    fn erase_word(&mut self) {
-        let kept = self
-            .before
-            .trim_end()
-            .trim_end_matches(|char: char| !char.is_whitespace());
-        self.before.truncate(kept.len());
+        let space = CHARS_MAX.saturating_sub(self.input.value().chars().count());
+        let pasted: String = text
+            .chars()
+            .filter(|char| !char.is_control())
+            .take(space)
+            .collect();
+        let mut whole = self.text();
+        whole.insert_str(self.before_cursor().len(), &pasted);
+        let cursor = self.input.cursor() + pasted.chars().count();
+        self.input = Input::new(whole).with_cursor(cursor);
     }
 }
 
@@ -122,10 +102,11 @@ mod tests {
     }
 
     #[test]
-    fn a_word_is_erased_after_a_wide_space() {
-        let mut editor = Editor::default();
-        editor.paste("one\u{3000}two ");
-        editor.erase_word();
-        assert_eq!(editor.text(), "one\u{3000}");
+    fn a_paste_goes_to_the_cursor() {
+        let mut editor = Editor::with_text("\u{fc}c");
+        editor.input.handle(tui_input::InputRequest::GoToPrevChar);
+        editor.paste("\u{e4}\r\nb\u{7}\n");
+        assert_eq!(editor.before_cursor(), "\u{fc}\u{e4} b");
+        assert_eq!(editor.text(), "\u{fc}\u{e4} bc");
     }
 }
