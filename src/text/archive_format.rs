@@ -1,5 +1,7 @@
 //! Recognizes compressed files and archives by their first bytes.
 
+use infer::archive;
+
 /// The format of a compressed file or an archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ArchiveFormat {
@@ -11,30 +13,30 @@ pub enum ArchiveFormat {
     Zip,
 }
 
-/// Position and value of the bytes that identify each format.
-const MAGIC_BYTES: [(usize, &[u8], ArchiveFormat); 6] = [
-    (0, b"\x1f\x8b", ArchiveFormat::Gzip),
-    (0, b"\xfd7zXZ\0", ArchiveFormat::OtherCompressor("xz")),
-    (0, b"BZh", ArchiveFormat::OtherCompressor("bzip2")),
-    (
-        0,
-        b"\x28\xb5\x2f\xfd",
-        ArchiveFormat::OtherCompressor("zstd"),
-    ),
-    (0, b"PK\x03\x04", ArchiveFormat::Zip),
-    (257, b"ustar", ArchiveFormat::Tar),
-];
+/// The largest ratio between a log or a backup and its compressed file. Real ones reach a tenth of it.
+const RATIO_MAX: u64 = 250;
+/// The unpacked size in bytes that is always allowed, even for a very small file.
+const UNPACKED_BYTES_FLOOR: u64 = 64 << 20;
+
+/// Returns the largest size to which this many bytes may be unpacked.
+pub fn unpacked_bytes_max(compressed_bytes: u64) -> u64 {
+    compressed_bytes
+        .saturating_mul(RATIO_MAX)
+        .max(UNPACKED_BYTES_FLOOR)
+}
 
 impl ArchiveFormat {
     /// Detects the format of a file from its first bytes. Six bytes are enough for compressed files.
     pub fn detect(head: &[u8]) -> Option<Self> {
-        MAGIC_BYTES
-            .into_iter()
-            .find(|(offset, magic, _)| {
-                head.get(*offset..)
-                    .is_some_and(|rest| rest.starts_with(magic))
-            })
-            .map(|(.., format)| format)
+        match head {
+            _ if archive::is_gz(head) => Some(Self::Gzip),
+            _ if archive::is_xz(head) => Some(Self::OtherCompressor("xz")),
+            _ if archive::is_bz2(head) => Some(Self::OtherCompressor("bzip2")),
+            _ if archive::is_zst(head) => Some(Self::OtherCompressor("zstd")),
+            _ if archive::is_zip(head) => Some(Self::Zip),
+            _ if archive::is_tar(head) => Some(Self::Tar),
+            _ => None,
+        }
     }
 
     pub fn unpack_command(self) -> &'static str {

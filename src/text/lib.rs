@@ -17,6 +17,6 @@ pub mod units;
 pub mod words;
 mod wrap;
 
-pub use archive_format::ArchiveFormat;
+pub use archive_format::{ArchiveFormat, unpacked_bytes_max};
 pub use from_bytes::{NotText, from_bytes};
 pub use wrap::{break_code, truncate, truncate_start, wrap, wrap_hanging};

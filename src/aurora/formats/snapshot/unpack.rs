@@ -3,7 +3,7 @@
 
 use flate2::read::MultiGzDecoder;
 use std::io::{self, Chain, Cursor, Read};
-use text::ArchiveFormat;
+use text::{ArchiveFormat, unpacked_bytes_max};
 
 use super::replica_file;
 
@@ -13,10 +13,6 @@ const TEXT_MODE_START: &[u8] = b"\r\n\0\x01";
 const MAGIC_BYTES: u64 = 512;
 /// The number of bytes to check for text.
 const TEXT_BYTES: usize = 64;
-/// The largest ratio between a backup and its compressed file. Real backups reach a tenth of it.
-const RATIO_MAX: u64 = 250;
-/// The size in bytes that is always allowed, even for a very small file.
-const RATIO_FLOOR: u64 = 64 << 20;
 
 /// The file, with its first bytes, which were read to recognise its type.
 type Rejoined<R> = Chain<Cursor<Vec<u8>>, Rest<R>>;
@@ -143,7 +139,7 @@ impl<R: Read> Read for Decompressor<R> {
                 }
                 *unpacked_bytes += count as u64;
                 let CountingReader(_, compressed_bytes) = decoder.get_ref();
-                if *unpacked_bytes > compressed_bytes.saturating_mul(RATIO_MAX).max(RATIO_FLOOR) {
+                if *unpacked_bytes > unpacked_bytes_max(*compressed_bytes) {
                     return Err(io::Error::other("no backup is compressed so well"));
                 }
                 Ok(count)

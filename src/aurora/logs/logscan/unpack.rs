@@ -5,14 +5,10 @@ use std::io::Write as _;
 
 use flate2::write::MultiGzDecoder;
 
-use text::ArchiveFormat;
+use text::{ArchiveFormat, unpacked_bytes_max};
 
 /// The number of bytes that is enough to recognise every format.
 const MAGIC_BYTES: usize = 6;
-/// The largest ratio between a log and its compressed file. Real logs reach a tenth of it.
-const RATIO_MAX: u64 = 250;
-/// The size in bytes that is always allowed, even for a very small file.
-const RATIO_FLOOR: u64 = 64 << 20;
 /// The number of compressed bytes to unpack at once. They can become some thousand times as many.
 const CHUNK_BYTES: usize = 4 * 1024;
 
@@ -77,7 +73,7 @@ impl LogUnpacker {
                 .saturating_add(drain(decoder.get_mut(), sink));
             let why = match result {
                 Err(error) => damaged_message(&error),
-                Ok(()) if self.unpacked_bytes > size_limit(self.compressed_bytes) => {
+                Ok(()) if self.unpacked_bytes > unpacked_bytes_max(self.compressed_bytes) => {
                     too_large_message(self.unpacked_bytes)
                 }
                 Ok(()) => continue,
@@ -115,7 +111,7 @@ impl LogUnpacker {
         };
         Some(ExternalUnpacker {
             name,
-            bytes_max: size_limit(len),
+            bytes_max: unpacked_bytes_max(len),
         })
     }
 }
@@ -152,11 +148,6 @@ impl ExternalUnpacker {
             (unpacked_bytes >= self.bytes_max).then(|| too_large_message(unpacked_bytes))
         })
     }
-}
-
-/// Returns the largest unpacked size of this many bytes.
-fn size_limit(read: u64) -> u64 {
-    read.saturating_mul(RATIO_MAX).max(RATIO_FLOOR)
 }
 
 fn too_large_message(unpacked_bytes: u64) -> String {
@@ -241,7 +232,7 @@ mod tests {
         let mut unpack = LogUnpacker::default();
         assert!(!unpack.feed(&bomb, &mut |bytes| unpacked_bytes += bytes.len() as u64));
         assert!(
-            (RATIO_FLOOR..RATIO_FLOOR * 2).contains(&unpacked_bytes),
+            (unpacked_bytes_max(0)..unpacked_bytes_max(0) * 2).contains(&unpacked_bytes),
             "{unpacked_bytes}"
         );
         assert!(
