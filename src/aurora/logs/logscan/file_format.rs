@@ -33,7 +33,7 @@ const HEADER_LINES_MAX: usize = 12;
 /// The number of bytes that is enough to recognise every archive.
 const HEAD_BYTES: usize = 512;
 /// The longest line of a mail in quoted-printable.
-const MAIL_WIDTH: usize = 76;
+const MAIL_WIDTH: usize = 78;
 /// With fewer lines than this, it may be chance that they are joined or have the same end.
 const ALTERED_LINES_MIN: usize = 3;
 
@@ -371,12 +371,13 @@ fn describe_altered_lines(begin: &[u8]) -> Option<&'static str> {
     if starts > ALTERED_LINES_MIN && starts > 2 * lines.len() {
         return Some("its line ends are missing: scan the original file");
     }
-    let is_narrow = lines.iter().all(|line| line.len() <= MAIL_WIDTH);
-    let has_mail_header = lines.contains(&"Content-Transfer-Encoding: quoted-printable");
-    let has_broken_line = lines
+    // A log has many wide lines. In a mail, only some headers are wide.
+    let wide = lines.iter().filter(|line| line.len() > MAIL_WIDTH).count();
+    let broken = lines
         .iter()
-        .any(|line| line.ends_with('=') && !line.ends_with("=="));
-    if has_broken_line && (is_narrow || has_mail_header) {
+        .filter(|line| line.ends_with('=') && !line.ends_with("=="))
+        .count();
+    if broken > wide {
         return Some(
             "it is encoded for mail (quoted-printable): decode it with `python3 -m quopri -d`",
         );

@@ -368,10 +368,7 @@ fn assert_refused(bytes: &[u8], cause: &str) {
 fn a_log_with_altered_line_ends_gets_no_verdict() {
     let plain = log("s1");
     let mail = plain.replace("Lifecycle] ", "Lifecycle] =\r\n");
-    let header = format!(
-        "Subject: {}\nContent-Transfer-Encoding: quoted-printable\n\n",
-        "log ".repeat(30)
-    );
+    let header = format!("Subject: {}\n\n", "log ".repeat(30));
     for (text, cause) in [
         (plain.replace('\n', " "), "line ends are missing"),
         (plain.replace('\n', "\\n"), "line ends are missing"),
