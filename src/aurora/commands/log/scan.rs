@@ -210,8 +210,19 @@ impl ScanReport {
                 Exit::Unreadable
             }
             Exit::Done if self.is_inconclusive() => Exit::Unknown,
+            // Each of these says something about every replica, also about one whose log was not read.
+            Exit::LogHealthy | Exit::QuorumIntact | Exit::Reinitialize
+                if !self.not_read.is_empty() =>
+            {
+                Exit::Unreadable
+            }
             worst => worst,
         }
+    }
+
+    pub fn shows_problem(&self) -> bool {
+        self.diagnoses()
+            .any(|diagnosis| diagnosis.bad && self.exit_for(diagnosis) != Exit::Done)
     }
 
     /// Returns whether the lines are missing that would prove a healthy log.

@@ -102,6 +102,9 @@ fn headline(report: &ScanReport) -> String {
             "UNKNOWN: these lines do not show whether anything is wrong."
         }
         Exit::Unknown => "UNKNOWN: not every file is the log of a scheduler or a replica.",
+        Exit::Unreadable if report.shows_problem() => {
+            "Something is wrong: see BAD. There is no verdict until every file can be read: correct the file below, or leave it out."
+        }
         Exit::Unreadable => "The readable lines show no problem, but not everything could be read.",
         _ => "Something is wrong: see BAD.",
     };

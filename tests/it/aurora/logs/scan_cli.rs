@@ -704,3 +704,32 @@ fn a_directory_with_one_subdirectory_per_host_is_scanned() {
     let sources = value["hosts"]["aurora1"]["sources"].as_array().unwrap();
     assert_eq!(sources.len(), 1, "{sources:?}");
 }
+
+#[test]
+fn a_file_that_was_not_read_counts_neither_as_healthy_nor_as_empty() {
+    let empty = [
+        "mesos/run1-G.node1.log",
+        "mesos/run1-G.node2.log",
+        "mesos/run1-G.node3.log",
+    ];
+    for (logs, code_without) in [
+        (&["aurora/12-s1-registration-timeout.log"][..], 21),
+        (&empty, 18),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        for log in logs {
+            write_log(dir.path(), log, &log.replace('/', "-"));
+        }
+        let all = [dir.path().to_str().unwrap()];
+        assert_eq!(scan(&all).status.code(), Some(code_without));
+        std::os::unix::fs::symlink("gone", dir.path().join("other.log")).unwrap();
+        let output = scan(&all);
+        let page = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(output.status.code(), Some(13), "{page}");
+        assert!(
+            page.starts_with("Something is wrong: see BAD. There is no verdict"),
+            "{page}"
+        );
+        assert!(page.contains("other.log"), "{page}");
+    }
+}
