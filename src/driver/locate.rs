@@ -140,6 +140,11 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
             if let Some(path) = own_runbooks::find(name) {
                 return runbook(&path.display().to_string());
             }
+            if inventory(name).is_ok() {
+                return Err(bad_input(format!(
+                    "{name} is a cluster, and not a runbook: write `--cluster {name}`"
+                )));
+            }
             let known = own_runbooks::names();
             let suggestion = most_similar(name, known.iter().map(String::as_str))
                 .map_or_else(|| ".".to_owned(), |word| format!("; did you mean {word}?"));

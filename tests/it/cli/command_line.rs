@@ -196,6 +196,23 @@ fn lint_knows_a_file_by_its_keys_in_every_style_of_yaml() {
 }
 
 #[test]
+fn a_cluster_in_the_place_of_the_runbook_is_refused_with_its_option() {
+    let home = Home::new();
+    home.cluster("west");
+    let inventories = home.path().join("config/firstlight");
+    fs::create_dir_all(&inventories).unwrap();
+    fs::rename(home.path().join("west.yaml"), inventories.join("west.yaml")).unwrap();
+    let mut plan = home.program(&["plan", "west"]);
+    let ran = plan
+        .env("XDG_CONFIG_HOME", home.path().join("config"))
+        .output()
+        .unwrap();
+    let said = String::from_utf8(ran.stderr).unwrap();
+    assert_eq!(ran.status.code(), Some(3), "{said}");
+    assert!(said.contains("write `--cluster west`"), "{said}");
+}
+
+#[test]
 fn no_option_is_silently_ignored() {
     let home = Home::new();
     let missing = home.path().join("nowhere").display().to_string();
