@@ -32,7 +32,6 @@ pub mod own_runbooks;
 pub mod page;
 pub mod plain;
 pub mod predict;
-mod recent_runbooks;
 pub mod run;
 pub mod runbook_notes;
 pub mod sessions;

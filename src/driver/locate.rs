@@ -12,7 +12,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use jiff::tz::TimeZone;
 
-use super::{input_file, own_runbooks, recent_runbooks, runbook_notes};
+use super::{input_file, own_runbooks, runbook_notes};
 use crate::exit::{Exit, bad_input};
 use actions::find_invalid_values;
 use engine::{
@@ -28,7 +28,7 @@ use runbook::{
     locate::parse_structure,
     model::Runbook,
     problem::most_similar,
-    scripts,
+    recent, scripts,
     shipped::{RUNBOOKS, RunbookRef},
 };
 
@@ -212,12 +212,10 @@ pub(crate) fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
-        recent_runbooks::load(Origin::Author, shipped.file, shipped.yaml().as_bytes()).is_ok_and(
-            |runbook| {
-                let mut groups = runbook.needs.groups.keys();
-                groups.all(|group| inventory.groups.contains_key(group))
-            },
-        )
+        recent::load(Origin::Author, shipped.file, shipped.yaml().as_bytes()).is_ok_and(|runbook| {
+            let mut groups = runbook.needs.groups.keys();
+            groups.all(|group| inventory.groups.contains_key(group))
+        })
     });
     match matching.filter(|other| other.name != name) {
         Some(other) => {
@@ -351,7 +349,7 @@ fn is_path(cluster: &str) -> bool {
 }
 
 pub fn parse_runbook(source: &RunbookSource) -> Result<Runbook> {
-    let runbook = recent_runbooks::load(Origin::Author, &source.name, &source.bytes)
+    let runbook = recent::load(Origin::Author, &source.name, &source.bytes)
         .map_err(|problems| source.origins.relocate(problems))?;
     if runbook.is_team_file() {
         return Err(bad_input(format!(

@@ -8,12 +8,11 @@ use thiserror::Error;
 use super::{
     output::prefixed,
     page::{ColumnAlign, TextPage},
-    recent_runbooks,
 };
 use engine::journal::{
     JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
 };
-use runbook::load::Origin;
+use runbook::{load::Origin, recent};
 use session::{ApplyError, Event, State};
 use text::{clean, units::Stamp};
 use ui::report::StatusReport;
@@ -329,7 +328,7 @@ fn fold(mut events: impl Iterator<Item = (Stamp, Event)>) -> Result<State, Apply
     let Some((at, Event::Opened(opened))) = events.next() else {
         return Err(ApplyError::NotOpened);
     };
-    let runbook = recent_runbooks::load(
+    let runbook = recent::load(
         Origin::Journal,
         &opened.runbook_name,
         opened.runbook.as_bytes(),

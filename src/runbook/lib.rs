@@ -34,6 +34,7 @@ mod plan_outline;
 mod plan_short;
 pub mod problem;
 pub mod raw;
+pub mod recent;
 pub mod retired;
 pub mod routes;
 pub mod schema;

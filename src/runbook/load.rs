@@ -166,7 +166,7 @@ pub enum Origin {
 }
 
 /// Reads a runbook with its team's steps.
-pub fn load_whole(origin: Origin, name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
+pub(crate) fn load_whole(origin: Origin, name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
     let mut runbook = load_edited(origin, name, bytes, |_| {})?;
     team::insert_steps(origin, &mut runbook)?;
     Ok(runbook)

@@ -7,6 +7,7 @@ pub mod outputs;
 mod own_procedures;
 pub mod own_scripts;
 mod pages;
+mod recent;
 mod registers;
 mod routes;
 pub mod safety_table;
