@@ -12,9 +12,8 @@ use super::{
 use engine::journal::{
     JournalError, JournalRecord, SessionListing, SessionStore, StoredStatus, TornTail, utc_text,
 };
-use runbook::{load::Origin, recent};
-use session::{ApplyError, Event, State};
-use text::{clean, units::Stamp};
+use session::{ApplyError, State};
+use text::clean;
 use ui::report::StatusReport;
 
 /// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
@@ -309,7 +308,7 @@ pub fn status_line(sessions: &SessionStore, id: &str) -> String {
 
 /// Returns the state after these records.
 pub fn replay(records: Vec<JournalRecord>) -> Result<State, ApplyError> {
-    fold(records.into_iter().map(|record| (record.at, record.event)))
+    State::from_events(records.into_iter().map(|record| (record.at, record.event)))
 }
 
 /// Returns the state after records that the caller still needs. The error names the session.
@@ -317,24 +316,8 @@ pub fn replay_borrowed(session: &str, records: &[JournalRecord]) -> Result<State
     let events = records
         .iter()
         .map(|record| (record.at, record.event.clone()));
-    fold(events).map_err(|source| SessionsError::Fold {
+    State::from_events(events).map_err(|source| SessionsError::Fold {
         session: session.to_owned(),
         source,
     })
-}
-
-/// Does the same as [`State::from_events`], but with a runbook that may be loaded already.
-fn fold(mut events: impl Iterator<Item = (Stamp, Event)>) -> Result<State, ApplyError> {
-    let Some((at, Event::Opened(opened))) = events.next() else {
-        return Err(ApplyError::NotOpened);
-    };
-    let runbook = recent::load(
-        Origin::Journal,
-        &opened.runbook_name,
-        opened.runbook.as_bytes(),
-    )
-    .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
-    let mut state = State::with_runbook(*opened, runbook, at);
-    events.try_for_each(|(at, event)| state.apply(at, &event))?;
-    Ok(state)
 }

@@ -155,7 +155,7 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
 /// # Errors
 /// It does not have the shape of a runbook of this release or an earlier one.
 pub fn load_stored(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
-    load_whole(Origin::Journal, name, bytes)
+    crate::recent::load(Origin::Journal, name, bytes)
 }
 
 /// Where the text of a runbook comes from.
