@@ -39,9 +39,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     let loaded = locate::parse_runbook(&setup.source)?;
     locate::ensure_usable(&loaded, &setup.inventory_name, &setup.inventory, setup.mode)?;
     let mut state = setup.initial_state()?;
-    if let Err(why) = ensure_same_plan(answers, &state) {
-        tell!("firstlight: warning: without --dry-run, this would be refused: {why}");
-    }
+    ensure_same_plan(answers, &state)?;
     ensure_complete(&state, answers)?;
     let answers = &*answers.for_session(&state);
     let initial = state.clone();

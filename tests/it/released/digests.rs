@@ -181,6 +181,17 @@ fn a_released_file_for_a_shipped_runbook_is_refused_with_commands_that_write_it_
     let refusal = run(&path("etcd-replay.answers"));
     assert!(refusal.contains("for another plan"), "{refusal}");
     assert_eq!(rig.sessions().len(), 0);
+    let dry = [
+        "run",
+        "etcd-restore",
+        "--dry-run",
+        "--cluster",
+        &inventory,
+        "--team-steps",
+        &team,
+    ];
+    let ran = rig.run(&[&dry[..], &["--answers", &path("etcd-replay.answers")]].concat());
+    assert_eq!(ran.expect(4).err, refusal);
     let commands = refusal
         .lines()
         .filter_map(|line| line.strip_prefix("  firstlight "));
