@@ -171,7 +171,8 @@ impl Spec for Aurora {
             return None;
         };
         Some(format!(
-            r#"curl -H 'Content-Type: application/x-thrift' -d '[1,"unloadRecovery",1,0,{{}}]' {}"#,
+            r#"curl -H 'Content-Type: application/x-thrift' -H '{}: true' -d '[1,"unloadRecovery",1,0,{{}}]' {}"#,
+            aurora::api::BYPASS_HEADER,
             quoted(&api_url(url))
         ))
     }
