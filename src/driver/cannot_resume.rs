@@ -72,17 +72,29 @@ fn work_by_hand(state: &State, account: &StatusReport) -> Vec<String> {
         ));
     }
     let mut undos = interrupted_changes(state);
-    undos.extend(remains.open().map(|change| Undo {
-        instruction: change.instruction.clone(),
-        moves_back: change.moves_back,
-        lets_start: change.starts_service || change.lifts_block,
-    }));
-    let (starts, undos): (Vec<Undo>, Vec<Undo>) =
-        undos.into_iter().partition(|undo| undo.lets_start);
+    for change in remains.open() {
+        let effect = if change.moves_back {
+            Effect::MovesBack
+        } else if change.lifts_block {
+            Effect::LiftsBlock
+        } else if change.starts_service {
+            Effect::Starts
+        } else {
+            Effect::Other
+        };
+        let instruction = change.instruction.clone();
+        undos.push(Undo {
+            instruction,
+            effect,
+        });
+    }
+    let (starts, undos): (Vec<Undo>, Vec<Undo>) = undos
+        .into_iter()
+        .partition(|undo| matches!(undo.effect, Effect::LiftsBlock | Effect::Starts));
     let mut has_stopped = false;
     for undo in undos {
         // The changes before this one may need a service that runs.
-        if undo.moves_back && !has_stopped {
+        if undo.effect == Effect::MovesBack && !has_stopped {
             work.extend(stop_commands(state));
             has_stopped = true;
         }
@@ -105,10 +117,16 @@ fn work_by_hand(state: &State, account: &StatusReport) -> Vec<String> {
 /// The way back from one change.
 struct Undo {
     instruction: String,
-    /// True if it puts renamed data back.
-    moves_back: bool,
-    /// True if it starts a service, or lifts the block of its start.
-    lets_start: bool,
+    effect: Effect,
+}
+
+/// What an undo does, as far as that decides its place in the list.
+#[derive(PartialEq)]
+enum Effect {
+    MovesBack,
+    LiftsBlock,
+    Starts,
+    Other,
 }
 
 /// The changes without a result, the newest first. No other change came after them.
@@ -131,11 +149,17 @@ fn interrupted_changes(state: &State) -> Vec<Undo> {
             instruction.push_str("; if so, undo it:\n");
             instruction.push_str(&inverse.undo_command().unwrap_or_else(|| describe(inverse)));
         }
-        let role = inverse.and_then(|inverse| inverse.role());
+        let effect = match inverse.and_then(|inverse| inverse.role()) {
+            Some(Role::Restores { .. }) => Effect::MovesBack,
+            Some(Role::Blocks {
+                is_release: true, ..
+            }) => Effect::LiftsBlock,
+            Some(Role::Starts(_)) => Effect::Starts,
+            _ => Effect::Other,
+        };
         undos.push(Undo {
             instruction,
-            moves_back: matches!(role, Some(Role::Restores { .. })),
-            lets_start: matches!(role, Some(Role::Starts(_) | Role::Blocks { .. })),
+            effect,
         });
     }
     undos
@@ -180,16 +204,24 @@ fn unlock_command(state: &State) -> Option<String> {
 /// `starts` are the undos that let a service start.
 fn how_to_start(state: &State, starts: Vec<Undo>) -> Vec<String> {
     let opened = &state.session.opened;
-    let warning = "Do NOT start a stopped service, or lift the block of its start, before you know that its data is complete.";
-    if let Some(shipped) = shipped::by_file(&opened.runbook_name) {
-        return vec![format!(
-            "{warning} A new session checks the data, and starts the cluster once that is safe. Answer n if it offers the old \
-             session:\nfirstlight start {} --cluster {}",
-            shipped.name,
-            shell_quote(&opened.inventory_name)
-        )];
-    }
-    let mut tasks = vec![format!("{warning} Then start what has to run.")];
-    tasks.extend(starts.into_iter().map(|undo| undo.instruction));
+    let warning = "Do NOT start a stopped service before you know that its data is complete.";
+    let Some(shipped) = shipped::by_file(&opened.runbook_name) else {
+        let mut tasks = vec![format!("{warning} Then start what has to run.")];
+        tasks.extend(starts.into_iter().map(|undo| undo.instruction));
+        return tasks;
+    };
+    let mut tasks = vec![format!(
+        "{warning} Pause whatever could start it, such as Puppet: a new session cannot begin behind this one's block."
+    )];
+    let lifts = starts
+        .into_iter()
+        .filter(|undo| undo.effect == Effect::LiftsBlock);
+    tasks.extend(lifts.map(|undo| undo.instruction));
+    tasks.push(format!(
+        "Begin a new session at once. It checks the data, and starts the cluster when that is safe. Answer n if it offers the \
+         old one:\nfirstlight start {} --cluster {}",
+        shipped.name,
+        shell_quote(&opened.inventory_name)
+    ));
     tasks
 }

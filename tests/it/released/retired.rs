@@ -144,10 +144,9 @@ fn the_work_by_hand_has_the_interrupted_changes_and_starts_nothing() {
             "{member}: {refusal}"
         );
     }
-    assert!(
-        !refusal.contains("member start") && !refusal.contains(".held"),
-        "{refusal}"
-    );
+    assert!(!refusal.contains("member start"), "{refusal}");
+    let warning = refusal.find("Do NOT start").unwrap();
+    assert!(refusal.find("data.held") > Some(warning), "{refusal}");
     assert!(
         refusal.ends_with("firstlight start etcd-restore --cluster ./etcd.yaml"),
         "{refusal}"
