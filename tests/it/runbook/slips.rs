@@ -67,11 +67,12 @@ fn the_keys_of_ansible_lead_to_ours() {
 #[test]
 fn a_dry_run_fails_on_an_output_that_is_never_captured() {
     let rig = Rig::bare();
+    let own = rig.file("own.yaml", &runbook(UNCAPTURED));
+    let digest = rig.run(&["plan", &own, "--digest"]).expect(0).out;
     let answers = rig.file(
         "answers.yaml",
-        "{ format: 1, runbook: own, mode: recovery, plan: practice }",
+        &format!("format: 1\nrunbook: own\nmode: recovery\nplan: {digest}"),
     );
-    let own = rig.file("own.yaml", &runbook(UNCAPTURED));
     rig.run(&["run", &own, "--answers", &answers, "--dry-run"])
         .expect(22);
 }
