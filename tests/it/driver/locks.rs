@@ -132,3 +132,20 @@ fn a_missing_lock_shows_in_doctor_on_the_first_page_and_in_the_report() {
     let said = Site::new(0o1777).firstlight("first", "doctor ./shop.yaml");
     assert!(!said.contains("NO LOCK"), "{said}");
 }
+
+#[test]
+fn answers_for_another_plan_take_no_session_over() {
+    let site = Site::new(0o1777);
+    site.run("first");
+    let other_plan = ANSWERS.replace("practice", &"a".repeat(64));
+    fs::write(site.path("other.yaml"), other_plan).unwrap();
+    let resume = "resume --from a --cluster ./shop.yaml --because lost --answers";
+
+    let refused = site.firstlight("second", &format!("{resume} other.yaml"));
+    assert!(refused.contains("another plan"), "{refused}");
+    assert!(!site.firstlight("second", "sessions").contains("shop"));
+
+    let taken = site.firstlight("second", &format!("{resume} answers.yaml"));
+    let sessions = site.firstlight("second", "sessions");
+    assert!(sessions.contains("shop"), "{taken}");
+}
