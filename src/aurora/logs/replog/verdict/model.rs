@@ -348,7 +348,6 @@ impl TriageQuestion {
 
 /// The engineer's answer and the evidence for one question.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-// Programs may refer to this name in the schema of `log inspect --json`.
 pub struct AnswerCheck {
     /// The question.
     pub question: TriageQuestion,
