@@ -105,7 +105,7 @@ impl Upgrader {
                 ..
             } => {
                 if let Some(opened) = self.opened.take() {
-                    // Whoever builds the state reports a runbook that does not load.
+                    // If the runbook does not load, `State::from_events` reports it.
                     self.initial = State::open(*opened, Stamp::default()).ok();
                 }
                 if let Some(state) = &self.initial {
