@@ -38,6 +38,13 @@ fn sample<T>(cases: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     cases.step_by(std::env::var("FIRSTLIGHT_EVERY").map_or(1, |text| text.parse().unwrap()))
 }
 
+/// An address that refuses every connection. Its port stays taken, because a server of another test could get a free one.
+fn closed_address() -> std::net::SocketAddr {
+    let socket = Box::leak(Box::new(tokio::net::TcpSocket::new_v4().unwrap()));
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    socket.local_addr().unwrap()
+}
+
 /// Closes a port at once. After a `drop`, a child that another test is just starting can still hold it open.
 fn stop_listening(listener: &std::net::TcpListener) {
     rustix::net::shutdown(listener, rustix::net::Shutdown::Both).unwrap();

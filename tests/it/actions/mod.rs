@@ -567,9 +567,7 @@ async fn ports_are_open_closed_or_unknown() {
             .finding,
         Finding::Fails
     );
-    let other = TcpListener::bind("127.0.0.1:0").unwrap();
-    let dead = other.local_addr().unwrap().port();
-    crate::stop_listening(&other);
+    let dead = crate::closed_address().port();
     for (address, wanted) in [
         (
             format!("zk://localhost:{dead}/mesos/master"),

@@ -277,8 +277,7 @@ async fn run_saving(
 }
 
 fn silent_master() -> String {
-    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    format!("http://{}", closed.local_addr().unwrap())
+    format!("http://{}", crate::closed_address())
 }
 
 async fn judged(world: &actions::Environment, known: &EarlierOutputs) -> serde_json::Value {

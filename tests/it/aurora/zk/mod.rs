@@ -210,11 +210,7 @@ fn silent_or_foreign_servers_do_not_hide_a_working_one() {
             let _ = stream.read(&mut [0; 64]);
             let _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\x1b]0;title\x07\r\n");
         });
-        let closed = TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap()
-            .to_string();
+        let closed = crate::closed_address().to_string();
         let writer = zk.writer().await;
         create_path(&writer, "/beside").await;
         // The order of the servers does not matter.
