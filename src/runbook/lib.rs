@@ -11,7 +11,6 @@ pub mod compare;
 mod decision;
 pub mod describe;
 mod groups;
-mod hidden_failure;
 mod host_by_host;
 mod ids;
 pub mod includes;

@@ -21,7 +21,7 @@ const STRUCTURE: [&str; 7] = ["fi", "done", "esac", "}", ")", "for", "case"];
 
 /// The way in which the failure of a program is lost, with the program's name.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum HiddenFailure {
+pub(crate) enum HiddenFailure {
     /// It is not the last one of its pipe.
     InPipe(String),
     /// Another command follows.
@@ -43,7 +43,7 @@ enum Separator {
 }
 
 /// Returns the first failure that a shell would not report. A strict shell has `set -e -o pipefail`.
-pub(super) fn find_hidden_failure(line: &str, is_strict: bool) -> Option<HiddenFailure> {
+pub(crate) fn find_hidden_failure(line: &str, is_strict: bool) -> Option<HiddenFailure> {
     let (mut stops_at_failure, mut checks_pipes) = (is_strict, is_strict);
     let (mut in_case, mut in_condition, mut in_function) = (false, false, false);
     // The failure that is lost if another command follows, and the one of the list that has not ended yet.

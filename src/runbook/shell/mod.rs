@@ -8,6 +8,8 @@
 //!
 //! Programs that evaluate their arguments again (`eval`, `sh -c`) are not found here. Lint warns about them.
 
+pub(crate) mod hidden_failure;
+
 use super::template::TemplatePart;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
