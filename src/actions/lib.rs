@@ -30,6 +30,7 @@ pub mod prediction_copies;
 pub mod prelude;
 pub mod program;
 pub mod program_cache;
+mod recorded;
 pub mod restarts;
 pub mod run;
 pub mod secret_notations;

@@ -93,7 +93,10 @@ pub async fn find_missing(
             describe_exit(&ran, &run)
         )));
     }
-    Ok(clean::lines(&ran.stdout, needs.len()))
+    Ok(clean::exact_lines(&ran.stdout)
+        .into_iter()
+        .take(needs.len())
+        .collect())
 }
 
 /// Returns whether an earlier action installs a program, or may do so.

@@ -69,7 +69,8 @@ pub fn describe_exit_and_output(ran: &RunResult, run: &Run) -> String {
 /// Returns the lines of standard error, or else those of standard output.
 pub fn message_lines(ran: &RunResult) -> Vec<String> {
     let is_blank = ran.stderr.iter().all(u8::is_ascii_whitespace);
-    clean::lines(if is_blank { &ran.stdout } else { &ran.stderr }, usize::MAX)
+    let lines = clean::lines(if is_blank { &ran.stdout } else { &ran.stderr }, usize::MAX);
+    lines.iter().map(ToString::to_string).collect()
 }
 
 /// Returns what a program says about its end, after a colon. After a success, that is its last line.
@@ -92,7 +93,7 @@ pub fn message_suffix(ran: &RunResult) -> String {
 }
 
 /// Returns the beginning of a program's output, for a report's details.
-pub fn output_lines(ran: &RunResult) -> Vec<String> {
+pub fn output_lines(ran: &RunResult) -> Vec<clean::ShownLine> {
     [&ran.stdout, &ran.stderr]
         .map(|bytes| clean::lines(bytes, DETAIL_LINES))
         .concat()

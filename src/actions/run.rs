@@ -13,6 +13,7 @@ use crate::{
     causes, explain,
     kinds::{action_of, check_once},
     prelude::*,
+    recorded,
 };
 use hosts::{Host, StopSignal};
 use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
@@ -43,7 +44,7 @@ pub async fn attempt(
     let (attempt, step, host) = (request.attempt, &request.step, &request.host);
     let is_done = matches!(outcome, Outcome::Done(_));
     tracing::debug!(%attempt, %step, %host, kind = request.kind.name(), is_done, took = ?started.elapsed(), "action");
-    finish_attempt(env, sink, outcome)
+    finish_attempt(env, request, sink, outcome)
 }
 
 /// Takes over an action that an earlier process may have started. Follows the same steps as [`attempt`], but
@@ -63,6 +64,7 @@ pub async fn reattach(
     else {
         return finish_attempt(
             env,
+            request,
             sink,
             Outcome::InDoubt {
                 why: "nothing recorded its result".to_owned(),
@@ -79,7 +81,7 @@ pub async fn reattach(
         stop,
     )
     .await;
-    finish_attempt(env, sink, result)
+    finish_attempt(env, request, sink, result)
 }
 
 /// Runs only the safety checks of an action.
@@ -93,10 +95,15 @@ pub async fn refusal_by_guards(env: &Environment, request: &ActionRequest) -> Op
     );
     let (_stopper, stop) = StopSignal::pair();
     let refused = check_guards(env, request, &sink, &stop).await.err()?;
-    Some(env.secrets.redact_outcome(*refused))
+    Some(recorded::outcome(env, &request.kind, *refused))
 }
 
-fn finish_attempt(env: &Environment, sink: &Sink, outcome: Outcome) -> Outcome {
+fn finish_attempt(
+    env: &Environment,
+    request: &ActionRequest,
+    sink: &Sink,
+    outcome: Outcome,
+) -> Outcome {
     if let Outcome::Refused { why, .. }
     | Outcome::Failed { why, .. }
     | Outcome::InDoubt { why }
@@ -105,7 +112,7 @@ fn finish_attempt(env: &Environment, sink: &Sink, outcome: Outcome) -> Outcome {
         sink.note(why);
     }
     sink.flush();
-    env.secrets.redact_outcome(outcome)
+    recorded::outcome(env, &request.kind, outcome)
 }
 
 /// Returns the host of an action that may start. It checks the guards' preconditions again with each change.
@@ -116,6 +123,14 @@ async fn check_guards(
     stop: &StopSignal,
 ) -> Result<Arc<dyn Host>, Box<Outcome>> {
     let host = env.host(&request.host).map_err(ActionError::Failed)?;
+    let mut is_inexact = false;
+    (request.kind.clone())
+        .visit_texts(&mut |slot| is_inexact |= runbook::value::has_mark(slot.as_str()));
+    if is_inexact {
+        let why =
+            "it needs a result that no action may get, such as one with a secret: do it by hand";
+        return Err(ActionError::Refused(why.to_owned()).into());
+    }
     let timeout = match request.kind.get::<runbook::kind::Command>() {
         // A block has no time limit, but its guards have.
         Some(command) if command.in_terminal => GUARD_MAX,
@@ -242,8 +257,7 @@ pub async fn check(env: &Environment, request: &CheckRequest) -> Report {
         context.evidence_tag = Some(EvidenceTag::Check(format!("{step}-{host}-g{gate}")));
     }
     let report = check_until_deadline(&context, &request.kind).await;
-    env.secrets
-        .redact_report(explain::report(&context, report).await)
+    recorded::report(env, &request.kind, explain::report(&context, report).await)
 }
 
 async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {

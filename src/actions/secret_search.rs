@@ -62,7 +62,7 @@ fn base64_bits(char: char) -> Option<u8> {
 }
 
 /// A secret as text, or in one of its three Base64 forms.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 struct SecretPattern {
     units: Vec<PatternChar>,
     /// Whether it only matches without letters or digits next to it.
@@ -70,7 +70,7 @@ struct SecretPattern {
 }
 
 /// All patterns to search for.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct SecretMatcher {
     patterns: Vec<SecretPattern>,
     /// For every pair of bytes, whether a match can begin with it. Most of a text is skipped this way.
@@ -86,6 +86,14 @@ fn is_special(byte: u8) -> bool {
 }
 
 impl SecretMatcher {
+    /// Returns the text without secrets, or `None` if it has none.
+    pub fn redact_text(&self, text: &str) -> Option<String> {
+        match self.redact(text.as_bytes(), false, true).text {
+            Cow::Owned(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
+            Cow::Borrowed(_) => None,
+        }
+    }
+
     /// Adds a secret; earlier ones remain.
     pub fn add(&mut self, secret: &str) {
         if secret.chars().count() < CHARS_MIN {

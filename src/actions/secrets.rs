@@ -7,12 +7,9 @@ use std::{
     sync::{Arc, PoisonError, RwLock, RwLockReadGuard},
 };
 
-use serde_json::Value;
-
 use super::secret_search::{REDACTED, Redacted, SecretMatcher};
 use hosts::{RunResult, STDERR_KEPT_BYTES};
 use runbook::{model::InputId, secret_mark, slot_values::in_url};
-use session::{Outcome, Report};
 
 /// The beginning of the name of a secret that nobody types.
 const NAMED: &str = "secrets.";
@@ -29,6 +26,17 @@ struct KnownSecrets {
     by_input: BTreeMap<InputId, String>,
     /// Contains every secret that was ever entered, because a mistyped one is often almost right.
     matcher: SecretMatcher,
+    /// Those of them that are not also a word of the procedure, or a part of a path.
+    private: Vec<String>,
+    /// The results that the record has masked, by the name in their marks.
+    originals: BTreeMap<String, String>,
+}
+
+impl KnownSecrets {
+    fn hide(&mut self, secret: &str) {
+        self.matcher.add(secret);
+        self.private.push(secret.to_owned());
+    }
 }
 
 /// Disables core files, and prevents other processes of the user from reading this process's memory. Does not
@@ -48,13 +56,13 @@ impl Secrets {
     /// Saves a secret and replaces an earlier one of the same input.
     pub fn insert(&self, input: InputId, secret: String) {
         let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        known.matcher.add(&secret);
+        known.hide(&secret);
         // A server's error page may repeat the path of a webhook, or its query. A short one is no token.
         if let Ok(url) = reqwest::Url::parse(&secret) {
             let parts = url.path().split('/').chain(url.query());
             parts
                 .filter(|part| part.len() >= TOKEN_CHARS_MIN)
-                .for_each(|part| known.matcher.add(part));
+                .for_each(|part| known.hide(part));
         }
         known.by_input.insert(input, secret);
     }
@@ -78,6 +86,8 @@ impl Secrets {
     pub(crate) fn describe_missing(input: &InputId) -> String {
         if input.0.starts_with(NAMED) {
             "its secret could not be read when Firstlight started".to_owned()
+        } else if input.0.starts_with(secret_mark::RESULT) {
+            "it needs an earlier result that contains a secret, which is lost after a resume. Go back to the step that has read it, or do this one by hand".to_owned()
         } else {
             format!("this process does not know the secret {input}: enter it again")
         }
@@ -89,7 +99,12 @@ impl Secrets {
 
     fn get(&self, name: &str) -> Result<String, InputId> {
         let input = InputId::from(name);
-        self.known().by_input.get(&input).cloned().ok_or(input)
+        let known = self.known();
+        let secret = match name.strip_prefix(secret_mark::RESULT) {
+            Some(result) => known.originals.get(result),
+            None => known.by_input.get(&input),
+        };
+        secret.cloned().ok_or(input)
     }
 
     /// Replaces all marks with their secrets. The error names an input whose secret is unknown.
@@ -104,10 +119,7 @@ impl Secrets {
 
     /// Removes all secrets from a text.
     pub fn redact(&self, text: &str) -> String {
-        match self.redact_bytes(text.as_bytes()) {
-            Some(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-            None => text.to_owned(),
-        }
+        (self.known().matcher.redact_text(text)).unwrap_or_else(|| text.to_owned())
     }
 
     /// Removes all secrets from the bytes; `None` if there were none.
@@ -168,59 +180,43 @@ impl Secrets {
         }
     }
 
-    fn redact_value(&self, value: &mut Value) {
-        match value {
-            Value::String(text) => *text = self.redact(text),
-            Value::Array(items) => {
-                let lines: Option<Vec<String>> = items
-                    .iter()
-                    .map(|item| item.as_str().map(str::to_owned))
-                    .collect();
-                match lines {
-                    Some(mut lines) => {
-                        self.redact_lines(&mut lines);
-                        *items = lines.into_iter().map(Value::String).collect();
-                    }
-                    None => items.iter_mut().for_each(|item| self.redact_value(item)),
-                }
-            }
-            Value::Object(members) => {
-                for (name, mut value) in std::mem::take(members) {
-                    self.redact_value(&mut value);
-                    members.insert(self.redact(&name), value);
-                }
-            }
-            // A number that only contains the digits of a secret among others is not changed.
-            Value::Number(number) if self.redact(&number.to_string()) == REDACTED => {
-                *value = Value::String(REDACTED.to_owned());
-            }
-            Value::Null | Value::Bool(_) | Value::Number(_) => {}
-        }
+    pub(crate) fn is_in(&self, text: &str) -> bool {
+        self.redact_bytes(text.as_bytes()).is_some()
     }
 
-    pub fn redact_report(&self, mut report: Report) -> Report {
-        report.seen = self.redact(&report.seen);
-        self.redact_lines(&mut report.details);
-        self.redact_value(&mut report.outputs);
-        report
+    pub(crate) fn matcher(&self) -> SecretMatcher {
+        self.known().matcher.clone()
     }
 
-    pub fn redact_outcome(&self, mut outcome: Outcome) -> Outcome {
-        match outcome {
-            Outcome::Done(report) => return Outcome::Done(self.redact_report(report)),
-            Outcome::Refused { ref mut why, .. }
-            | Outcome::Failed { ref mut why, .. }
-            | Outcome::InDoubt { ref mut why }
-            | Outcome::Cancelled { ref mut why } => *why = self.redact(why),
+    /// Finds only the secrets that are in none of these texts, and were in none of those of an earlier call.
+    pub(crate) fn matcher_without_words_of(&self, texts: &[String]) -> SecretMatcher {
+        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        known
+            .private
+            .retain(|secret| !texts.iter().any(|text| text.contains(secret)));
+        let mut matcher = SecretMatcher::default();
+        known.private.iter().for_each(|secret| matcher.add(secret));
+        matcher
+    }
+
+    /// Keeps a result that contains a secret, and returns its name. Nobody can test a guess of the secret against that name.
+    pub(crate) fn keep_original(&self, result: &str) -> String {
+        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        if let Some((name, _)) = known
+            .originals
+            .iter()
+            .find(|(_, original)| *original == result)
+        {
+            return name.clone();
         }
-        outcome
+        let name = format!("{:012x}", fastrand::u64(..1 << 48));
+        known.originals.insert(name.clone(), result.to_owned());
+        name
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -245,11 +241,6 @@ mod tests {
             b"\xff***\xff"
         );
         assert_eq!(secrets.redact_bytes(b"nothing"), None);
-        let report = Report::passes("hun")
-            .with_outputs(json!({"a": ["hun"]}))
-            .with_details(vec!["hun".to_owned()]);
-        let clean = serde_json::to_string(&secrets.redact_report(report)).unwrap();
-        assert!(!clean.contains("hun"), "{clean}");
         assert!(!format!("{secrets:?}").contains("hun"));
     }
 }

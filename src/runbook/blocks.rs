@@ -5,19 +5,13 @@ use std::sync::LazyLock;
 use regex_lite::Regex;
 
 use crate::{
-    kind::{file_name, shell_words},
     markdown::{WrittenBlock, behind_prompts, regex, written_blocks},
     model::{Runbook, Step},
     names::is_secret,
-    shell, shipped,
+    shipped, slot_values,
     template::{self, Lookup, TemplatePart},
     text::Text,
 };
-
-/// These hand their arguments to another shell, which splits them again.
-const SPLIT_AGAIN: [&str; 10] = [
-    "eval", "ssh", "su", "sh", "bash", "watch", "xargs", "runuser", "pssh", "-c",
-];
 
 /// A block with its values filled in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,30 +48,23 @@ impl Runbook {
         blocks.collect()
     }
 
-    /// Refuses unless each value is known, and stays one word.
+    /// Refuses unless each value is known, and reaches its command as it is.
     fn with_values(&self, commands: &Text, lookup: &dyn Lookup) -> Result<String, String> {
-        let parts = template::parse(commands.as_str()).map_err(|error| error.to_string())?;
-        let splits_again = parts.iter().any(|part| match part {
-            TemplatePart::Literal(text) => {
-                shell_words(text).any(|word| SPLIT_AGAIN.contains(&file_name(word)))
-            }
-            TemplatePart::Placeholder(_) => false,
-        });
-        let quotes_hold = !splits_again && shell::check_placeholders(&parts).is_ok();
-        for name in template::names(commands.as_str()).unwrap_or_default() {
-            if is_secret(self, &name) {
-                return Err(format!("it needs the secret `{name}`"));
-            }
-            let value = template::render(&Text(format!("{{{{ {name} }}}}")), lookup);
-            let value = value.map_err(|error| error.to_string())?;
-            let is_command = name.parts().first() == Some(&"service");
-            if !(quotes_hold || is_command || template::is_plain_word(&value)) {
-                return Err(format!(
-                    "the value of `{name}` may not stay one word at its place"
-                ));
+        let mut parts = template::parse(commands.as_str()).map_err(|error| error.to_string())?;
+        for part in &mut parts {
+            match part.name() {
+                Some(name) if is_secret(self, name) => {
+                    return Err(format!("it needs the secret `{name}`"));
+                }
+                // Its value is a command.
+                Some(name) if name.parts().first() == Some(&"service") => {
+                    let command = template::scalar_value(name, lookup);
+                    *part = TemplatePart::Literal(command.map_err(|error| error.to_string())?);
+                }
+                _ => {}
             }
         }
-        Ok(template::render_commands(commands, lookup))
+        slot_values::render_block(parts, lookup).map_err(|error| error.to_string())
     }
 }
 

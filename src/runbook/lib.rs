@@ -41,7 +41,7 @@ pub mod scripts;
 pub mod secret_mark;
 mod shape;
 mod shared_parts;
-mod shell;
+pub mod shell;
 pub mod shipped;
 mod short_form;
 mod slips;
@@ -52,6 +52,7 @@ pub mod team;
 pub mod template;
 pub mod text;
 mod undo_policy;
+pub mod value;
 mod watch;
 
 pub use checker::parse_duration_ms;

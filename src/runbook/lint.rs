@@ -13,7 +13,11 @@ use super::{
     names::{is_secret, steps_with_paths},
     output::lint::lint_registers,
     problem::{DocPath, ProblemSeverity, Problems},
-    shell::hidden_failure::{HiddenFailure, find_hidden_failure},
+    shell::{
+        Needs, SHELLS,
+        hidden_failure::{HiddenFailure, find_hidden_failure},
+        insert,
+    },
     slips,
     template::{self, PlaceholderName},
     text::{Text, TextSlot},
@@ -21,10 +25,6 @@ use super::{
 
 /// The shortest phrase, in characters, that nobody types by habit.
 const PHRASE_CHARS_MIN: usize = 5;
-/// Programs that run the argument after `-c` as a program.
-const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
-/// Words in a shell line that make a shell read a quoted value again, without its quotes.
-const REEVALUATING_WORDS: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", "xargs"];
 
 /// Loads a runbook and checks the safety rules. Returns every problem with its place.
 pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
@@ -413,14 +413,19 @@ fn lint_command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command,
             checker.error_with_advice(&path, message, "give it to the program through `env`");
         }
     }
-    if let Some(shell) = &command.shell
-        && shell.0.contains("{{")
-        && let Some(word) = REEVALUATING_WORDS
-            .iter()
-            .find(|word| format!(" {shell} ").contains(&format!(" {word} ")))
+    let parts = command
+        .shell
+        .as_ref()
+        .and_then(|shell| template::parse(shell.as_str()).ok());
+    let parts = parts.unwrap_or_default();
+    let names = parts.iter().filter_map(template::TemplatePart::name);
+    if let Some((name, _)) = names
+        .zip(insert::holes(&parts))
+        .find(|(_, hole)| hole.needs == Needs::PlainWord)
     {
-        let message =
-            format!("`{word}` reads its arguments again, and then the value is no longer quoted");
+        let message = format!(
+            "a shell reads `{name}` a second time, so the step is refused if its value has a space or a special character"
+        );
         checker.warn(&path.key("shell"), message, None);
     }
 }

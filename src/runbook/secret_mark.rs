@@ -12,6 +12,19 @@ pub fn of(name: &str) -> String {
     format!("{START}{name}{END}")
 }
 
+/// The beginning of the name of a result that contains a secret.
+pub const RESULT: &str = "result.";
+
+/// The mark for the original of such a result.
+pub(crate) fn of_result(name: &str) -> String {
+    of(&format!("{RESULT}{name}"))
+}
+
+/// True if a rendered text needs the original of a result.
+pub fn has_result(text: &str) -> bool {
+    text.contains(&format!("{START}{RESULT}"))
+}
+
 /// A mark without a name stands for the bracket, so not even two values together can form a mark.
 pub(crate) fn escape(text: &str) -> String {
     text.replace(BRACKET, &of(""))

@@ -1,29 +1,140 @@
-//! Inserts values into one text of a kind, so that no value changes the meaning of the author's text around it.
+//! Inserts values into one text of a kind. Each arrives as it was written, and none changes the meaning of the author's
+//! text around it. Otherwise the text is refused.
 
 use crate::{
+    kind::Command,
     secret_mark,
+    shell::{
+        self, Hole, Needs, Source,
+        insert::{self, Unfit},
+    },
     template::{self, Lookup, PlaceholderName, RenderError, TemplatePart},
-    text::TextSlot,
+    text::{ShellText, Text, TextSlot},
+    value::{Found, Withheld},
 };
-use text::shell::quote;
 
 pub(crate) fn render(slot: &TextSlot<'_>, lookup: &dyn Lookup) -> Result<String, RenderError> {
+    render_parts(slot, template::parse(slot.as_str())?, lookup)
+}
+
+/// A block differs from a `shell` line only in that it is not checked when it is loaded.
+pub(crate) fn render_block(
+    parts: Vec<TemplatePart>,
+    lookup: &dyn Lookup,
+) -> Result<String, RenderError> {
+    let source = Source::new(&parts);
+    let first = parts
+        .iter()
+        .find_map(TemplatePart::name)
+        .map(ToString::to_string);
+    let rendered = render_parts(&TextSlot::Shell(&mut ShellText::default()), parts, lookup)?;
+    // Even a plain word can end a here-document.
+    match first {
+        Some(name) if source.scan().commands.len() != shell::scan(&rendered).commands.len() => {
+            Err(RenderError::Unfit {
+                name,
+                why: Unfit::Enclosed("in a here-document"),
+            })
+        }
+        _ => Ok(rendered),
+    }
+}
+
+fn render_parts(
+    slot: &TextSlot<'_>,
+    parts: Vec<TemplatePart>,
+    lookup: &dyn Lookup,
+) -> Result<String, RenderError> {
     let is_private = matches!(slot, TextSlot::Private(_) | TextSlot::Url(_));
-    let mut rendered = String::new();
-    let mut parts = template::parse(slot.as_str())?.into_iter().peekable();
+    let is_scanned =
+        matches!(slot, TextSlot::Shell(_)) && parts.iter().any(|part| part.name().is_some());
+    let mut holes = if is_scanned {
+        insert::holes(&parts)
+    } else {
+        Vec::new()
+    }
+    .into_iter();
+    let (mut rendered, mut parts) = (String::new(), parts.into_iter().peekable());
     while let Some(part) = parts.next() {
         let piece = match part {
             TemplatePart::Literal(literal) if is_private => secret_mark::escape(&literal),
             TemplatePart::Literal(literal) => literal,
-            TemplatePart::Placeholder(name) => {
-                let value = template::scalar_value(&name, lookup)?;
-                let value = before_suffix(&name, &value, parts.peek(), lookup);
-                insert(slot, &rendered, &name, value)?
-            }
+            TemplatePart::Placeholder(name) => match Found::at(&name.parts(), lookup)?.exact() {
+                Ok(value) => {
+                    let value = before_suffix(&name, value.as_str(), parts.peek(), lookup);
+                    insert(slot, &rendered, &name, value, holes.next())?
+                }
+                Err(Withheld::Secret { original }) if is_private && !original.is_empty() => {
+                    secret_mark::of_result(&original)
+                }
+                Err(why) => {
+                    return Err(RenderError::Withheld {
+                        name: name.to_string(),
+                        why,
+                    });
+                }
+            },
         };
         rendered = template::within_limit(rendered + &piece)?;
     }
     Ok(rendered)
+}
+
+/// Checks the values that a command passes on: to another shell in its `argv`, or to arithmetic in its `env`.
+pub(crate) fn check_command(command: &Command, lookup: &dyn Lookup) -> Result<(), RenderError> {
+    let check = |name: &PlaceholderName, test: &dyn Fn(&str) -> Result<(), Unfit>| {
+        let found = Found::at(&name.parts(), lookup)?;
+        let unfit = found
+            .exact()
+            .ok()
+            .and_then(|value| test(value.as_str()).err());
+        unfit.map_or(Ok(()), |why| {
+            Err(RenderError::Unfit {
+                name: name.to_string(),
+                why,
+            })
+        })
+    };
+    let texts = command
+        .argv
+        .iter()
+        .chain(command.env.values())
+        .chain(&command.cwd);
+    for text in texts.filter(|text| text.has_placeholder()) {
+        for name in template::names(text.as_str())? {
+            check(&name, &|value| {
+                if value.contains('\0') {
+                    Err(Unfit::Nul)
+                } else {
+                    Ok(())
+                }
+            })?;
+        }
+    }
+    let words: Vec<&str> = command.argv.iter().map(Text::as_str).collect();
+    let read_again = words
+        .get(shell::words_read_again(&words))
+        .unwrap_or_default();
+    let parts = template::parse(&read_again.join(" "))?;
+    if parts.iter().any(|part| part.name().is_some()) {
+        for (name, hole) in parts
+            .iter()
+            .filter_map(TemplatePart::name)
+            .zip(insert::holes(&parts))
+        {
+            check(name, &|value| insert::check_unquoted(value, hole))?;
+        }
+    }
+    if let Some(line) = command.shell.as_ref().filter(|_| !command.env.is_empty()) {
+        let source = Source::new(&template::parse(line.as_str())?);
+        let evaluated = source.scan().evaluated;
+        for text in evaluated.iter().filter_map(|name| command.env.get(name)) {
+            for name in template::names(text.as_str())? {
+                check(&name, &|value| insert::check(value, Needs::Number))?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// `DIRECTORY.old` is a neighbour of the directory, also if the inventory's value ends with a slash.
@@ -48,6 +159,7 @@ fn insert(
     before: &str,
     name: &PlaceholderName,
     value: &str,
+    hole: Option<Hole>,
 ) -> Result<String, RenderError> {
     let is_captured = matches!(*name.parts(), ["outputs", ..]);
     let is_secret = match *name.parts() {
@@ -59,16 +171,30 @@ fn insert(
     match slot {
         TextSlot::Private(_) | TextSlot::Url(_) if is_secret => Ok(value.to_owned()),
         _ if is_secret => Err(RenderError::ExposedSecret { name }),
-        TextSlot::Plain(_) => Ok(value.to_owned()),
-        TextSlot::Shell(_) => quote(value).ok_or(RenderError::Nul { name }),
+        _ if let Some(hole) = hole => {
+            insert::exact(value, hole).map_err(|why| RenderError::Unfit { name, why })
+        }
+        TextSlot::Plain(_) | TextSlot::Shell(_) => Ok(value.to_owned()),
         TextSlot::Private(_) => Ok(secret_mark::escape(value)),
-        TextSlot::Url(_)
-            if is_captured && is_in_path(before) && matches!(value.trim(), "" | "." | "..") =>
-        {
+        TextSlot::Url(_) if is_captured && is_in_path(before) && names_other_path(value) => {
             Err(RenderError::NoPathPart { name })
         }
         TextSlot::Url(_) => Ok(secret_mark::escape(&in_url(before, value))),
     }
+}
+
+/// A parser of URLs removes `.` and `..` from a path, also if they are encoded.
+fn names_other_path(value: &str) -> bool {
+    let path = value
+        .split('?')
+        .next()
+        .unwrap_or_default()
+        .to_ascii_lowercase()
+        .replace("%2e", ".");
+    value.trim().is_empty()
+        || path
+            .split('/')
+            .any(|part| matches!(part.trim(), "." | ".."))
 }
 
 /// A value at the very beginning is a URL of its own.
@@ -76,11 +202,21 @@ fn is_in_path(before: &str) -> bool {
     !before.is_empty() && !before.contains(['?', '#'])
 }
 
-/// Returns a value for its place in a URL. It can have slashes and a query, but cannot cut the path off with `#`.
+/// Returns a value for its place in a URL. It can have slashes and a query, but cannot cut the path off with `#`. What a
+/// parser of URLs would drop or turn into a slash is encoded.
 pub fn in_url(before: &str, value: &str) -> String {
-    if !is_in_path(before) {
+    if before.is_empty() {
         return value.to_owned();
     }
-    let (path, query) = value.split_at(value.find('?').unwrap_or(value.len()));
-    path.replace('#', "%23") + query
+    let path_end = if is_in_path(before) {
+        value.find('?').unwrap_or(value.len())
+    } else {
+        0
+    };
+    let encoded = value.char_indices().map(|(at, char)| match char {
+        '#' if at < path_end => "%23".to_owned(),
+        '\0'..=' ' | '\\' => format!("%{:02X}", u32::from(char)),
+        _ => char.to_string(),
+    });
+    encoded.collect()
 }

@@ -4,8 +4,8 @@
 //! Its value must be a scalar; a list or a map is an error. A text is rendered once. Values are never searched for
 //! placeholders, so a value cannot insert any.
 //!
-//! In a [`ShellText`], every value becomes one quoted word. `shell` refuses a placeholder at a place where this would
-//! not be one word.
+//! The texts of a kind get exact values or none: see `slot_values`. All other functions here make texts for people and
+//! for conditions.
 //!
 //! Values come from a [`Lookup`], and `names` checks which names are defined.
 
@@ -18,9 +18,12 @@ use super::{
     checker::is_made_of,
     compare,
     kind::Kind,
+    markdown,
     model::Condition,
+    shell::insert::{self, Unfit},
     slot_values,
     text::{ShellText, Text, TextSlot},
+    value::{Found, Withheld},
 };
 use text::shell::shell_quote;
 use text::units::meaning;
@@ -87,6 +90,15 @@ pub enum TemplatePart {
     Placeholder(PlaceholderName),
 }
 
+impl TemplatePart {
+    pub fn name(&self) -> Option<&PlaceholderName> {
+        match self {
+            Self::Placeholder(name) => Some(name),
+            Self::Literal(_) => None,
+        }
+    }
+}
+
 /// The reason why a text cannot be parsed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TemplateError {
@@ -129,11 +141,12 @@ pub fn parse(text: &str) -> Result<Vec<TemplatePart>, TemplateError> {
 
 /// Returns the names in a text, in order.
 pub fn names(text: &str) -> Result<Vec<PlaceholderName>, TemplateError> {
-    let parts = parse(text)?.into_iter().filter_map(|part| match part {
-        TemplatePart::Placeholder(name) => Some(name),
-        TemplatePart::Literal(_) => None,
-    });
-    Ok(parts.collect())
+    let parts = parse(text)?;
+    Ok(parts
+        .iter()
+        .filter_map(TemplatePart::name)
+        .cloned()
+        .collect())
 }
 
 /// Returns the text between `{{` at the beginning and `}}` at the end.
@@ -224,15 +237,17 @@ pub enum RenderError {
         compare::disambiguation_advice(than)
     )]
     Ambiguous { found: String, than: String },
-    /// The value cannot be part of a command line.
-    #[error("the value of `{name}` contains a NUL byte, which no command line can hold")]
-    Nul { name: String },
+    /// Its command would not get the value as it is.
+    #[error("the value of `{name}` {why}")]
+    Unfit { name: String, why: Unfit },
+    #[error("the value of `{name}` {why}")]
+    Withheld { name: String, why: Withheld },
     /// Other users could see it in the list of processes, a log or a file.
     #[error("`{name}`: a secret is only allowed in the environment of a command, and in a request")]
     ExposedSecret { name: String },
     /// The request would go to the collection above the meant address.
     #[error(
-        "`{name}` is empty or only dots, so the URL would name something else: check the answer that it comes from"
+        "`{name}` is empty, or has a part of only dots, so the URL would name something else: check the answer that it comes from"
     )]
     NoPathPart { name: String },
     /// The result is too long.
@@ -249,6 +264,14 @@ impl RenderError {
                 why: LookupError::NotYet,
                 ..
             }
+        )
+    }
+
+    /// True if the value is known, but no action may get it there.
+    pub fn is_refused_value(&self) -> bool {
+        matches!(
+            self,
+            Self::Unfit { .. } | Self::Withheld { .. } | Self::NoPathPart { .. } | Self::TooLong
         )
     }
 
@@ -275,13 +298,28 @@ impl RenderError {
     }
 }
 
-/// Inserts the values as they are.
+/// Inserts the values for a page. Those of the inventory stay as they are.
 pub fn render(text: &Text, lookup: &dyn Lookup) -> Result<String, RenderError> {
+    render_as(text, lookup, Found::shown)
+}
+
+fn render_as(
+    text: &Text,
+    lookup: &dyn Lookup,
+    form: fn(Found) -> String,
+) -> Result<String, RenderError> {
     // Conditions are evaluated after every event, and nearly all of their texts are one name.
     match between_braces(text.as_str()).and_then(split_name) {
-        Some(path) => scalar_at(&path, lookup).and_then(within_limit),
-        None => fill(text.as_str(), lookup, |name| scalar_value(name, lookup)),
+        Some(path) => within_limit(form(Found::at(&path, lookup)?)),
+        None => fill(text.as_str(), lookup, |name| {
+            Found::at(&name.parts(), lookup).map(form)
+        }),
     }
+}
+
+/// Inserts the values as they were written or printed, for a text that an action may get later.
+pub fn render_exact(text: &Text, lookup: &dyn Lookup) -> Result<String, RenderError> {
+    slot_values::render(&TextSlot::Plain(&mut text.clone()), lookup)
 }
 
 /// Inserts the values, each quoted as one word for a POSIX shell.
@@ -291,7 +329,9 @@ pub fn render_shell(text: &ShellText, lookup: &dyn Lookup) -> Result<String, Ren
 
 /// Inserts the values into every text of a kind. After an error the kind is only partly rendered and must not be used.
 pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderError> {
-    let mut result = Ok(());
+    let mut result = kind.get().map_or(Ok(()), |command| {
+        slot_values::check_command(command, lookup)
+    });
     kind.visit_texts(&mut |slot| {
         if result.is_ok() {
             result = slot_values::render(&slot, lookup).map(|rendered| match slot {
@@ -325,81 +365,33 @@ pub(crate) fn render_known_with(
 /// As [`render_known`], for commands that a person types. A value is quoted if a shell would read it as something
 /// else. Text within single quotes is for another shell. A value that is itself a command is not quoted.
 pub fn render_commands(text: &Text, lookup: &dyn Lookup) -> String {
-    render_commands_with(text, lookup, str::to_owned)
+    render_commands_with(text, text.as_str(), lookup, str::to_owned)
 }
 
-/// Each quoted value passes through the function.
+/// `code` is the text without the Markdown around its lines. Each quoted value passes through the function.
 pub(crate) fn render_commands_with(
     text: &Text,
+    code: &str,
     lookup: &dyn Lookup,
-    insert: fn(&str) -> String,
+    escape: fn(&str) -> String,
 ) -> String {
-    let Ok(parts) = parse(text.as_str()) else {
+    if !text.has_placeholder() {
         return text.0.clone();
-    };
-    let (mut rendered, mut open) = (String::new(), None);
-    for part in parts {
-        match part {
-            TemplatePart::Literal(literal) => {
-                open = open_quote(open, &literal);
-                rendered.push_str(&literal);
+    }
+    let typed = markdown::split_at_prompts(code)
+        .into_iter()
+        .filter_map(|typed| parse(typed).ok());
+    let mut holes = typed.flat_map(|parts| insert::holes(&parts));
+    let filled = fill_with(text.as_str(), |name, next| {
+        let hole = holes.next();
+        Ok(escape(&match scalar_value(name, lookup) {
+            Ok(value) if name.parts().first() != Some(&"service") => {
+                insert::for_people(slot_values::before_suffix(name, &value, next, lookup), hole)
             }
-            TemplatePart::Placeholder(name) => match scalar_value(&name, lookup) {
-                Ok(value) if name.parts().first() != Some(&"service") => {
-                    rendered.push_str(&insert(&quote_in_context(&value, open)));
-                }
-                _ => rendered.push_str(&insert(&value_or_placeholder(&name, lookup))),
-            },
-        }
-    }
-    rendered
-}
-
-/// Returns the quote that is still open after a piece of a shell line.
-fn open_quote(mut open: Option<char>, literal: &str) -> Option<char> {
-    let mut chars = literal.chars();
-    while let Some(char) = chars.next() {
-        open = match (open, char) {
-            (Some('"') | None, '\\') => {
-                chars.next();
-                open
-            }
-            (None, '"' | '\'') => Some(char),
-            (Some(quote), _) if quote == char => None,
-            _ => open,
-        };
-    }
-    open
-}
-
-/// True if every shell reads it as one word, also without quotes.
-pub(crate) fn is_plain_word(value: &str) -> bool {
-    let is_plain = |char: char| char.is_alphanumeric() || "_-./:,@%+=".contains(char);
-    !value.is_empty() && value.chars().all(is_plain)
-}
-
-fn quote_in_context(value: &str, open: Option<char>) -> String {
-    // The text after a path may belong to its name, as in `PATH.old`.
-    let bare = value.trim_end_matches('/');
-    let value = if value.starts_with('/') && !bare.is_empty() {
-        bare
-    } else {
-        value
-    };
-    if is_plain_word(value) {
-        return value.to_owned();
-    }
-    let quoted = shell_quote(value);
-    match open {
-        Some('\'') => quoted.replace('\'', r"'\''"),
-        // The backslash comes first, because the others add more of them.
-        Some(_) => ['\\', '"', '$', '`']
-            .iter()
-            .fold(value.to_owned(), |text, char| {
-                text.replace(*char, &format!("\\{char}"))
-            }),
-        None => quoted,
-    }
+            _ => value_or_placeholder(name, lookup),
+        }))
+    });
+    filled.unwrap_or_else(|_| text.0.clone())
 }
 
 /// As [`render_known`], with the values quoted as in the real command.
@@ -423,6 +415,21 @@ pub fn render_known_kind(kind: &mut Kind, lookup: &dyn Lookup) {
     });
 }
 
+/// As [`render_known_kind`], and marks each text with a value, so that it cannot run.
+pub fn render_inexact_kind(kind: &mut Kind, lookup: &dyn Lookup) {
+    kind.visit_texts(&mut |slot| match slot {
+        TextSlot::Plain(Text(text))
+        | TextSlot::Private(Text(text))
+        | TextSlot::Url(Text(text))
+        | TextSlot::Shell(ShellText(text)) => {
+            if names(text).is_ok_and(|names| !names.is_empty()) {
+                *text = crate::value::inexact(text);
+            }
+        }
+    });
+    render_known_kind(kind, lookup);
+}
+
 /// Returns whether a condition is true. An unknown value is an error, unless the other parts decide: one false part
 /// decides `all`, one true part decides `any`.
 pub fn evaluate(
@@ -433,9 +440,9 @@ pub fn evaluate(
     match condition {
         Condition::Mode(expected) => Ok(*expected == mode),
         Condition::Is { text, values } => {
-            let text = render(text, lookup)?;
+            let text = render_as(text, lookup, Found::compared)?;
             for value in values {
-                if meaning::is_same(&text, &render(value, lookup)?) {
+                if meaning::is_same(&text, &render_as(value, lookup, Found::compared)?) {
                     return Ok(true);
                 }
             }
@@ -482,6 +489,16 @@ fn fill(
     lookup: &dyn Lookup,
     mut value: impl FnMut(&PlaceholderName) -> Result<String, RenderError>,
 ) -> Result<String, RenderError> {
+    fill_with(text, |name, next| {
+        Ok(slot_values::before_suffix(name, &value(name)?, next, lookup).to_owned())
+    })
+}
+
+/// The function also gets the part after each placeholder.
+fn fill_with(
+    text: &str,
+    mut value: impl FnMut(&PlaceholderName, Option<&TemplatePart>) -> Result<String, RenderError>,
+) -> Result<String, RenderError> {
     if !text.contains('{') {
         return within_limit(text.to_owned());
     }
@@ -490,9 +507,7 @@ fn fill(
     while let Some(part) = parts.next() {
         match part {
             TemplatePart::Literal(literal) => rendered.push_str(&literal),
-            TemplatePart::Placeholder(name) => {
-                rendered += slot_values::before_suffix(&name, &value(&name)?, parts.peek(), lookup);
-            }
+            TemplatePart::Placeholder(name) => rendered += &value(&name, parts.peek())?,
         }
         rendered = within_limit(rendered)?;
     }
@@ -510,26 +525,7 @@ pub(crate) fn scalar_value(
     name: &PlaceholderName,
     lookup: &dyn Lookup,
 ) -> Result<String, RenderError> {
-    scalar_at(&name.parts(), lookup)
-}
-
-fn scalar_at(path: &[&str], lookup: &dyn Lookup) -> Result<String, RenderError> {
-    let value = lookup.get(path).map_err(|why| RenderError::NoValue {
-        name: path.join("."),
-        why,
-    })?;
-    let what = match value {
-        Value::String(text) => return Ok(text),
-        Value::Number(number) => return Ok(number.to_string()),
-        Value::Bool(value) => return Ok(value.to_string()),
-        Value::Null => "empty",
-        Value::Array(_) => "a list",
-        Value::Object(_) => "a map",
-    };
-    Err(RenderError::NotAScalar {
-        name: path.join("."),
-        what,
-    })
+    Found::at(&name.parts(), lookup).map(Found::shown)
 }
 
 fn value_or_placeholder(name: &PlaceholderName, lookup: &dyn Lookup) -> String {

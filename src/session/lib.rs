@@ -268,4 +268,11 @@ impl Report {
         self.details = details;
         self
     }
+
+    /// The same with a program's output.
+    #[must_use]
+    pub fn with_printed(mut self, lines: &[text::clean::ShownLine]) -> Self {
+        self.details = lines.iter().map(ToString::to_string).collect();
+        self
+    }
 }

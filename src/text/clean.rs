@@ -41,8 +41,42 @@ pub fn text(text: &str) -> String {
     out
 }
 
+/// A line of a program's output, for a page. It is no `str` and cannot be serialized, so code cannot read a name from it,
+/// and cannot make it a result. [`exact_lines`] is for that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ShownLine(String);
+
+impl ShownLine {
+    pub fn is_blank(&self) -> bool {
+        self.0.trim().is_empty()
+    }
+
+    pub fn contains(&self, words: &str) -> bool {
+        self.0.contains(words)
+    }
+
+    #[must_use]
+    pub fn trimmed(&self) -> Self {
+        Self(self.0.trim().to_owned())
+    }
+}
+
+impl std::fmt::Display for ShownLine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// Splits a program's output into lines, and changes nothing but invalid bytes.
+pub fn exact_lines(bytes: &[u8]) -> Vec<String> {
+    String::from_utf8_lossy(bytes)
+        .lines()
+        .map(str::to_owned)
+        .collect()
+}
+
 /// Sanitizes a text and splits it into lines, at most `limit`.
-pub fn lines(text: impl AsRef<[u8]>, limit: usize) -> Vec<String> {
+pub fn lines(text: impl AsRef<[u8]>, limit: usize) -> Vec<ShownLine> {
     let bytes = text.as_ref();
     if bytes.is_empty() {
         return Vec::new();
@@ -51,7 +85,7 @@ pub fn lines(text: impl AsRef<[u8]>, limit: usize) -> Vec<String> {
     trimmed
         .split(|byte| *byte == b'\n')
         .take(limit)
-        .map(line)
+        .map(|bytes| ShownLine(line(bytes)))
         .collect()
 }
 
@@ -225,6 +259,12 @@ mod tests {
         ] {
             assert_eq!(text(input), expected);
         }
+        let lines = |text, limit| {
+            lines(text, limit)
+                .iter()
+                .map(ShownLine::to_string)
+                .collect::<Vec<_>>()
+        };
         assert_eq!(lines("a\u{1b}[1m\n\nb\r\n", 9), ["a", "", "b"]);
         assert_eq!(lines("a\nb", 1), ["a"]);
         assert_eq!(lines("", 1), Vec::<String>::new());

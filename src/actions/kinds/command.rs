@@ -3,6 +3,8 @@
 //! At the deadline, its process group is killed and the result is unknown. A later process can take over a
 //! running command, because the host keeps its exit code and output.
 
+use std::borrow::Cow;
+
 use crate::{needs, prelude::*, program::sh};
 use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 use runbook::kind::{CaptureMode, Command, ExpectedOutput};
@@ -47,14 +49,14 @@ impl ActionImpl for Command {
             }
             _ => Report::unknown(description),
         };
-        Ok(report.with_details(output_lines(&redacted)))
+        Ok(report.with_printed(&output_lines(&redacted)))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         if let Some(text) = self.shell.as_ref().filter(|_| self.in_terminal) {
             return super::block::run(context, text.as_str()).await;
         }
-        let mut run = build_run(context, self).map_err(ActionError::Failed)?;
+        let mut run = build_run(context, self).map_err(ActionError::Refused)?;
         run.detached = context.next_detached_id();
         context.sink.note(&self.describe());
         let hidden = may_leak_secret(context, self);
@@ -86,7 +88,7 @@ impl ActionImpl for Command {
                 Ok(Report::passes(
                     printed_summary(&outputs).unwrap_or_else(|| describe_exit(&ran, &run)),
                 )
-                .with_details(output_lines(&redacted))
+                .with_printed(&output_lines(&redacted))
                 .with_outputs(outputs))
             }
             ProgramEnd::Exited(_) => failed(why),
@@ -220,11 +222,31 @@ fn parse_outputs(command: &Command, ran: &RunResult) -> Result<Value, String> {
 pub fn capture_outputs(capture: CaptureMode, bytes: &[u8]) -> Result<Value, String> {
     match capture {
         CaptureMode::Nothing => Ok(Value::Null),
-        CaptureMode::Text => Ok(json!({ "text": clean::lines(bytes, usize::MAX).join("\n") })),
-        CaptureMode::Lines => Ok(json!({ "lines": clean::lines(bytes, usize::MAX) })),
+        CaptureMode::Text => Ok(json!({ "text": captured(without_last_line_break(bytes)) })),
+        CaptureMode::Lines => {
+            let lines = bytes.split_inclusive(|byte| *byte == b'\n');
+            let lines: Vec<String> = lines.map(without_last_line_break).map(captured).collect();
+            Ok(json!({ "lines": lines }))
+        }
         CaptureMode::Json => match serde_json::from_slice::<Map<String, Value>>(bytes) {
             Ok(members) => Ok(Value::Object(members)),
             Err(error) => Err(format!("it did not print a JSON object: {error}")),
         },
+    }
+}
+
+/// Several lines keep their last carriage return, so that a text from Windows can be written back.
+fn without_last_line_break(bytes: &[u8]) -> &[u8] {
+    match bytes {
+        [line @ .., b'\r', b'\n'] if !line.contains(&b'\n') => line,
+        [text @ .., b'\n'] => text,
+        _ => bytes,
+    }
+}
+
+fn captured(bytes: &[u8]) -> String {
+    match String::from_utf8_lossy(bytes) {
+        Cow::Borrowed(text) => text.to_owned(),
+        Cow::Owned(text) => runbook::value::not_text(&text),
     }
 }

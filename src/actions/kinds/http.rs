@@ -345,8 +345,8 @@ fn evaluate_response(
     let to = phrase(" to ", &response.location, "");
     let summary = format!("{line}: {}{to}", response.status);
     if !http.accepts(response.status, is_action) {
-        let first = details.iter().find(|line| !line.trim().is_empty());
-        return Report::fails(summary + &phrase(": ", first, "")).with_details(details);
+        let first = details.iter().find(|line| !line.is_blank());
+        return Report::fails(summary + &phrase(": ", first, "")).with_printed(&details);
     }
     if let Some(Text(needle)) = &http.contains
         && !String::from_utf8_lossy(&response.body).contains(needle)
@@ -360,7 +360,7 @@ fn evaluate_response(
                 "{summary}, but the body does not contain {needle:?}"
             ))
         };
-        return report.with_details(details);
+        return report.with_printed(&details);
     }
     if http.capture != CaptureMode::Nothing && response.is_truncated {
         return Report::unknown(format!(
@@ -369,8 +369,8 @@ fn evaluate_response(
     }
     match capture_outputs(http.capture, &response.body) {
         Ok(outputs) => Report::passes(summary)
-            .with_details(details)
+            .with_printed(&details)
             .with_outputs(outputs),
-        Err(why) => Report::fails(format!("{summary}, but {why}")).with_details(details),
+        Err(why) => Report::fails(format!("{summary}, but {why}")).with_printed(&details),
     }
 }

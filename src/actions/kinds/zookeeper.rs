@@ -67,7 +67,7 @@ impl Probe for Zookeeper {
             data.len()
         );
         let report = passes_if(self.exists != Some(false), summary);
-        Ok(report.with_details(clean::lines(&data, DATA_LINES)))
+        Ok(report.with_printed(&clean::lines(&data, DATA_LINES)))
     }
 }
 

@@ -190,6 +190,11 @@ impl IdSelection {
 pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
     // Answers may be pasted from pages with unusual spaces. `load_yaml` refuses bytes that are not text.
     let plain = text::from_bytes(bytes).map(|text| phrase::normalize(&text).into_owned());
+    let written = if bytes.is_ascii() {
+        BTreeMap::new()
+    } else {
+        inputs_as_written(name, bytes)
+    };
     let bytes = plain.as_ref().map_or(bytes, String::as_bytes);
     load_yaml(
         name,
@@ -197,10 +202,24 @@ pub fn load_answers(name: &str, bytes: &[u8]) -> Result<AnswersFile, Problems> {
         "an answers file",
         ANSWERS_SCHEMA,
         |mut answers: AnswersFile, checker| {
+            for (id, text) in &mut answers.inputs {
+                if let Some(own) = written
+                    .get(id)
+                    .filter(|own| phrase::normalize(own) == *text)
+                {
+                    text.clone_from(own);
+                }
+            }
             answers.check(checker);
             Some(answers)
         },
     )
+}
+
+/// An unusual space within an answer may be a part of a name. Empty if such spaces are also in the file's structure.
+fn inputs_as_written(name: &str, bytes: &[u8]) -> BTreeMap<InputId, String> {
+    let inputs = |answers: AnswersFile, _: &mut Checker<'_>| Some(answers.inputs);
+    load_yaml(name, bytes, "an answers file", ANSWERS_SCHEMA, inputs).unwrap_or_default()
 }
 
 /// Reads a YAML file, checks it against `schema`, and returns all its problems at once. `check` reports those that the schema

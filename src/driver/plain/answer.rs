@@ -89,6 +89,7 @@ pub fn parse_line(
             _ => parse_secret(input, *is_known, line),
         };
     }
+    let typed = line.trim();
     let line = phrase::normalize(line);
     let line = line.trim();
     if let Some(command) = line.strip_prefix(':') {
@@ -134,7 +135,7 @@ pub fn parse_line(
         ExpectedAnswer::Text(input, default) => match (line, default) {
             ("", None) => print("an answer is needed"),
             ("", Some(default)) => send_answer(input, GivenAnswer::Text(default.clone())),
-            _ => send_answer(input, GivenAnswer::Text(line.to_owned())),
+            _ => send_answer(input, GivenAnswer::Text(typed.to_owned())),
         },
         ExpectedAnswer::Offer {
             input,

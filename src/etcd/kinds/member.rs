@@ -216,7 +216,7 @@ impl Probe for EtcdMember {
             needed: needed.to_string(),
             size: member.megabytes.to_string(),
             seen,
-            user: clean::line(facts.get("user").unwrap_or_default()),
+            user: facts.get("user").unwrap_or_default().to_owned(),
             in_image: facts.has("not-installed"),
             facts: observe::facts_output(alone),
         };

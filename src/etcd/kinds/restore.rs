@@ -534,7 +534,7 @@ fn is_yes(text: Option<&Text>) -> bool {
 fn kept_paths(printed: &Printed) -> Option<Vec<String>> {
     printed
         .has("kept")
-        .then(|| printed.all("kept").map(clean::line).collect())
+        .then(|| printed.all("kept").map(str::to_owned).collect())
 }
 
 async fn room(context: &Context<'_>, size: u64) -> CheckResult {

@@ -15,7 +15,7 @@ use super::{
     syntax::quote_path,
 };
 use crate::{
-    Host as _, HostError, OutputSink, ProgramEnd, Result, Run, StopSignal, clean,
+    Host as _, HostError, OutputSink, ProgramEnd, Result, Run, StopSignal,
     helper::{CompressedBinary, HELPER_COMMAND, HelperBinary},
     transport::Transport,
 };
@@ -111,9 +111,7 @@ impl RemoteHelper {
             run.stdin = Some(request.to_vec());
             run.stdout_limit = ANSWER_BYTES_MAX;
             let result = host.exec(&run, output, stop).await?;
-            let message = clean::lines(&result.stderr, usize::MAX)
-                .pop()
-                .unwrap_or_default();
+            let message = super::runner::last_line(&result.stderr);
             match result.end {
                 ProgramEnd::Exited(0) if result.stdout_truncated => {
                     return Err(helper_error("its answer is too long"));

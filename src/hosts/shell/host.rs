@@ -228,8 +228,9 @@ impl ShellHost {
                 operation,
             )
             .await?;
-        Ok(clean::lines(&stdout, SESSION_LINES_MAX)
+        Ok(clean::exact_lines(&stdout)
             .into_iter()
+            .take(SESSION_LINES_MAX)
             .collect())
     }
 

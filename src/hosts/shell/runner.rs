@@ -180,11 +180,9 @@ impl ScriptOutput<'_> {
 /// Returns the last line that is not blank.
 pub(super) fn last_line(stderr: &[u8]) -> String {
     let lines = clean::lines(stderr, usize::MAX);
-    let last = lines
-        .iter()
-        .map(|line| line.trim())
-        .rfind(|line| !line.is_empty());
-    last.unwrap_or_default().to_owned()
+    let last = lines.iter().rfind(|line| !line.is_blank());
+    last.map(|line| line.trimmed().to_string())
+        .unwrap_or_default()
 }
 
 /// Runs a script that only reads, or that needs no check of the machine.

@@ -6,6 +6,7 @@
 use super::Command;
 use crate::{
     checker::is_made_of,
+    shell,
     text::{ShellText, Text},
 };
 
@@ -109,36 +110,24 @@ fn shell_programs(line: &str) -> Vec<&str> {
 
 /// Returns the first word of each command in a shell line, if it is written out.
 pub fn first_words(line: &str) -> Vec<&str> {
+    let commands = shell::scan(line).commands;
     let mut programs = Vec::new();
-    let (mut quote, mut start, mut at_command_start) = (None, 0, true);
-    let (mut is_escaped, mut is_comment) = (false, false);
-    for (at, char) in line.char_indices() {
-        if is_escaped || is_comment && char != '\n' {
-            is_escaped = false;
-            continue;
+    for command in commands.iter().filter(|command| !command.is_substituted) {
+        // Assignments come before the command to which they apply.
+        let first = command
+            .words
+            .iter()
+            .find(|word| word.assigned_name().is_none());
+        let is_written_out = |word: &&str| is_made_of(word, "_./+-") && !word.starts_with('-');
+        let sets_path = |word: &shell::Word<'_>| word.assigned_name() == Some("PATH");
+        if command.words.first().is_some_and(sets_path) {
+            programs.push("PATH=");
         }
-        is_comment = false;
-        match (quote, char) {
-            (None | Some('"'), '\\') => is_escaped = true,
-            (Some(open), _) if open == char => quote = None,
-            (Some(_), _) => {}
-            (None, '\'' | '"') => quote = Some(char),
-            (None, '#') if start == at => is_comment = true,
-            (None, '&')
-                if line
-                    .get(..at)
-                    .is_some_and(|before| before.ends_with(['>', '<'])) => {}
-            (None, ' ' | '\t' | '\n' | ';' | '|' | '&') => {
-                let word = line.get(start..at).unwrap_or_default();
-                programs.extend(command_word(word, &mut at_command_start));
-                start = at + 1;
-                at_command_start |= !matches!(char, ' ' | '\t');
-            }
-            (None, _) => {}
+        programs.extend(first.map(|word| word.raw).filter(is_written_out));
+        if command.words.iter().skip(1).any(sets_path) {
+            programs.push("PATH=");
         }
     }
-    let word = line.get(start..).unwrap_or_default();
-    programs.extend(command_word(word, &mut at_command_start));
     programs
 }
 
@@ -153,19 +142,6 @@ fn without_redefined(mut programs: Vec<&str>) -> Vec<&str> {
         !has_moved || program.starts_with('/') || !program.contains('/')
     });
     programs
-}
-
-/// Returns a word if it is the first one of a command, and written out.
-fn command_word<'a>(word: &'a str, at_command_start: &mut bool) -> Option<&'a str> {
-    if word.starts_with("PATH=") {
-        return Some("PATH=");
-    }
-    // Assignments come before the command to which they apply.
-    if word.is_empty() || !*at_command_start || word.contains('=') {
-        return None;
-    }
-    *at_command_start = false;
-    (is_made_of(word, "_./+-") && !word.starts_with('-')).then_some(word)
 }
 
 #[cfg(test)]

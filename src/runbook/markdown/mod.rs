@@ -19,7 +19,7 @@ use crate::{
 
 pub use blocks::{Block, Span, SpanKind, code_blocks, plain_text};
 pub use import::{ImportError, ImportedPage, runbook_from_page};
-pub(crate) use runnable::{WrittenBlock, behind_prompts, written_blocks};
+pub(crate) use runnable::{WrittenBlock, behind_prompts, split_at_prompts, written_blocks};
 pub use values::parse;
 
 /// Fills in the placeholders. In code, a value is quoted as in `by_hand`.
@@ -32,13 +32,21 @@ pub fn render_masked(instructions: &Text, lookup: &dyn Lookup) -> String {
     let source = admonitions::as_quotes(instructions.as_str());
     let part = |range: Range<usize>| Text::from(source.get(range).unwrap_or_default());
     let (mut rendered, mut done) = (String::new(), 0);
-    for (event, range) in parser(&source).into_offset_iter() {
-        if matches!(event, Event::Code(_) | Event::Start(Tag::CodeBlock(_))) {
-            rendered +=
-                &template::render_known_with(&part(done..range.start), lookup, values::mask);
-            done = range.end;
-            rendered += &template::render_commands_with(&part(range), lookup, values::mask);
+    let mut events = parser(&source).into_offset_iter();
+    while let Some((event, range)) = events.next() {
+        let mut code = String::new();
+        match event {
+            Event::Code(text) => code += &text,
+            Event::Start(Tag::CodeBlock(_)) => {
+                while let Some((Event::Text(text), _)) = events.next() {
+                    code += &text;
+                }
+            }
+            _ => continue,
         }
+        rendered += &template::render_known_with(&part(done..range.start), lookup, values::mask);
+        done = range.end;
+        rendered += &template::render_commands_with(&part(range), &code, lookup, values::mask);
     }
     rendered + &template::render_known_with(&part(done..source.len()), lookup, values::mask)
 }

@@ -6,6 +6,7 @@ use pulldown_cmark::{CodeBlockKind, Event, Tag};
 use regex_lite::Regex;
 
 use super::{Block, admonitions, blocks::flattened, parse, parser, plain_text, regex};
+use crate::shell;
 
 const SHELLS: [&str; 3] = ["sh", "bash", "shell"];
 /// These have commands only behind a prompt.
@@ -29,8 +30,6 @@ static ANNOUNCES_OUTPUT: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
-static HERE_DOCUMENT: LazyLock<Regex> =
-    LazyLock::new(|| regex(r#"(?:^|[^<])<<-? *['"\\]?([\w.-]+)"#));
 const UNCLEAR: &str = "it is unclear where its commands end and their output begins";
 
 /// A block of code, with its placeholders.
@@ -113,35 +112,41 @@ fn commands_of(code: &str, language: &str, before: &str) -> Result<String, Strin
     }
 }
 
+/// Splits a text at its prompts, and leaves them out. A quote in the output of one command is no part of the next one.
+pub(crate) fn split_at_prompts(code: &str) -> Vec<&str> {
+    let (mut parts, mut start, mut at) = (Vec::new(), 0, 0);
+    for line in code.split_inclusive('\n') {
+        if let Some(prompt) = PROMPT.find(line) {
+            parts.extend(code.get(start..at));
+            start = at + prompt.end();
+        }
+        at += line.len();
+    }
+    parts.extend(code.get(start..));
+    parts
+}
+
 /// The lines without a prompt are output, unless they continue a command.
 pub(crate) fn behind_prompts(code: &str) -> Result<String, String> {
     if !code.lines().any(|line| PROMPT.is_match(line)) {
         return Ok(code.to_owned());
     }
-    let (mut commands, mut all, mut continues) = (Vec::new(), String::new(), false);
-    let mut lines = code.lines();
-    while let Some(line) = lines.next() {
-        let command = match PROMPT.find(line) {
-            _ if continues => line.strip_prefix("> ").unwrap_or(line),
+    let (mut all, mut command) = (String::new(), String::new());
+    for line in code.lines() {
+        let is_document = !command.is_empty() && shell::scan(&command).has_open_here_document;
+        command += match PROMPT.find(line) {
+            _ if is_document => line,
+            Some(_) if !command.is_empty() => return Err(UNCLEAR.to_owned()),
+            None if !command.is_empty() => line.strip_prefix("> ").unwrap_or(line),
             Some(prompt) => line.get(prompt.end()..).unwrap_or_default(),
             None => continue,
         };
-        continues = ["\\", "|", "&&"]
-            .iter()
-            .any(|end| command.trim_end().ends_with(end));
-        commands.push(command);
-        all.extend([command, "\n"]);
-        if let Some(found) = HERE_DOCUMENT.captures(command) {
-            let end = lines
-                .clone()
-                .position(|line| line == &found[1])
-                .ok_or(UNCLEAR)?;
-            all.extend(lines.by_ref().take(end + 1).flat_map(|line| [line, "\n"]));
+        command.push('\n');
+        if shell::is_complete(&command) {
+            all += &std::mem::take(&mut command);
         }
     }
-    let commands = commands.concat();
-    let is_open = |quote| commands.matches(quote).count() % 2 == 1;
-    if is_open('"') || is_open('\'') {
+    if !command.is_empty() {
         return Err(UNCLEAR.to_owned());
     }
     Ok(all.trim_end().to_owned())

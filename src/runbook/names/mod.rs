@@ -551,7 +551,7 @@ impl<'a> NameChecker<'a, '_> {
             Ok(parts) => parts,
             Err(error) => return self.checker.error(path, error.to_string()),
         };
-        if is_shell && let Err(message) = shell::check_placeholders(&parts) {
+        if is_shell && let Err(message) = shell::insert::check_placeholders(&parts) {
             self.checker.error(path, message);
         }
         for part in &parts {

@@ -1,195 +1,292 @@
-//! Checks the places of placeholders in a shell line.
+//! Reads shell text, for `lint`, for `shell` lines and for blocks.
 //!
-//! A value becomes one quoted word of a shell line. This only works where the shell reads plain words. Within quotes,
-//! the value's own quotes would end them; in a comment or a here-document, they would be text; after `$` or a
-//! backslash, they would mean something else. A runbook with a placeholder at such a place is refused when it is
-//! loaded. The check follows the quoting rules of the shell (POSIX, Shell Command Language, section 2.2) in the text
-//! that the author wrote. Placeholders within `$( … )` are allowed, because the shell reads plain words there.
-//!
-//! Programs that evaluate their arguments again (`eval`, `sh -c`) are not found here. Lint warns about them.
+//! `scan` finds the commands and their words. All other modules here work on its result.
 
 pub(crate) mod hidden_failure;
+pub mod insert;
+mod launchers;
+mod needs;
+mod scan;
+pub mod variables;
 
-use super::template::TemplatePart;
+use std::{collections::BTreeSet, ops::Range};
+
+use crate::{kind::file_name, template::TemplatePart};
+
+pub(crate) use launchers::{SHELLS, words_read_again};
+
+/// Words that come before a command.
+const OPENING: [&str; 11] = [
+    "{", "(", "!", "time", "if", "elif", "while", "until", "then", "do", "else",
+];
+
+/// A text, with the range of each placeholder.
+pub(crate) struct Source {
+    text: String,
+    holes: Vec<Range<usize>>,
+}
+
+impl Source {
+    pub fn new(parts: &[TemplatePart]) -> Self {
+        let (mut text, mut holes) = (String::new(), Vec::new());
+        for part in parts {
+            let start = text.len();
+            match part {
+                TemplatePart::Literal(literal) => text += literal,
+                TemplatePart::Placeholder(name) => {
+                    text.extend(["{{ ", &name.to_string(), " }}"]);
+                    holes.push(start..text.len());
+                }
+            }
+        }
+        Self { text, holes }
+    }
+
+    pub fn scan(&self) -> Scan<'_> {
+        let mut scan = scan::scan(&self.text, &self.holes);
+        needs::add_to_holes(&mut scan);
+        scan
+    }
+}
+
+/// Scans a text that has no placeholders.
+pub(crate) fn scan(text: &str) -> Scan<'_> {
+    scan::scan(text, &[])
+}
+
+/// True if a terminal would run these lines, and not wait for another one.
+pub(crate) fn is_complete(lines: &str) -> bool {
+    let scan = scan(lines);
+    scan.piece_ends.last() == Some(&lines.len())
+        && scan.unclosed.is_none()
+        && !scan.has_open_here_document
+}
+
+/// Splits a text where a terminal would begin to run what was typed. Comments stay with the command after them.
+pub fn pieces(text: &str) -> Vec<Piece<'_>> {
+    let scan = scan(text);
+    let ends = scan.piece_ends.iter().copied().chain([text.len()]);
+    let (mut pieces, mut start, mut commands) = (Vec::new(), 0, scan.commands.as_slice());
+    for (index, end) in ends.enumerate() {
+        let own;
+        (own, commands) = commands.split_at(commands.partition_point(|one| one.piece <= index));
+        if !own.is_empty() {
+            pieces.push(Piece {
+                text: text.get(start..end).unwrap_or_default(),
+                end,
+                opens_shell: launchers::login(own),
+                leaves_shell: matches!(own, [one] if matches!(one.program(), "exit" | "logout")),
+                only_asks: own.iter().all(|command| command.program() == "read"),
+            });
+            start = end;
+        }
+    }
+    pieces
+}
+
+/// A complete command with the lines that belong to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Piece<'a> {
+    pub text: &'a str,
+    /// Its end in the whole text.
+    pub end: usize,
+    pub opens_shell: Option<Login>,
+    pub leaves_shell: bool,
+    /// True if what a person types during it is only the value of a variable.
+    pub only_asks: bool,
+}
+
+/// A command that opens a shell for a person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Login {
+    pub command: String,
+    /// The destination, if it is a plain `ssh`.
+    pub host: Option<String>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Scan<'a> {
+    /// In the order in which they end, so a substitution comes before the command that has it.
+    pub commands: Vec<SimpleCommand<'a>>,
+    /// One for each placeholder.
+    pub holes: Vec<Hole>,
+    /// The ends of the lines after which no command is incomplete.
+    piece_ends: Vec<usize>,
+    /// The variables whose values bash evaluates as arithmetic.
+    pub evaluated: BTreeSet<String>,
+    /// The first quote or substitution without an end.
+    pub unclosed: Option<&'static str>,
+    pub has_open_here_document: bool,
+}
+
+impl Scan<'_> {
+    /// Notes that bash evaluates a word as arithmetic.
+    fn evaluate(&mut self, word: &Word<'_>) {
+        self.require(word, Needs::Number);
+        let expanded = word.expansions.iter().map(|one| one.name.as_str());
+        (self.evaluated).extend(word.names().chain(expanded).map(str::to_owned));
+    }
+
+    fn require(&mut self, word: &Word<'_>, needs: Needs) {
+        for index in &word.holes {
+            if let Some(hole) = self.holes.get_mut(*index) {
+                hole.needs = hole.needs.max(needs);
+            }
+        }
+    }
+}
+
+/// The place of a placeholder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Hole {
+    pub quoting: Quoting,
+    pub needs: Needs,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum QuoteState {
-    Plain,
+pub(crate) enum Quoting {
+    Bare,
+    /// Bare, but a value without quotes could mean something else there.
+    AlwaysQuoted,
     Single,
     Double,
-    Backquote,
+    Backquotes,
+    Braces,
     Comment,
-    /// `${…}`; the first `}` ends it.
-    Brace,
-    /// `$((…))`, with the parentheses that are open.
-    Arithmetic(usize),
     HereDocument,
-    /// Quotes within a construct that has quotes itself. The check does not follow them, so it no longer knows what
-    /// plain text is.
+    /// After `$`, `$NAME` or a backslash, or within `$'…'`.
+    AfterSign,
     Unknown,
 }
 
-impl QuoteState {
-    /// Describes the place, if a placeholder is not allowed there.
-    fn describe_forbidden(self) -> Option<&'static str> {
-        match self {
-            Self::Plain => None,
-            Self::Single => Some("within single quotes"),
-            Self::Double => Some("within double quotes"),
-            Self::Backquote => Some("within backquotes"),
-            Self::Comment => Some("in a comment"),
-            Self::Brace => Some("within `${ }`"),
-            Self::Arithmetic(_) => Some("within `$(( ))`"),
-            Self::HereDocument => Some("after the start of a here-document"),
-            Self::Unknown => {
-                Some("after quotes within a substitution, which are not followed here")
-            }
-        }
+/// What a command does with a value. Each one allows less than the one before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Needs {
+    Anything,
+    /// A shell reads it a second time, without its quotes.
+    PlainWord,
+    /// Bash evaluates it, which can run a program.
+    Number,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct SimpleCommand<'a> {
+    /// With the keywords and the assignments before the program.
+    pub words: Vec<Word<'a>>,
+    pub redirections: Vec<Redirection<'a>>,
+    pub separator: Separator,
+    /// True within `$( )` or backquotes.
+    pub is_substituted: bool,
+    pub is_in_subshell: bool,
+    pub defines_function: bool,
+    /// The number of `piece_ends` before it.
+    piece: usize,
+}
+
+impl<'a> SimpleCommand<'a> {
+    /// Its words without the keywords before them.
+    pub fn own_words(&self) -> &[Word<'a>] {
+        let keywords = (self.words.iter()).take_while(|word| OPENING.contains(&word.raw));
+        self.words.get(keywords.count()..).unwrap_or_default()
     }
 
-    fn unclosed(self) -> Option<&'static str> {
-        match self {
-            Self::Plain | Self::Comment | Self::HereDocument | Self::Unknown => None,
-            Self::Single => Some("a single quote"),
-            Self::Double => Some("a double quote"),
-            Self::Backquote => Some("a backquote"),
-            Self::Brace => Some("a `${`"),
-            Self::Arithmetic(_) => Some("a `$((`"),
+    /// The program and its arguments.
+    pub fn arguments(&self) -> &[Word<'a>] {
+        let own = self.own_words();
+        let is_prefix = |word: &&Word<'_>| word.assigned_name().is_some() || word.raw == "builtin";
+        (own.get(own.iter().take_while(is_prefix).count()..)).unwrap_or_default()
+    }
+
+    /// Empty if it only assigns.
+    pub fn program(&self) -> &str {
+        (self.arguments().first()).map_or("", |word| file_name(&word.text))
+    }
+
+    fn all_words(&self) -> impl Iterator<Item = &Word<'a>> {
+        let targets = self.redirections.iter().map(|one| &one.word);
+        self.words.iter().chain(targets)
+    }
+
+    fn is_piped(&self) -> bool {
+        self.separator == Separator::Pipe && !self.is_substituted
+    }
+}
+
+/// The operator after a command.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Separator {
+    Pipe,
+    And,
+    Or,
+    /// `;` or the end of a line.
+    #[default]
+    Next,
+    Background,
+    EndOfCase,
+}
+
+#[derive(Debug)]
+pub(crate) struct Redirection<'a> {
+    pub sign: &'static str,
+    /// Its target, or the body of a here-document.
+    pub word: Word<'a>,
+}
+
+#[derive(Debug, Default, Clone)]
+pub(crate) struct Word<'a> {
+    /// As it is written.
+    pub raw: &'a str,
+    /// Without its quotes. `$()` stands for each substitution.
+    pub text: String,
+    /// The numbers of its placeholders, except those within a substitution.
+    holes: Vec<usize>,
+    expansions: Vec<Expansion>,
+}
+
+impl Word<'_> {
+    /// The variable of `NAME=VALUE`, `NAME+=VALUE` or `NAME[INDEX]=VALUE`.
+    pub fn assigned_name(&self) -> Option<&str> {
+        let end = self.raw.find(['=', '+', '['])?;
+        let (name, rest) = self.raw.split_at(end);
+        let assigns = rest.starts_with('=')
+            || rest.starts_with("+=")
+            || rest.starts_with('[') && (rest.contains("]=") || rest.contains("]+="));
+        (assigns && is_name(name)).then_some(name)
+    }
+
+    /// What arithmetic would take for variables.
+    fn names(&self) -> impl Iterator<Item = &str> {
+        let outside_placeholders = (self.text.split("{{ ").enumerate()).map(|(index, part)| {
+            part.split_once(" }}")
+                .filter(|_| index > 0)
+                .map_or(part, |(_, after)| after)
+        });
+        let words =
+            outside_placeholders.flat_map(|part| part.split(|char| !scan::is_in_name(char)));
+        words.filter(|word| is_name(word))
+    }
+}
+
+/// A use of a variable.
+#[derive(Debug, Clone)]
+struct Expansion {
+    name: String,
+    /// True if the author has thought of an unset one, as in `${NAME:-DEFAULT}`.
+    may_be_unset: bool,
+    /// True for `${NAME:=DEFAULT}`.
+    assigns: bool,
+}
+
+impl Expansion {
+    fn of(name: String, may_be_unset: bool) -> Self {
+        Self {
+            name,
+            may_be_unset,
+            assigns: false,
         }
     }
 }
 
-/// Checks that every placeholder of a shell line is at a place where a quoted value is one word.
-pub fn check_placeholders(parts: &[TemplatePart]) -> Result<(), String> {
-    let mut scan = QuoteScanner {
-        state: QuoteState::Plain,
-        previous: None,
-        escaped: false,
-    };
-    for part in parts {
-        match part {
-            TemplatePart::Literal(text) => scan.scan_literal(text),
-            TemplatePart::Placeholder(name) => {
-                if let Some(place) = scan.forbidden_position() {
-                    return Err(format!(
-                        "`{{{{ {name} }}}}` is {place}: move it into plain text, because its value is already quoted"
-                    ));
-                }
-                scan.previous = Some('x');
-            }
-        }
-    }
-    scan.state
-        .unclosed()
-        .map_or(Ok(()), |what| Err(format!("{what} has no end")))
-}
-
-/// True if a `$` within double quotes begins a construct that can have its own quotes.
-fn starts_substitution(next: &str) -> bool {
-    match next.strip_prefix('{') {
-        Some(inside) => !inside
-            .split_once('}')
-            .is_some_and(|(name, _)| name.chars().all(|char| !"'\"`$\\".contains(char))),
-        None => next.starts_with('('),
-    }
-}
-
-struct QuoteScanner {
-    state: QuoteState,
-    /// The previous character, if it was not escaped.
-    previous: Option<char>,
-    /// True after a backslash.
-    escaped: bool,
-}
-
-impl QuoteScanner {
-    fn forbidden_position(&self) -> Option<&'static str> {
-        if self.escaped {
-            return Some("right after a backslash");
-        }
-        if self.state == QuoteState::Plain && self.previous == Some('$') {
-            return Some("right after `$`");
-        }
-        self.state.describe_forbidden()
-    }
-
-    fn scan_literal(&mut self, text: &str) {
-        let mut rest = text.chars();
-        while let Some(char) = rest.next() {
-            if self.escaped {
-                self.escaped = false;
-                // A shell ignores a backslash and the line break after it.
-                if char != '\n' {
-                    self.previous = Some('x');
-                } else if self.state == QuoteState::Plain
-                    && self.previous.is_some_and(|before| "$<(".contains(before))
-                {
-                    // The check does not recognise an operator that is split over two lines.
-                    self.state = QuoteState::Unknown;
-                }
-                continue;
-            }
-            self.scan_char(char, rest.as_str());
-        }
-    }
-
-    fn scan_char(&mut self, char: char, next: &str) {
-        match (self.state, char) {
-            (QuoteState::Single, '\'')
-            | (QuoteState::Double, '"')
-            | (QuoteState::Backquote, '`')
-            | (QuoteState::Brace, '}')
-            | (QuoteState::Arithmetic(1), ')') => self.enter(QuoteState::Plain, 'x'),
-            (QuoteState::Comment, '\n') => self.enter(QuoteState::Plain, '\n'),
-            (
-                QuoteState::Plain
-                | QuoteState::Double
-                | QuoteState::Backquote
-                | QuoteState::Brace
-                | QuoteState::Arithmetic(_),
-                '\\',
-            ) => {
-                self.escaped = true;
-            }
-            (QuoteState::Plain, _) => self.scan_unquoted(char, next),
-            (QuoteState::Double, '$') if !starts_substitution(next) => self.previous = Some(char),
-            (QuoteState::Double, '`' | '$')
-            | (QuoteState::Backquote, '\'' | '"')
-            | (QuoteState::Arithmetic(_), '\'' | '"' | '`' | '#')
-            | (QuoteState::Brace, '\'' | '"' | '`' | '$') => self.state = QuoteState::Unknown,
-            (QuoteState::Arithmetic(open), '(') => {
-                self.state = QuoteState::Arithmetic(open.saturating_add(1));
-            }
-            (QuoteState::Arithmetic(open), ')') => {
-                self.state = QuoteState::Arithmetic(open.saturating_sub(1));
-            }
-            _ => self.previous = Some(char),
-        }
-    }
-
-    fn scan_unquoted(&mut self, char: char, next: &str) {
-        let word_begins = self
-            .previous
-            .is_none_or(|before| before.is_whitespace() || ";&|()<>".contains(before));
-        match char {
-            // `$'…'` and `$[…]` mean different things in different shells.
-            '\'' | '[' if self.previous == Some('$') => self.state = QuoteState::Unknown,
-            '\'' => self.enter(QuoteState::Single, char),
-            '"' => self.enter(QuoteState::Double, char),
-            '`' => self.enter(QuoteState::Backquote, char),
-            '#' if word_begins => self.enter(QuoteState::Comment, char),
-            '{' if self.previous == Some('$') => self.enter(QuoteState::Brace, char),
-            '(' if self.previous == Some('$') && next.starts_with('(') => {
-                self.enter(QuoteState::Arithmetic(1), char);
-            }
-            // The check does not find the end of a here-document, so it refuses all placeholders after its start.
-            '<' if next.starts_with('<') => self.enter(QuoteState::HereDocument, char),
-            _ => self.previous = Some(char),
-        }
-    }
-
-    fn enter(&mut self, state: QuoteState, before: char) {
-        self.state = state;
-        self.previous = Some(before);
-    }
+pub fn is_name(text: &str) -> bool {
+    text.starts_with(|char: char| !char.is_ascii_digit()) && text.chars().all(scan::is_in_name)
 }

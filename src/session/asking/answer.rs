@@ -4,8 +4,8 @@ use runbook::{
     model::InputKind,
     problem::{did_you_mean, one_of},
 };
-use text::phrase;
 use text::units::{duration, yes_no};
+use text::{clean, phrase};
 
 /// Words that people type if they want no rows.
 const NO_ROWS: [&str; 4] = ["none", "nothing", "no", "-"];
@@ -14,11 +14,13 @@ const NO_ROWS: [&str; 4] = ["none", "nothing", "no", "-"];
 ///
 /// # Errors The problem with the answer, and a correct form. This does not check whether a path or a host exists.
 pub fn normalize_answer(kind: &InputKind, text: &str) -> Result<String, String> {
-    if *kind == InputKind::Secret {
-        return Ok(text.trim().to_owned());
-    }
-    let text = phrase::normalize(text);
-    let text = text.trim();
+    // An action gets these as they were written.
+    let is_value = matches!(
+        kind,
+        InputKind::Text(_) | InputKind::Path | InputKind::Secret
+    );
+    let plain = phrase::normalize(text);
+    let text = if is_value { text } else { plain.trim() };
     match kind {
         InputKind::Choice(_) | InputKind::YesNoUnsure => match_choice(&kind.choice_values(), text),
         // Always in lower case.
@@ -29,6 +31,10 @@ pub fn normalize_answer(kind: &InputKind, text: &str) -> Result<String, String> 
         InputKind::Text(Some(pattern)) if !text.is_empty() && !pattern.is_match(text)? => {
             Err(format!("`{text}` does not fit {}", pattern.0))
         }
+        InputKind::Path if text.contains(clean::is_hidden) => Err(format!(
+            "`{}` has an invisible character, perhaps from a web page: type the path again",
+            clean::line(text)
+        )),
         InputKind::Text(_)
         | InputKind::Pick { .. }
         | InputKind::Rows { .. }

@@ -138,7 +138,15 @@ impl DecisionDraft<'_> {
         action_index: usize,
         action: &Action,
     ) -> DecideResult {
-        let request = match self.guarded_request(model, host, &action.kind) {
+        let mut request = self.guarded_request(model, host, &action.kind);
+        if request
+            .as_ref()
+            .is_ok_and(|request| !request.kind.is_read_only())
+            && let Some(why) = self.state.refused_value(model, host, action_index)
+        {
+            request = Err(Box::new(Outcome::refused(why)));
+        }
+        let request = match request {
             Ok(request) => request,
             Err(outcome) => {
                 let request = self.new_request(model, host, action.kind.clone());
@@ -304,7 +312,17 @@ impl DecisionDraft<'_> {
                 .as_ref()
                 .map_or(Ok(true), |when| context.evaluate(when));
             if applies.map_err(cannot_render("whether it can be undone"))? {
-                undo.push(self.render_kind(id, host, &action.kind)?);
+                // The step has printed such a value itself. Its change stays on the list, for a person to undo.
+                if context
+                    .render_kind(&action.kind)
+                    .is_err_and(|error| error.is_refused_value())
+                {
+                    let mut kind = action.kind.clone();
+                    runbook::template::render_inexact_kind(&mut kind, &context);
+                    undo.push(kind);
+                } else {
+                    undo.push(self.render_kind(id, host, &action.kind)?);
+                }
             }
         }
         Ok(undo)

@@ -83,7 +83,7 @@ impl State {
                     "this question asks for a secret, which is never written down".to_owned(),
                 );
             }
-            GivenAnswer::Text(text) | GivenAnswer::Pick(text) => text.trim(),
+            GivenAnswer::Text(text) | GivenAnswer::Pick(text) => text,
         };
         if text.len() > ANSWER_BYTES_MAX {
             return Err(format!(

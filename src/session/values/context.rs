@@ -252,7 +252,7 @@ impl<'a> RenderContext<'a> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
-        let default = self.render_if_known(input.default.as_ref())?;
+        let default = template::render_exact(input.default.as_ref()?, self).ok()?;
         match &input.kind {
             InputKind::Pick { value, .. } => {
                 let entries = self.pick_entries(input);

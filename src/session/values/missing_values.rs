@@ -164,7 +164,7 @@ impl State {
     }
 }
 
-fn names_in(kind: &Kind) -> Vec<PlaceholderName> {
+pub(super) fn names_in(kind: &Kind) -> Vec<PlaceholderName> {
     let mut names = Vec::new();
     kind.clone()
         .visit_texts(&mut |slot| names.extend(template::names(slot.as_str()).unwrap_or_default()));

@@ -68,7 +68,7 @@ impl DialogContent for Answer {
         let given = if typed.trim().is_empty() {
             GivenAnswer::Withdrawn
         } else {
-            GivenAnswer::Text(typed)
+            GivenAnswer::Text(typed.trim().to_owned())
         };
         ui.send_and_wait(Command::Answer { input, given });
     }

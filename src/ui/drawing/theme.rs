@@ -8,6 +8,7 @@ use unicode_width::UnicodeWidthChar as _;
 
 use session::{Finding, StepDisplayStatus};
 use text::clean;
+use text::compose::JoinExt as _;
 
 /// Longer texts are cut, with a mark at the end.
 const TEXT_CHARS_MAX: usize = 16_000;
@@ -191,7 +192,9 @@ impl Theme {
     /// Makes a text safe to draw: control characters are removed, and very long texts are cut. Line ends stay.
     pub fn clean(self, text: &str) -> String {
         let end = text.char_indices().nth(TEXT_CHARS_MAX).map(|(at, _)| at);
-        let mut out = clean::lines(&text[..end.unwrap_or(text.len())], usize::MAX).join("\n");
+        let mut out = clean::lines(&text[..end.unwrap_or(text.len())], usize::MAX)
+            .iter()
+            .joined("\n");
         out.extend(end.map(|_| self.ellipsis()));
         match self.symbols {
             SymbolSet::Unicode => out,

@@ -104,7 +104,7 @@ proptest! {
         let mut fixture = with_page(&page);
         fixture.size = (width, 130);
         for (step, blocks) in (1..).zip(&steps) {
-            let lines: Vec<_> = blocks.iter().flat_map(|(code, ..)| text::clean::lines(code, usize::MAX)).collect();
+            let lines: Vec<_> = blocks.iter().flat_map(|(code, ..)| text::clean::lines(code, usize::MAX)).map(|line| line.to_string()).collect();
             let screen = fixture.screen();
             prop_assert_eq!(code_on_screen(&mut fixture), lines, "{}", page);
             prop_assert_eq!(screen.contains("Condition:"), is_list);

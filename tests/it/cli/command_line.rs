@@ -10,22 +10,22 @@ use std::{
 };
 
 /// A home directory with its runbooks and sessions.
-struct Home(tempfile::TempDir);
+pub(super) struct Home(tempfile::TempDir);
 
 impl Home {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
 
-    fn path(&self) -> &Path {
+    pub(super) fn path(&self) -> &Path {
         self.0.path()
     }
 
-    fn write(&self, name: &str, text: &str) {
+    pub(super) fn write(&self, name: &str, text: &str) {
         fs::write(self.path().join(name), text).unwrap();
     }
 
-    fn program(&self, args: &[&str]) -> Command {
+    pub(super) fn program(&self, args: &[&str]) -> Command {
         let mut command = Command::new(crate::binary());
         command
             .args(args)
@@ -39,7 +39,7 @@ impl Home {
     }
 
     /// Returns the exit code, stdout and stderr.
-    fn run(&self, args: &[&str]) -> (Option<i32>, String, String) {
+    pub(super) fn run(&self, args: &[&str]) -> (Option<i32>, String, String) {
         let ended = self.program(args).output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         (
@@ -50,7 +50,7 @@ impl Home {
     }
 
     /// A cluster of one host, which keeps copies of a session's journal.
-    fn cluster(&self, name: &str) {
+    pub(super) fn cluster(&self, name: &str) {
         let dir = self.path().join(name);
         fs::create_dir_all(&dir).unwrap();
         let vars = format!("{{ dir: {0}, session_dir: {0} }}", dir.display());
@@ -62,7 +62,7 @@ impl Home {
         );
     }
 
-    fn answers(&self, runbook: &str, cluster: &str, more: &str) {
+    pub(super) fn answers(&self, runbook: &str, cluster: &str, more: &str) {
         let (code, digest, said) = self.run(&[
             "plan",
             &format!("./{runbook}.yaml"),
@@ -77,7 +77,7 @@ impl Home {
         self.write(&format!("{runbook}.answers.yaml"), &text);
     }
 
-    fn walk(&self, runbook: &str, cluster: &str) -> (Option<i32>, String, String) {
+    pub(super) fn walk(&self, runbook: &str, cluster: &str) -> (Option<i32>, String, String) {
         let answers = format!("{runbook}.answers.yaml");
         self.run(&[
             "run",

@@ -3,3 +3,4 @@
 pub mod command_line;
 pub mod existing_hosts;
 pub mod shells;
+mod values;

@@ -11,6 +11,7 @@ mod recent;
 mod registers;
 mod routes;
 pub mod safety_table;
+mod shell_values;
 pub mod short_runbooks;
 mod slips;
 pub mod team;
@@ -204,43 +205,28 @@ fn shell_placeholders_are_refused_where_quoting_is_unsafe() {
         ("echo \"{{ host.port }}\"", "within double quotes"),
         ("echo `echo {{ host.port }}`", "within backquotes"),
         ("true # {{ host.port }}", "in a comment"),
-        (
-            "cat <<E\n{{ host.port }}\nE",
-            "after the start of a here-document",
-        ),
+        ("cat <<E\n{{ host.port }}\nE", "in a here-document"),
         ("echo ${x:-{{ host.port }}}", "within `${ }`"),
-        ("echo $((1 + {{ host.port }}))", "within `$(( ))`"),
-        ("echo $\\{{ {{ host.port }}", "within `${ }`"),
+        ("echo $HOME{{ host.port }}", "a variable's name"),
+        ("echo $\\{{ {{ host.port }} }", "within `${ }`"),
         ("echo ${{ host.port }}", "right after `$`"),
         (
             "echo \"$(echo \"{{ host.port }}\")\"",
-            "after quotes within a substitution",
+            "within double quotes",
         ),
         (
             "echo \"${x:-\"a\"}\" \"{{ host.port }}\"",
-            "after quotes within a substitution",
+            "within double quotes",
         ),
         (
             "echo ${x:-\"}\"}\" {{ host.port }}\"",
-            "after quotes within a substitution",
+            "within double quotes",
         ),
-        (
-            "echo $'\\'' {{ host.port }} '",
-            "after quotes within a substitution",
-        ),
+        ("echo $'\\'' {{ host.port }} '", "in different ways"),
         ("echo ${x:-{a} # }{{ host.port }}", "in a comment"),
-        (
-            "echo $((echo a) # ) {{ host.port }}",
-            "after quotes within a substitution",
-        ),
-        (
-            "cat <\\\n<E\n{{ host.port }}\nE",
-            "after quotes within a substitution",
-        ),
-        (
-            "echo $[ {{ host.port }} ]",
-            "after quotes within a substitution",
-        ),
+        ("echo $((echo a) # ) {{ host.port }}", "in different ways"),
+        ("cat <\\\n<E\n{{ host.port }}\nE", "in a here-document"),
+        ("(( 1 << 2 ))\necho {{ host.port }}", "in different ways"),
         ("echo 'x", "a single quote has no end"),
     ];
     for (shell, expected) in refused {
@@ -295,7 +281,7 @@ fn lint_reports_unsafe_steps() {
         ),
         (
             "danger: reads\ndo:\n  - command: { reads: true, shell: 'ssh h ls {{ host.port }}' }".to_owned(),
-            "warning: phases[0].steps[0].do[0].command.shell: `ssh` reads its arguments again",
+            "warning: phases[0].steps[0].do[0].command.shell: a shell reads `host.port` a second time",
         ),
         (
             "danger: changes\nconfirm: key\ndo:\n  - command: { argv: [reboot] }\nundo: { none: x }\ngates:\n  - wait: { \

@@ -229,8 +229,9 @@ fn nasty_values_stay_one_word() {
     let error = render_shell(&ShellText::from("echo {{ a.b }}"), &lookup).unwrap_err();
     assert_eq!(
         error,
-        RenderError::Nul {
-            name: "a.b".to_owned()
+        RenderError::Unfit {
+            name: "a.b".to_owned(),
+            why: runbook::shell::insert::Unfit::Nul
         }
     );
 }

@@ -28,7 +28,12 @@ fn answers_are_normalized_or_refused() {
         (&InputKind::Duration, "30", Err("did you mean `30s`?")),
         (&rows, "None", Ok("")),
         (&rows, "a-1, b-2", Ok("a-1, b-2")),
-        (&InputKind::Text(None), " none ", Ok("none")),
+        (&InputKind::Text(None), " a\u{a0}b ", Ok(" a\u{a0}b ")),
+        (
+            &InputKind::Path,
+            "/a\u{200b}",
+            Err("`/a<200b>` has an invisible"),
+        ),
         (&port, "8080", Ok("8080")),
         (&port, "8080x", Err("does not fit [0-9]+")),
     ] {

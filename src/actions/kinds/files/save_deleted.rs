@@ -162,12 +162,12 @@ async fn run_script(
 
 /// Returns the script's complaint if it has failed.
 fn failure(ran: &RunResult) -> Option<String> {
-    (ran.end != ProgramEnd::Exited(0)).then(|| clean::lines(&ran.stderr, 3).join("; "))
+    (ran.end != ProgramEnd::Exited(0)).then(|| clean::lines(&ran.stderr, 3).iter().joined("; "))
 }
 
 /// Reads lines of the form `WORD ID NAME`, and returns each file with its word.
 fn files_in(stdout: &[u8]) -> impl Iterator<Item = (DeletedFile, String)> {
-    let lines = clean::lines(stdout, usize::MAX);
+    let lines = clean::exact_lines(stdout);
     lines.into_iter().filter_map(|line| {
         let (word, rest) = line.split_once(' ')?;
         let (id, name) = rest.split_once(' ')?;

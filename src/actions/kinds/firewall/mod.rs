@@ -493,6 +493,6 @@ async fn inspect(
     }
     Ok((
         parse_rules(&firewall.manager, name, &ran)?,
-        output_lines(&ran),
+        output_lines(&ran).iter().map(ToString::to_string).collect(),
     ))
 }

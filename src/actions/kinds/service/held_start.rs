@@ -61,7 +61,7 @@ pub async fn start(
         .map_err(ActionError::Failed)?;
     Ok(
         Report::passes(format!("start {name}: done; its start stays blocked"))
-            .with_details(output_lines(&ran)),
+            .with_printed(&output_lines(&ran)),
     )
 }
 

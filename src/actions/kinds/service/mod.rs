@@ -475,7 +475,7 @@ impl ActionImpl for Service {
                 message_suffix(&ran)
             )),
         };
-        Ok(report.with_details(output_lines(&ran)))
+        Ok(report.with_printed(&output_lines(&ran)))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -722,7 +722,7 @@ async fn start(
     let why = match run_change(context, &format!("start {name}"), &templates.start).await? {
         Ok(ran) => {
             return Ok(
-                Report::passes(format!("start {name}: done")).with_details(output_lines(&ran))
+                Report::passes(format!("start {name}: done")).with_printed(&output_lines(&ran))
             );
         }
         Err(why) => why,
@@ -760,7 +760,7 @@ async fn start_with(context: &Context<'_>, name: &Text, argv: &[Text]) -> Action
     let ran = run_rendered_change(context, &label, argv)
         .await?
         .map_err(ActionError::Failed)?;
-    Ok(Report::passes(format!("{label}: done")).with_details(output_lines(&ran)))
+    Ok(Report::passes(format!("{label}: done")).with_printed(&output_lines(&ran)))
 }
 
 /// With a manager, the state afterwards decides. Without one, the command must succeed and the processes must end.
@@ -795,7 +795,7 @@ async fn stop(
             return failed(why);
         }
     };
-    Ok(Report::passes(summary).with_details(lines))
+    Ok(Report::passes(summary).with_printed(&lines))
 }
 
 /// Waits until the service has been down for the time `watch`.

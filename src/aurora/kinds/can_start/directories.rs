@@ -58,7 +58,7 @@ async fn unusable_paths(
     );
     let run = Run::new(argv, scheduler.context.time_left());
     let ran = scheduler.context.exec(&run, &DiscardOutput).await.ok()?;
-    (ran.end == ProgramEnd::Exited(0)).then(|| clean::lines(&ran.stdout, FILE_FLAGS.len() + 3))
+    (ran.end == ProgramEnd::Exited(0)).then(|| clean::exact_lines(&ran.stdout))
 }
 
 async fn describe_unwritable(scheduler: &Scheduler<'_>, path: &str) -> String {

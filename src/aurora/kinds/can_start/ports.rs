@@ -151,8 +151,12 @@ async fn listeners(scheduler: &Scheduler<'_>, needed: &[Needed]) -> Option<Vec<L
     if ran.end != ProgramEnd::Exited(0) {
         return None;
     }
-    let lines = clean::lines(&ran.stdout, LISTENERS_MAX);
-    lines.iter().map(|line| Listener::parse(line)).collect()
+    let lines = clean::exact_lines(&ran.stdout);
+    lines
+        .iter()
+        .take(LISTENERS_MAX)
+        .map(|line| Listener::parse(line))
+        .collect()
 }
 
 impl Listener {

@@ -414,7 +414,7 @@ async fn run_mesos_log(context: &Context<'_>, action: &InitializeLog, path: &str
     let why = describe_exit_and_output(&ran, &run);
     match ran.end {
         ProgramEnd::Exited(0) => {
-            Ok(Report::passes(describe_exit(&ran, &run)).with_details(output_lines(&ran)))
+            Ok(Report::passes(describe_exit(&ran, &run)).with_printed(&output_lines(&ran)))
         }
         ProgramEnd::Exited(_) => failed(why),
         _ => in_doubt(format!("{why}; it is unknown how far it got")),

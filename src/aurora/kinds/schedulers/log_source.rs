@@ -218,7 +218,8 @@ async fn read_journal(
     let hint = clean::lines(&ran.stderr, 1)
         .into_iter()
         .next()
-        .filter(|line| !line.trim().is_empty());
+        .filter(|line| !line.is_blank())
+        .map(|line| line.to_string());
     let notes: Vec<String> = cut.into_iter().chain(hint).collect();
     Ok((!notes.is_empty()).then(|| notes.join("; ")))
 }

@@ -155,8 +155,9 @@ impl ActionImpl for SchedulerDirs {
         let ran = context.exec(&run, &DiscardOutput).await?;
         let (user, paths) = (
             &self.dirs().user,
-            clean::lines(&ran.stdout, 4)
+            clean::exact_lines(&ran.stdout)
                 .iter()
+                .take(4)
                 .map(|path| quoted(path))
                 .joined(" "),
         );
