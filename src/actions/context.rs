@@ -334,7 +334,7 @@ impl<'a> Context<'a> {
         })
     }
 
-    /// Saves data as an evidence file of the session, without secrets.
+    /// Saves data as an evidence file of the session. It is not masked, because later actions read it.
     pub async fn save_evidence(
         &self,
         name: &str,
@@ -343,7 +343,6 @@ impl<'a> Context<'a> {
         let (Some(evidence), Some(tag)) = (&self.env.evidence, &self.evidence_tag) else {
             return Err(EvidenceError::NoSession);
         };
-        let bytes = self.env.secrets.redact_owned(bytes);
         let (evidence, tag, name) = (evidence.clone(), tag.clone(), name.to_owned());
         on_blocking_thread("keeping", move || evidence.save(&tag, &name, &bytes)).await
     }
@@ -370,6 +369,17 @@ impl<'a> Context<'a> {
                 None
             }
         }
+    }
+
+    /// The same for a text that only people read, without secrets.
+    pub async fn save_for_people(
+        &self,
+        name: &str,
+        text: String,
+        details: &mut Vec<String>,
+    ) -> Option<EvidenceFile> {
+        let bytes = self.env.secrets.redact_owned(text.into());
+        self.save_as_output(name, bytes, details).await
     }
 
     /// Reads what an earlier action or check saved.

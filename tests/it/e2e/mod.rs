@@ -32,7 +32,7 @@ pub mod scenarios;
 mod signals;
 mod starts;
 pub mod survivor;
-mod team_steps;
+pub mod team_steps;
 mod unprepared;
 mod wrong_inventory;
 mod wrong_sites;

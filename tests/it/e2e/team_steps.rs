@@ -289,3 +289,55 @@ fn a_run_that_gives_up_lifts_the_silence_and_tells_the_chat() {
     }
     assert_no_record_has_the_secret(&rig);
 }
+
+/// Writes a team's file that has these secrets, and does not use them.
+pub fn with_secrets(dir: &std::path::Path, secrets: &[&str]) -> String {
+    let mut places = serde_json::Map::new();
+    for (number, secret) in secrets.iter().enumerate() {
+        let file = dir.join(format!("secret-{number}"));
+        fs::write(&file, secret).unwrap();
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
+        places.insert(format!("s{number}"), serde_json::json!({ "file": file }));
+    }
+    let team = dir.join("team.yaml");
+    fs::write(
+        &team,
+        serde_json::json!({ "format": 1, "secrets": places, "at_end": [{ "title": "Wait", "do": [{ "wait": { "for": "1s" } }] }] }).to_string(),
+    )
+    .unwrap();
+    team.display().to_string()
+}
+
+#[test]
+#[ignore = "long"]
+fn a_recovery_completes_if_secrets_are_parts_of_its_paths() {
+    let dir = tempfile::tempdir().unwrap();
+    let year = jiff::Zoned::now().year().to_string();
+    for scenario in [SCENARIO, Scenario::CorruptLog] {
+        let rig = Rig::up(scenario, 3);
+        let team = with_secrets(
+            dir.path(),
+            &[
+                "aurora",
+                "scheduler",
+                "backup",
+                "practice",
+                "evidence",
+                "tmp",
+                &year,
+            ],
+        );
+        let run = [
+            "run",
+            DEFAULT_RUNBOOK,
+            "--cluster",
+            &rig.inventory(),
+            "--answers",
+            &answers(scenario),
+            "--team-steps",
+            &team,
+        ];
+        let code = if scenario == SCENARIO { RECOVERED } else { 0 };
+        rig.start(&run).wait(RECOVERY_TIMEOUT).expect(code);
+    }
+}

@@ -206,6 +206,26 @@ fn headless_recovery_restores_every_key_from_the_survivor() {
 
 #[test]
 #[ignore = "long"]
+fn a_recovery_completes_if_secrets_are_parts_of_its_paths() {
+    if !installed() {
+        return;
+    }
+    let (drill, dir) = (Drill::new(), tempfile::tempdir().unwrap());
+    let team = crate::e2e::team_steps::with_secrets(
+        dir.path(),
+        &["etcd", "member", "data", "snap", "root", "tmp"],
+    );
+    let out = drill.run(&["--headless", "--team-steps", &team]);
+    assert!(
+        out.status.success(),
+        "{}",
+        String::from_utf8_lossy(&out.stderr)
+    );
+    drill.assert_keys(KEYS);
+}
+
+#[test]
+#[ignore = "long"]
 fn snapshot_is_restored_if_no_member_survived() {
     if !installed() {
         return;

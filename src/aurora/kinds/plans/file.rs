@@ -112,9 +112,9 @@ impl PlanFile {
     ) -> Result<BackupEntry, String> {
         let mark = format!("{:.4}", sha256_of_bytes(&self.bytes));
         context
-            .save_as_output(
+            .save_for_people(
                 &format!("{mark}-replay.txt"),
-                self.lines().join("\n").into(),
+                self.lines().join("\n"),
                 details,
             )
             .await;

@@ -263,7 +263,7 @@ impl Probe for Impact {
             outputs.files = Some(save_evidence(context, &impact, &prediction, &mut details).await);
             if !outputs.messages.is_empty() {
                 outputs.messages_file = context
-                    .save_as_output("messages.txt", messages.file().into(), &mut details)
+                    .save_for_people("messages.txt", messages.file(), &mut details)
                     .await;
             }
         }
@@ -344,7 +344,7 @@ async fn save_evidence(
     let tasks = impact.to_csv(CsvRows::Tasks);
     let table = save_table(context, "impact", impact_table::encode(&tasks), details).await;
     let tasks_csv = context
-        .save_as_output("impact-tasks.csv", tasks.into(), details)
+        .save_for_people("impact-tasks.csv", tasks, details)
         .await;
     let (jobs, text) = (impact.to_csv(CsvRows::Jobs), impact.to_text(TEXT_WIDTH));
     let json = serde_json::to_vec(impact).unwrap_or_default();
@@ -357,11 +357,9 @@ async fn save_evidence(
             .to_owned(),
         tasks_csv,
         jobs_csv: context
-            .save_as_output("impact-jobs.csv", jobs.into(), details)
+            .save_for_people("impact-jobs.csv", jobs, details)
             .await,
-        text: context
-            .save_as_output("impact.txt", text.into(), details)
-            .await,
+        text: context.save_for_people("impact.txt", text, details).await,
         evidence: context.save_as_output("impact.json", json, details).await,
         prediction: context
             .save_as_output("prediction.json", predicted, details)
