@@ -47,10 +47,11 @@
 //!    that blocks a step also writes the reason, and views show it unchanged.
 //! 8. Live output may lose lines. It is never an event, and no gate depends on it. The full output of each attempt is
 //!    in a file.
-//! 9. Data from hosts is not trusted. It is sanitised before a terminal shows it, and limited before it is read into
-//!    memory.
+//! 9. Data from hosts is not trusted. It is limited before it is read into memory, and cleaned only where it is shown.
+//!    An action gets a value as it was written or printed, or is refused (`runbook::value`).
 //! 10. Secrets are never part of a command, an event or the state. Texts contain a placeholder instead. The code that runs an action
-//!     inserts the secret, only into the environment or an HTTP request.
+//!     inserts the secret, only into the environment or an HTTP request. The same holds for a result that contains one.
+//!     Only the command for a person's block can have a typed password, which its event has not.
 //! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
 //!     Procedures are runbooks. Kinds are in [`actions`] and in each system's package, and tell the session what they do through `Spec`. The
 //!     one exception is `possible`: it is part of the runbook language, and the session fills it in. Each system words
@@ -157,6 +158,9 @@
 //! - *This machine reads without a shell.* All hosts make changes with the same scripts, over ssh or in a local `sh`.
 //!   `LocalHost` adds direct reads of files and processes, because a session makes hundreds of them, and direct starts
 //!   of programs, which must end if Firstlight is killed. One contract test covers both.
+//! - *A block runs on a terminal of Firstlight's own.* Firstlight types each command into it, and passes the person's keys
+//!   on. So the text is on no command line, the shell's variables come back without a file, and Firstlight knows
+//!   whether a person has typed into a program.
 //! - *Tunnels belong to the process.* Every client of a system would otherwise need the hosts, only to pass them on.
 //!   `hosts::network` knows each `Hosts` for as long as it exists.
 //! - *Schemas are files.* The program checks runbooks against the schemas in `assets`, and a test generates those from

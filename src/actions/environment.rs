@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use super::{EvidenceStore, Secrets, http_client};
-use crate::caches::Caches;
+use crate::{caches::Caches, kinds::block::BlockShells};
 use hosts::{Host, Hosts};
 use runbook::{
     inventory::{FirewallConfig, HostVars, Inventory, ServiceTemplates},
@@ -27,6 +27,7 @@ pub struct Environment {
     pub journal: Option<Arc<engine::journal::JournalFile>>,
     pub http: Result<reqwest::Client, String>,
     pub caches: Caches,
+    pub block_shells: BlockShells,
     /// When recent sessions on this cluster were stopping services: from and to, in milliseconds since the epoch.
     pub earlier_stops: Vec<(i64, i64)>,
 }
@@ -53,6 +54,7 @@ impl Environment {
             journal: None,
             http: http_client::plain_client(&hosts::http::Proxy::None),
             caches: Caches::default(),
+            block_shells: BlockShells::default(),
             earlier_stops: Vec::new(),
         }
     }

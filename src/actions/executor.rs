@@ -83,6 +83,10 @@ impl Executor for HostExecutor {
         }
     }
 
+    fn redact(&self, text: &str) -> String {
+        self.env.secrets.redact(text)
+    }
+
     fn interrupt(&self, attempt: AttemptId) {
         self.interrupted
             .send_modify(|attempts| attempts.push(attempt));

@@ -133,7 +133,7 @@ async fn check_guards(
     }
     let timeout = match request.kind.get::<runbook::kind::Command>() {
         // A block has no time limit, but its guards have.
-        Some(command) if command.in_terminal => GUARD_MAX,
+        Some(command) if command.block.is_some() => GUARD_MAX,
         _ => guard_time(Duration::from_millis(request.timeout_ms)),
     };
     let mut preconditions = Vec::new();

@@ -31,6 +31,11 @@ pub trait Executor: Send + Sync + 'static {
         ActionPrediction::new(Finding::Unknown, "there is no preview here")
     }
 
+    /// Returns a text without the secrets that it knows.
+    fn redact(&self, text: &str) -> String {
+        text.to_owned()
+    }
+
     /// Stops one action early, also if it has not begun yet. An executor that cannot do so lets it finish.
     fn interrupt(&self, _attempt: AttemptId) {}
 

@@ -151,7 +151,10 @@ impl Engine {
         (self.state, journal)
     }
 
-    fn handle_request(&mut self, request: CommandRequest) {
+    fn handle_request(&mut self, mut request: CommandRequest) {
+        if let Command::RunBlock { text, recorded, .. } = &mut request.command {
+            *recorded = self.executor.redact(text.expose());
+        }
         let answer = match &self.access {
             WriteAccess::Writable => self.execute(std::slice::from_ref(&request.command)),
             other @ (WriteAccess::ReadOnly(_) | WriteAccess::Vacant) => Err(Refusal::NotYet(

@@ -368,6 +368,11 @@ impl Hosts {
         warnings.await.into_iter().flatten().collect()
     }
 
+    /// The program that knows [`crate::EXEC_STUB`].
+    pub fn stub(&self) -> &Path {
+        &self.shared.stub
+    }
+
     /// Deletes the copies of Firstlight and closes all connections. If a program still runs over a connection,
     /// its result is unknown, unless the host keeps it.
     pub async fn close(&self) {

@@ -25,6 +25,7 @@ pub mod names;
 pub mod network;
 mod precondition;
 mod processes;
+pub mod pty;
 pub mod shell;
 pub mod ssh;
 mod stop;

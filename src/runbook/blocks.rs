@@ -5,21 +5,26 @@ use std::sync::LazyLock;
 use regex_lite::Regex;
 
 use crate::{
-    markdown::{WrittenBlock, behind_prompts, regex, written_blocks},
+    markdown::{Prompt, WrittenBlock, behind_prompts, regex, written_blocks},
     model::{Runbook, Step},
     names::is_secret,
-    shipped, slot_values,
+    shell, shipped, slot_values,
     template::{self, Lookup, TemplatePart},
     text::Text,
 };
 
-/// A block with its values filled in.
+/// A block with its values filled in, or a part of one whose prompts name several hosts or users.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CodeBlock {
-    /// As the page of its step has it.
+    /// The whole block, as the page of its step has it.
     pub shown: String,
     /// The text to run, or why it can only be copied.
     pub commands: Result<String, String>,
+    /// Its commands for a person, also if they can only be copied.
+    pub written: String,
+    pub prompt: Option<Prompt>,
+    /// The lines that count as sample output.
+    pub output: Vec<String>,
 }
 
 impl Runbook {
@@ -37,15 +42,37 @@ impl Runbook {
             None if code.is_empty() => Vec::new(),
             None => vec![WrittenBlock {
                 code: code.to_owned(),
-                commands: behind_prompts(code),
+                parts: behind_prompts(code),
             }],
         };
-        let blocks = written.into_iter().map(|block| CodeBlock {
-            shown: template::render_commands(&Text(block.code), lookup),
-            commands: (block.commands)
-                .and_then(|commands| self.with_values(&Text(commands), lookup)),
-        });
-        blocks.collect()
+        let for_people = |text: &str| template::render_commands(&text.into(), lookup);
+        let mut blocks = Vec::new();
+        for block in written {
+            let shown = for_people(&block.code);
+            match block.parts {
+                Err(why) => blocks.push(CodeBlock {
+                    shown,
+                    commands: Err(why),
+                    written: String::new(),
+                    prompt: None,
+                    output: Vec::new(),
+                }),
+                Ok(parts) => blocks.extend(parts.into_iter().map(|part| {
+                    CodeBlock {
+                        shown: shown.clone(),
+                        written: for_people(&part.commands),
+                        commands: self.with_values(&Text(part.commands), lookup),
+                        prompt: part.prompt,
+                        output: part
+                            .output
+                            .iter()
+                            .map(|line| template::render_known(&line.as_str().into(), lookup))
+                            .collect(),
+                    }
+                })),
+            }
+        }
+        blocks
     }
 
     /// Refuses unless each value is known, and reaches its command as it is.
@@ -73,12 +100,26 @@ pub fn why_not_runnable(commands: &str) -> Option<&'static str> {
     let mut chars = commands.chars().filter(|char| !matches!(char, '\n' | '\t'));
     if commands.trim().is_empty() {
         Some("it is empty")
+    } else if shell::pieces(commands).is_empty() {
+        Some("it has only comments. If `#` is the prompt of root, remove it with an edit")
     } else if chars
         .any(|char| text::clean::line(char.to_string()) != char.to_string() && char != ' ')
     {
         Some("it has characters that the screen cannot show")
     } else {
         None
+    }
+}
+
+/// Splits a text after the first command that opens a shell, because the rest is meant for that shell.
+pub fn up_to_login(commands: &str) -> (&str, &str) {
+    let pieces = shell::pieces(commands);
+    let login = pieces
+        .iter()
+        .find(|piece| piece.opens_shell.is_some() && Some(*piece) != pieces.last());
+    match login.and_then(|piece| commands.split_at_checked(piece.end)) {
+        Some((own, rest)) => (own.trim_end(), rest.trim_start_matches('\n')),
+        None => (commands, ""),
     }
 }
 

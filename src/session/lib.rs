@@ -38,6 +38,7 @@ pub use asking::prepared::PreparedAnswers;
 pub use asking::questions::{OpenInput, Question, StepQuestion};
 pub use changes::aside::{AsidePath, aside_paths, backup_copies, remaining_aside_paths};
 pub use changes::block::{BlockEnd, BlockRun};
+pub use changes::block_terminal::{BlockLeft, BlockStart, MissingBlock};
 pub use changes::on_pause::{PauseAction, PauseRun};
 pub use changes::side_action::{OpenOffer, SideAction};
 pub use decide::{Decision, Refusal, decide};

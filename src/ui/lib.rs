@@ -22,7 +22,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use content::block::{BlockChoice, RECORDED, describe_place};
+pub use content::block::{BlockChoice, RECORDED, RUN_ANYWAY, describe_place};
 pub use content::checklist::checklist_text;
 pub use content::messages::{NO_REASON_NEEDED, mode_sentence};
 pub use content::pending_decision::{Offer, decision_question, offers, proposed_answer};

@@ -53,8 +53,8 @@ impl ActionImpl for Command {
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        if let Some(text) = self.shell.as_ref().filter(|_| self.in_terminal) {
-            return super::block::run(context, text.as_str()).await;
+        if let (Some(text), Some(setup)) = (&self.shell, &self.block) {
+            return super::block::run(context, text.as_str(), setup).await;
         }
         let mut run = build_run(context, self).map_err(ActionError::Refused)?;
         run.detached = context.next_detached_id();

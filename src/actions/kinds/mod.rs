@@ -5,7 +5,7 @@
 //! (`Probe` for a check, `ActionImpl` for a change). The runbook and the session know a kind only by its description.
 //! `command`, `possible` and `undo` are part of the runbook language, so their fields are in `runbook::kind`.
 
-mod block;
+pub(crate) mod block;
 pub mod command;
 pub mod config_management;
 pub mod edit;

@@ -5,8 +5,11 @@ use std::io::{IsTerminal as _, stdin};
 use super::Dialogue;
 use runbook::model::HostName;
 use session::State;
-use text::compose::JoinExt as _;
-use ui::{BlockChoice, RECORDED, describe_place};
+use text::{
+    clean,
+    compose::{JoinExt as _, phrase},
+};
+use ui::{BlockChoice, RECORDED, RUN_ANYWAY, describe_place};
 
 pub(super) const HINT: &str = "`:run` runs a block of this step in this terminal. It asks first.";
 
@@ -25,10 +28,14 @@ pub(super) fn choose(state: &State, words: &str) -> Result<BlockChoice, String> 
         [number] if let Ok(number @ 1..) = number.parse::<usize>() => number - 1,
         _ => {
             let lines = (1..).zip(&blocks).map(|(number, block)| {
-                format!(
-                    "  {number}  {}",
-                    block.shown.lines().next().unwrap_or_default()
-                )
+                let prompt = block.prompt.as_ref().map(|prompt| &prompt.text);
+                let text = if block.written.is_empty() {
+                    &block.shown
+                } else {
+                    &block.written
+                };
+                let first = text.lines().next().unwrap_or_default();
+                clean::line(format!("  {number}  {}{first}", phrase("", prompt, " ")))
             });
             return Err(format!(
                 "type `:run NUMBER`, and a host if you like ({}):\n{}",
@@ -54,24 +61,36 @@ pub(super) fn choose(state: &State, words: &str) -> Result<BlockChoice, String> 
 
 impl Dialogue {
     pub(super) fn ask_about_block(&mut self, state: &State, choice: BlockChoice) {
-        let host = choice.selected.and_then(|at| choice.hosts.get(at));
-        match (choice.text(state), host) {
+        let (question, host) = match (choice.question(state), choice.host()) {
             _ if !stdin().is_terminal() => {
-                self.print("! a block runs only for a person at a terminal");
+                return self.print("! a block runs only for a person at a terminal");
             }
-            (Ok(text), Some(host)) => {
-                let lines = text
-                    .lines()
-                    .map(|line| format!("  {}", text::clean::line(line)));
-                let place = describe_place(state, host);
-                self.print(&format!(
-                    "On {place}:\n{}\n{RECORDED}\nType `run` or `edit`. Anything else goes back.",
-                    lines.joined("\n")
-                ));
-                self.pending_block = Some((choice, std::time::Instant::now()));
+            (Ok(question), Some(host)) => (question, host),
+            (question, _) => {
+                return self.print(&format!("! {}", question.err().unwrap_or_default()));
             }
-            (text, _) => self.print(&format!("! {}", text.err().unwrap_or_default())),
+        };
+        let indented = |code: &str| code.lines().map(|line| format!("  {line}")).joined("\n");
+        let mut lines = vec![
+            format!("On {}:", describe_place(state, host)),
+            indented(&question.commands),
+        ];
+        for (heading, code) in question.left_out() {
+            lines.extend([heading.to_owned(), indented(code)]);
         }
+        lines.extend(question.facts.iter().cloned());
+        lines.push(RECORDED.to_owned());
+        lines.extend(question.doubts.iter().map(|doubt| format!("! {doubt}")));
+        let answer = if question.doubts.is_empty() {
+            "run"
+        } else {
+            RUN_ANYWAY
+        };
+        lines.push(format!(
+            "Type `{answer}` or `edit`. Anything else goes back."
+        ));
+        self.print(&clean::text(&lines.join("\n")));
+        self.pending_block = Some((choice, std::time::Instant::now()));
     }
 
     /// The engine goes on while the block or the editor has the terminal.
@@ -81,14 +100,26 @@ impl Dialogue {
         mut choice: BlockChoice,
         line: &str,
     ) {
-        match (line.trim(), choice.command(state), choice.text(state)) {
-            ("run", Ok(command), _) => {
+        let line = line.trim();
+        match (
+            line,
+            choice.command(state, line == RUN_ANYWAY),
+            choice.text_to_edit(state),
+        ) {
+            ("run" | RUN_ANYWAY, Ok(command), _) => {
                 let handle = self.handle.clone();
+                let rest = choice
+                    .question(state)
+                    .map(|question| question.rest)
+                    .unwrap_or_default();
                 let result =
-                    tokio::task::spawn_blocking(move || ui::run_block(&handle, command)).await;
+                    tokio::task::spawn_blocking(move || ui::run_block(&handle, command, &rest))
+                        .await;
                 return self.print(&result.unwrap_or_else(|error| error.to_string()));
             }
-            ("run", Err(why), _) | ("edit", _, Err(why)) => self.print(&format!("! {why}")),
+            ("run" | RUN_ANYWAY, Err(why), _) | ("edit", _, Err(why)) => {
+                self.print(&format!("! {why}"));
+            }
             ("edit", _, Ok(text)) => {
                 match tokio::task::spawn_blocking(move || ui::edit_block(&text)).await {
                     Ok(Ok(text)) => choice.set_text(state, text),

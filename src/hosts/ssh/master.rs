@@ -60,7 +60,6 @@ const SESSION_RETRY_DELAYS_MS: [u64; 6] = [50, 200, 500, 1000, 2000, 4000];
 /// Options for every call of ssh. It uses the engineer's keys, agents, jump hosts and known hosts, never accepts an
 /// unknown key, and runs only commands.
 const COMMON_OPTIONS: &[&str] = &[
-    "-T",
     "-oClearAllForwardings=yes",
     "-oForwardAgent=no",
     "-oForwardX11=no",
@@ -80,6 +79,18 @@ const BATCH_OPTIONS: &[&str] = &[BATCH, "-oStrictHostKeyChecking=yes", "-oLogLev
 /// Options that make ssh hold a connection. It ends after this time without a command, so that it does not
 /// outlive this process for long.
 const MASTER_OPTIONS: &[&str] = &["-M", "-N", "-f", "-oControlPersist=15m"];
+
+/// Options for a person's terminal. It has a connection of its own, which survives two minutes without a network, and
+/// which later terminals on that host use again.
+const TERMINAL_OPTIONS: &[&str] = &[
+    "-t",
+    "-oServerAliveInterval=10",
+    "-oServerAliveCountMax=12",
+    "-oControlMaster=auto",
+    "-oControlPersist=15m",
+    "-oStrictHostKeyChecking=ask",
+    "-oLogLevel=ERROR",
+];
 
 /// Settings and state that all connections share.
 #[derive(Debug)]
@@ -194,6 +205,7 @@ struct LinkState {
     /// attack.
     extra_refused: bool,
     sockets_created: u32,
+    terminal_socket: Option<PathBuf>,
     last_failure: Option<(Instant, SshConnectError)>,
     /// Keeps the connection to a jump host open while no other connection uses it, because only the user may be
     /// able to log in again.
@@ -661,6 +673,12 @@ impl SshMaster {
     /// Closes the connection normally, or kills it.
     pub async fn close(&self) {
         self.idle_shell().take();
+        let terminal = self.state.lock().await.terminal_socket.take();
+        if let Some(path) = terminal.map(|socket| socket.display().to_string()) {
+            let _ = self
+                .ssh(&["-Oexit", BATCH, "-S", &path], CONTROL_TIMEOUT)
+                .await;
+        }
         let links = self.state.lock().await.take_all();
         for link in links {
             let path = link.socket.display().to_string();
@@ -676,10 +694,14 @@ impl SshMaster {
         self.shared.ssh(&self.argv(options), time_limit).await
     }
 
-    /// Returns a call of ssh that gives its command a terminal, over the open connection.
+    /// Returns a call of ssh that gives its command a terminal.
     pub(super) async fn terminal_argv(&self) -> Result<Vec<String>> {
-        let socket = self.link().await?.socket.display().to_string();
-        let argv = self.argv(&["-t", "-oLogLevel=ERROR", "-S", &socket]);
+        // This explains why a host cannot be reached.
+        self.link().await?;
+        let socket = self.shared.control.socket(&format!("{}-t", self.number))?;
+        let path = socket.display().to_string();
+        self.state.lock().await.terminal_socket = Some(socket);
+        let argv = self.argv(&[TERMINAL_OPTIONS, &["-S", &path]].concat());
         Ok(argv.into_iter().map(str::to_owned).collect())
     }
 
@@ -689,11 +711,15 @@ impl SshMaster {
         if let Some(config) = &self.destination.config {
             argv.extend(["-F", config]);
         }
+        argv.extend(options);
+        // Before 5.9, this one wins even over an earlier `-t`.
+        if !options.contains(&"-t") {
+            argv.push("-T");
+        }
         argv.extend(COMMON_OPTIONS);
         if self.shared.supports_remote_command.get() != Some(&false) {
             argv.push(NO_REMOTE_COMMAND);
         }
-        argv.extend(options);
         if !options.contains(&"-M") {
             argv.push("-oControlMaster=no");
         }

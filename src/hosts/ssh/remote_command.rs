@@ -8,6 +8,8 @@
 
 use std::fmt::Write as _;
 
+use text::compose::phrase;
+
 /// A shell that runs one script after the other. The length in bytes comes before each script, and nothing is
 /// sent while one runs, so a script may read ahead. Scripts see no input and no variables of this shell. Each
 /// starts in the directory with the original name, even if that is a new directory by now. Not every shell
@@ -29,6 +31,16 @@ pub const COMMAND_BYTES_MAX: usize = 120 * 1024;
 
 /// Returns the command that runs a script, optionally as another user; `None` if it is too long.
 pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
+    // English messages of sudo, so that they can be recognized.
+    with_prefix(script, &phrase("env LC_ALL=C sudo -n -u ", sudo, " -- "))
+}
+
+/// The same for a person, who keeps the locale of the login, and gets the home directory of the other user.
+pub fn command_for_person(script: &str, sudo: Option<&str>) -> Option<String> {
+    with_prefix(script, &phrase("sudo -n -H -u ", sudo, " -- "))
+}
+
+fn with_prefix(script: &str, prefix: &str) -> Option<String> {
     let mut words = String::with_capacity(script.len() * 2);
     let mut word_start = 0;
     for byte in script.bytes() {
@@ -42,10 +54,6 @@ pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
             let _ = write!(words, "\\0{byte:03o}");
         }
     }
-    // English messages of sudo, so that they can be recognized.
-    let prefix = sudo.map_or_else(String::new, |user| {
-        format!("env LC_ALL=C sudo -n -u {user} -- ")
-    });
     let command = format!("exec {prefix}sh -c '{DECODE_AND_RUN}' {NAME} '{words}'");
     (command.len() <= COMMAND_BYTES_MAX).then_some(command)
 }

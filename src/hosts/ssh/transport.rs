@@ -59,8 +59,7 @@ impl SshTransport {
     }
 
     fn command(&self, script: &str) -> Result<String> {
-        remote_command::command(script, self.sudo.as_deref())
-            .ok_or_else(|| HostError::refused("", "the script is too long for one command"))
+        remote_command::command(script, self.sudo.as_deref()).ok_or_else(too_long)
     }
 
     /// Waits until another script may run on the host.
@@ -146,7 +145,8 @@ impl Transport for SshTransport {
 
     async fn terminal_program(&self, script: &str) -> Result<Vec<String>> {
         let mut argv = self.master.terminal_argv().await?;
-        argv.push(self.command(script)?);
+        let command = remote_command::command_for_person(script, self.sudo.as_deref());
+        argv.push(command.ok_or_else(too_long)?);
         Ok(argv)
     }
 
@@ -169,6 +169,10 @@ impl Transport for SshTransport {
             start_permit,
         ))
     }
+}
+
+fn too_long() -> HostError {
+    HostError::refused("", "the script is too long for one command")
 }
 
 /// How long an output is read.

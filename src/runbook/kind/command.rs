@@ -70,9 +70,15 @@ pub struct Command {
     /// of the command; `env` is added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub r#use: Option<String>,
-    /// True for a person's block, whose `shell` gets the terminal. No file can have it.
+    /// Only for a person's block, whose `shell` gets the terminal. No file can have it.
     #[serde(skip)]
-    pub in_terminal: bool,
+    pub block: Option<BlockSetup>,
+}
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct BlockSetup {
+    /// The variables that it must not get from the environment.
+    pub unset: Vec<String>,
 }
 
 /// The part of a command's standard output that becomes outputs.
@@ -82,7 +88,7 @@ pub enum CaptureMode {
     /// Nothing.
     #[default]
     Nothing,
-    /// All of it as `text`, without the last line break.
+    /// All of it as `text`, without the last line break. Several lines keep every carriage return.
     Text,
     /// A list of `lines`.
     Lines,

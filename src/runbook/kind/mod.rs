@@ -19,7 +19,7 @@ mod undo;
 pub use catalog::{
     BuiltInChecks, Catalog, KindType, KindTypes, MemberLabels, TableLabels, catalog,
 };
-pub use command::{CaptureMode, Command};
+pub use command::{BlockSetup, CaptureMode, Command};
 pub use expected_output::ExpectedOutput;
 pub use field::{Fields, KindField};
 pub use inventory_registry::submit as register;

@@ -19,6 +19,7 @@ use crate::{
 
 pub use blocks::{Block, Span, SpanKind, code_blocks, plain_text};
 pub use import::{ImportError, ImportedPage, runbook_from_page};
+pub use runnable::{Prompt, may_be_command};
 pub(crate) use runnable::{WrittenBlock, behind_prompts, split_at_prompts, written_blocks};
 pub use values::parse;
 

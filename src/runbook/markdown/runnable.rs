@@ -18,9 +18,12 @@ const SESSIONS: [&str; 5] = [
     "terminal",
 ];
 
-/// `$ `, or a prompt with a user and a host.
-static PROMPT: LazyLock<Regex> =
-    LazyLock::new(|| regex(r"^\s*(\$|\[?[\w.-]+@[\w.-]+[: ]?[^\s$#]*\]? ?[$#]) +"));
+/// `$ `, or a prompt with a user, a host and perhaps a directory.
+static PROMPT: LazyLock<Regex> = LazyLock::new(|| {
+    regex(r"^\s*(?:\([\w.-]+\) )?(?:\$|\[?([\w.-]+)@([\w.-]+)[: ]?([^\s$#\]]*)\]? ?[$#]) +")
+});
+/// A line that may be a command behind an unknown prompt.
+static MAYBE_PROMPT: LazyLock<Regex> = LazyLock::new(|| regex(r"^\s*\S*[#$>] +[A-Za-z./]"));
 /// Such as `mysql> `, `postgres=# ` and `>>> `.
 static OTHER_PROMPT: LazyLock<Regex> =
     LazyLock::new(|| regex(r"^\s*([\w.:\[\]()-]+(>|=[#>])|>>>|[>%]) "));
@@ -35,8 +38,38 @@ const UNCLEAR: &str = "it is unclear where its commands end and their output beg
 /// A block of code, with its placeholders.
 pub struct WrittenBlock {
     pub code: String,
-    /// Its commands without prompts and output, or why it has none.
-    pub commands: Result<String, String>,
+    /// Its commands, in one part for each place that its prompts name. Otherwise, why it has none.
+    pub parts: Result<Vec<Part>, String>,
+}
+
+/// The commands of a block for one user on one host.
+#[derive(Debug, Default)]
+pub struct Part {
+    /// Without prompts and output.
+    pub commands: String,
+    pub prompt: Option<Prompt>,
+    /// The lines that count as sample output.
+    pub output: Vec<String>,
+}
+
+/// The first prompt of a part.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Prompt {
+    pub text: String,
+    pub user: Option<String>,
+    pub host: Option<String>,
+    pub directory: Option<String>,
+}
+
+impl Prompt {
+    fn is_same_place(&self, other: &Self) -> bool {
+        (&self.user, &self.host) == (&other.user, &other.host)
+    }
+}
+
+/// True for a line of sample output such as `# reboot`, where the sign may be the prompt of root.
+pub fn may_be_command(output: &str) -> bool {
+    MAYBE_PROMPT.is_match(output)
 }
 
 pub fn written_blocks(instructions: &str) -> Vec<WrittenBlock> {
@@ -51,10 +84,10 @@ pub fn written_blocks(instructions: &str) -> Vec<WrittenBlock> {
                     .iter()
                     .position(|(text, _)| text.trim_end() == code.trim_end());
                 let language = own.map(|at| languages.remove(at).1).unwrap_or_default();
-                let commands = commands_of(code, &language, &std::mem::take(&mut before));
+                let parts = parts_of(code, &language, &std::mem::take(&mut before));
                 all.push(WrittenBlock {
                     code: code.clone(),
-                    commands,
+                    parts,
                 });
             }
             _ => {}
@@ -83,7 +116,7 @@ fn fenced_languages(source: &str) -> Vec<(String, String)> {
 }
 
 /// `before` is the paragraph above the block.
-fn commands_of(code: &str, language: &str, before: &str) -> Result<String, String> {
+fn parts_of(code: &str, language: &str, before: &str) -> Result<Vec<Part>, String> {
     let is_shell = SHELLS.contains(&language);
     if !(is_shell || language.is_empty() || SESSIONS.contains(&language)) {
         return Err(format!("it is {language}, and no shell command"));
@@ -103,7 +136,7 @@ fn commands_of(code: &str, language: &str, before: &str) -> Result<String, Strin
     } else if is_shell
         || language.is_empty() && !may_be_session && !ANNOUNCES_OUTPUT.is_match(before)
     {
-        Ok(code.to_owned())
+        behind_prompts(code)
     } else {
         Err(
             "it may be sample output. If it has only commands, write `sh` after its fence"
@@ -127,27 +160,57 @@ pub(crate) fn split_at_prompts(code: &str) -> Vec<&str> {
 }
 
 /// The lines without a prompt are output, unless they continue a command.
-pub(crate) fn behind_prompts(code: &str) -> Result<String, String> {
+pub(crate) fn behind_prompts(code: &str) -> Result<Vec<Part>, String> {
     if !code.lines().any(|line| PROMPT.is_match(line)) {
-        return Ok(code.to_owned());
+        return Ok(vec![Part {
+            commands: code.to_owned(),
+            ..Part::default()
+        }]);
     }
-    let (mut all, mut command) = (String::new(), String::new());
+    let (mut parts, mut part, mut command) = (Vec::new(), Part::default(), String::new());
     for line in code.lines() {
         let is_document = !command.is_empty() && shell::scan(&command).has_open_here_document;
-        command += match PROMPT.find(line) {
+        command += match PROMPT.captures(line) {
             _ if is_document => line,
             Some(_) if !command.is_empty() => return Err(UNCLEAR.to_owned()),
             None if !command.is_empty() => line.strip_prefix("> ").unwrap_or(line),
-            Some(prompt) => line.get(prompt.end()..).unwrap_or_default(),
-            None => continue,
+            Some(found) => {
+                let group = |number| {
+                    Some(found.get(number)?.as_str().to_owned()).filter(|text| !text.is_empty())
+                };
+                let prompt = Prompt {
+                    text: found[0].trim().to_owned(),
+                    user: group(1),
+                    host: group(2),
+                    directory: group(3),
+                };
+                if part
+                    .prompt
+                    .as_ref()
+                    .is_some_and(|own| !own.is_same_place(&prompt))
+                {
+                    parts.push(std::mem::take(&mut part));
+                }
+                part.prompt.get_or_insert(prompt);
+                line.get(found[0].len()..).unwrap_or_default()
+            }
+            None => {
+                part.output
+                    .extend((!line.trim().is_empty()).then(|| line.to_owned()));
+                continue;
+            }
         };
         command.push('\n');
         if shell::is_complete(&command) {
-            all += &std::mem::take(&mut command);
+            part.commands += &std::mem::take(&mut command);
         }
     }
     if !command.is_empty() {
         return Err(UNCLEAR.to_owned());
     }
-    Ok(all.trim_end().to_owned())
+    parts.push(part);
+    for part in &mut parts {
+        part.commands.truncate(part.commands.trim_end().len());
+    }
+    Ok(parts)
 }

@@ -77,7 +77,9 @@ impl Variables {
                 || matches!(command.separator, Separator::Pipe | Separator::Background);
             if !is_apart && program != "local" {
                 found.sets.extend(set.iter().cloned());
-                if program == "export" || command.arguments().iter().any(|word| word.raw == "-x") {
+                if matches!(program, "export" | "unset")
+                    || command.arguments().iter().any(|word| word.raw == "-x")
+                {
                     found.exports.extend(set.iter().cloned());
                 }
                 found.sources |= matches!(program, "." | "source" | "eval");
@@ -123,6 +125,32 @@ impl Variables {
     }
 }
 
+/// Returns the commands with which a text leaves its directory and its variables, without those between them.
+pub fn setting_commands(text: &str) -> Vec<String> {
+    let scan = scan(text);
+    let own = scan
+        .commands
+        .iter()
+        .filter(|command| !command.is_in_subshell);
+    let sets = |command: &&SimpleCommand<'_>| match command.program() {
+        "cd" | "pushd" | "popd" | "." | "source" | "eval" => true,
+        "for" | "select" | "local" => false,
+        _ => !set_names(command).is_empty(),
+    };
+    let written = |command: &SimpleCommand<'_>| {
+        let words = command.own_words().iter().map(|word| word.raw.to_owned());
+        let inputs = command
+            .redirections
+            .iter()
+            .filter(|one| matches!(one.sign, "<" | "<<<"));
+        let all: Vec<String> = words
+            .chain(inputs.map(|one| format!("{} {}", one.sign, one.word.raw)))
+            .collect();
+        all.join(" ")
+    };
+    own.filter(sets).map(written).collect()
+}
+
 pub fn is_always_set(name: &str) -> bool {
     ALWAYS_SET.contains(&name) || name.starts_with("BASH")
 }
@@ -142,7 +170,9 @@ fn goes_to_absolute_path(command: &SimpleCommand<'_>) -> bool {
 fn set_names(command: &SimpleCommand<'_>) -> Vec<String> {
     let words = match command.program() {
         "" => command.own_words(),
-        program if DECLARING.contains(&program) => command.arguments().get(1..).unwrap_or_default(),
+        program if DECLARING.contains(&program) || program == "unset" => {
+            command.arguments().get(1..).unwrap_or_default()
+        }
         _ => &[],
     };
     let named = (words.iter().chain(filled_names(command)))

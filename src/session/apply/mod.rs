@@ -373,8 +373,10 @@ impl State {
                 attempt,
                 step,
                 host,
+                block,
                 text,
-            } => self.block_started(*attempt, step, host, text)?,
+            } => self.block_started(*attempt, (step, *block), host, text)?,
+            Event::BlockLeft(left) => self.block_left(left),
             Event::BlockFinished { end, seen } => self.block_finished(*end, seen),
             Event::HaltPlanned { step } => self.halts_after = Some(step.clone()),
             Event::Paused => self.is_paused = true,
@@ -401,6 +403,7 @@ impl State {
                 if self.only_release.as_deref() != Some(version) {
                     self.only_release = None;
                 }
+                self.block_terminals.clear();
                 self.current_operator.clone_from(operator);
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;

@@ -7,17 +7,19 @@ use serde::{Deserialize, Serialize};
 
 use super::irreversible::on_hosts;
 use crate::{
-    ApplyError, AttemptId, Effect, Event, Extent, IrreversibleChange, Outcome, RenderContext,
-    State, StepStatus,
+    ApplyError, AttemptId, BlockLeft, Effect, Event, Extent, Finding, IrreversibleChange, Outcome,
+    RenderContext, State, StepStatus,
     decide::{DecideResult, DecisionDraft, not_yet},
     progress::step_status::{awaits_recheck, why_not_current},
 };
 use runbook::{
-    blocks::{CodeBlock, why_not_runnable},
-    kind::Command,
+    blocks::{CodeBlock, up_to_login, why_not_runnable},
+    kind::{BlockSetup, Command},
     model::{Danger, HostName, LOCAL, Step, StepId, Target, UndoPolicy},
+    output::Output as _,
     text::ShellText,
 };
+use text::compose::JoinExt as _;
 
 /// A person ends a block with Ctrl-C, so this limit is only a formality: a week.
 const TIMEOUT_MS: u64 = 7 * 24 * 3_600_000;
@@ -29,7 +31,11 @@ pub struct BlockRun {
     #[serde(skip)]
     attempt: AttemptId,
     pub step: StepId,
+    /// Its number among the blocks of the step.
+    #[serde(skip)]
+    pub block: Option<usize>,
     pub host: HostName,
+    /// Without passwords.
     pub text: String,
     /// `None` while it runs.
     pub end: Option<BlockEnd>,
@@ -191,7 +197,7 @@ impl State {
     pub(crate) fn block_started(
         &mut self,
         attempt: AttemptId,
-        step: &StepId,
+        (step, block): (&StepId, Option<usize>),
         host: &HostName,
         text: &str,
     ) -> Result<(), ApplyError> {
@@ -204,12 +210,24 @@ impl State {
         self.block_runs.push(BlockRun {
             attempt,
             step,
+            block,
             host,
             text,
             end: None,
             seen: String::new(),
         });
         Ok(())
+    }
+
+    pub(crate) fn block_left(&mut self, left: &BlockLeft) {
+        if let Some(run) = self.block_runs.last()
+            && let Some(at) = self.position(&run.step).zip(run.block)
+        {
+            self.block_terminals
+                .entry(run.host.clone())
+                .or_default()
+                .add(left, at);
+        }
     }
 
     pub(crate) fn block_finished(&mut self, end: BlockEnd, seen: &str) {
@@ -220,7 +238,13 @@ impl State {
 }
 
 impl DecisionDraft<'_> {
-    pub(crate) fn run_block(&mut self, step: &StepId, host: &HostName, text: &str) -> DecideResult {
+    pub(crate) fn run_block(
+        &mut self,
+        (step, block): (&StepId, usize),
+        host: &HostName,
+        text: &str,
+        recorded: &str,
+    ) -> DecideResult {
         match self.state.step_with_blocks() {
             Ok(model) if model.id != *step => {
                 return not_yet("this is not the current step any more");
@@ -234,9 +258,16 @@ impl DecisionDraft<'_> {
         if let Some(why) = why_not_runnable(text) {
             return not_yet(format!("this text cannot be run: {why}"));
         }
+        if !up_to_login(text).1.is_empty() {
+            return not_yet("the lines after a login are meant for that shell: copy them");
+        }
+        let unset = self
+            .state
+            .block_start(self.runbook_step(step)?, host, block, text)
+            .unset;
         // The text is final, so it goes in after the values of the guards.
         let mut command = Command {
-            in_terminal: true,
+            block: Some(BlockSetup { unset }),
             ..Command::default()
         };
         let mut request =
@@ -255,7 +286,11 @@ impl DecisionDraft<'_> {
             attempt: request.attempt,
             step: step.clone(),
             host: host.clone(),
-            text: text.to_owned(),
+            block: Some(block),
+            text: recorded
+                .split('\n')
+                .map(text::mask::secret_values)
+                .joined("\n"),
         })?;
         self.push_effect(Effect::Attempt(request));
         Ok(())
@@ -268,6 +303,12 @@ impl DecisionDraft<'_> {
         outcome: &Outcome,
     ) -> Option<DecideResult> {
         self.state.running_block().filter(|run| run.attempt == id)?;
+        if let Outcome::Done(report) = outcome
+            && let Some(left) = BlockLeft::from_json(&report.outputs)
+            && let Err(refusal) = self.emit(Event::BlockLeft(left))
+        {
+            return Some(Err(refusal));
+        }
         let (end, seen) = ending(outcome);
         Some(self.emit(Event::BlockFinished { end, seen }))
     }
@@ -275,7 +316,14 @@ impl DecisionDraft<'_> {
 
 fn ending(outcome: &Outcome) -> (BlockEnd, String) {
     match outcome {
-        Outcome::Done(report) => (BlockEnd::Succeeded, report.seen.clone()),
+        Outcome::Done(report) => {
+            let end = match report.finding {
+                Finding::Holds => BlockEnd::Succeeded,
+                Finding::Fails => BlockEnd::Failed,
+                Finding::Unknown => BlockEnd::Unknown,
+            };
+            (end, report.seen.clone())
+        }
         Outcome::Failed { why, .. } => (BlockEnd::Failed, why.clone()),
         Outcome::Refused { why, .. } | Outcome::Cancelled { why } => {
             (BlockEnd::NotStarted, why.clone())

@@ -4,6 +4,7 @@ pub mod absence;
 pub mod aside;
 pub(crate) mod best_effort;
 pub mod block;
+pub mod block_terminal;
 pub mod happened;
 pub mod irreversible;
 pub mod on_pause;

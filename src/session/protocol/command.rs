@@ -54,7 +54,12 @@ pub enum Command {
     RunBlock {
         step: StepId,
         host: HostName,
-        text: String,
+        /// Its number among the blocks of the step.
+        block: usize,
+        /// A person may have typed a password into it.
+        text: text::secret::Secret,
+        /// The text without the known secrets. The engine fills it in.
+        recorded: String,
     },
     /// On a practice cluster: have this host switched on, or its disk freed.
     AskColleague { host: HostName },

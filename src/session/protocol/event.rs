@@ -374,8 +374,15 @@ pub enum Event {
         attempt: AttemptId,
         step: StepId,
         host: HostName,
+        /// Its number among the blocks of the step.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        block: Option<usize>,
+        /// Without passwords.
         text: String,
     },
+    /// What that block has left in its terminal. It is never written.
+    #[serde(skip)]
+    BlockLeft(crate::BlockLeft),
     /// That block has ended. `seen` has its exit code, or the reason why there is none.
     BlockFinished { end: crate::BlockEnd, seen: String },
     /// An action of a team's step for a pause is about to run.
@@ -466,6 +473,6 @@ impl Event {
 
     /// True for events that are in the journal.
     pub fn is_durable(&self) -> bool {
-        !matches!(self, Self::Refreshed { .. })
+        !matches!(self, Self::Refreshed { .. } | Self::BlockLeft(_))
     }
 }

@@ -93,6 +93,7 @@ pub struct State {
     pub side_actions: Vec<SideAction>,
     pub halts_after: Option<StepId>,
     pub block_runs: Vec<crate::BlockRun>,
+    pub(crate) block_terminals: BTreeMap<HostName, crate::changes::block_terminal::BlockTerminal>,
     /// From leaving the session until its resume.
     pub pause: Option<crate::PauseRun>,
     /// Where actions have saved data that would have been lost.

@@ -89,7 +89,7 @@ impl DialogContent for Abandon {
         })
     }
 
-    fn next_field(&mut self) {
+    fn next_field(&mut self, _: &session::State) {
         self.is_typing_reason = !self.is_typing_reason;
     }
 

@@ -205,7 +205,7 @@ pub trait DialogContent {
     }
 
     /// Handles Tab.
-    fn next_field(&mut self) {}
+    fn next_field(&mut self, _: &session::State) {}
 
     /// The selected entry of its list, and the number of entries.
     fn list_selection(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
@@ -315,7 +315,7 @@ pub fn handle_key(
         Some(Intent::NextField) => {
             dialog.revision += 1;
             dialog.refusal = None;
-            dialog.kind.content_mut().next_field();
+            dialog.kind.content_mut().next_field(situation.state);
         }
         Some(Intent::Copy) => {
             if let Some(text) = dialog.kind.content().text_to_copy(situation) {

@@ -98,7 +98,7 @@ impl DialogContent for Palette {
         Some(&mut self.editor)
     }
 
-    fn next_field(&mut self) {
+    fn next_field(&mut self, _: &session::State) {
         let last = self.matches().len().saturating_sub(1);
         self.selected = (self.selected + 1).min(last);
     }

@@ -1,11 +1,12 @@
 //! Asks whether and where to run a block of a person's step.
 
-use super::{DialogContent, DialogKind, DialogOptions, check_command};
+use super::{DialogContent, DialogFooter, DialogKind, DialogOptions, check_command};
 use crate::{
-    content::block::{BlockChoice, RECORDED, describe_place},
+    content::block::{BlockChoice, RECORDED, RUN_ANYWAY, describe_place},
     drawing::{doc::Doc, theme::TextRole},
     flows::instructions,
     keys::{
+        editor::Editor,
         handlers::{Situation, UiRequest},
         keymap::KeyContext,
     },
@@ -14,9 +15,15 @@ use crate::{
 };
 use runbook::model::Step;
 use session::State;
+use text::phrase;
 
 #[derive(Clone)]
-pub struct RunBlock(BlockChoice);
+pub struct RunBlock {
+    choice: BlockChoice,
+    has_parts: bool,
+    /// What was typed so far, once Enter has met a doubt.
+    phrase: Option<Editor>,
+}
 
 impl RunBlock {
     pub fn open(situation: Situation<'_>, ui: &mut UiState) {
@@ -29,16 +36,20 @@ impl RunBlock {
             if shown.as_ref() != Some(&model.id) {
                 return Err("only the blocks of the current step can be run: c shows it".to_owned());
             }
-            BlockChoice::new(state, model, meant_block(situation, ui, model)?)
+            BlockChoice::of_open_part(state, model, meant_block(situation, ui, model)?)
         });
         match choice {
-            Ok(choice) => ui.open_dialog(Self(choice)),
+            Ok(choice) => ui.open_dialog(Self {
+                has_parts: choice.has_parts(state),
+                choice,
+                phrase: None,
+            }),
             Err(why) => ui.show_message(&why),
         }
     }
 
     pub fn edit(&self, state: &State, ui: &mut UiState) {
-        match self.0.text(state) {
+        match self.choice.text_to_edit(state) {
             Ok(text) => ui.requests.push(UiRequest::EditBlock(text)),
             Err(why) => ui.refuse(&why),
         }
@@ -52,7 +63,7 @@ impl RunBlock {
         if let Some(dialog) = &mut ui.dialog
             && let DialogKind::RunBlock(own) = &mut dialog.kind
         {
-            own.0.set_text(state, text);
+            own.choice.set_text(state, text);
             dialog.revision += 1;
             dialog.refusal = None;
         }
@@ -81,16 +92,24 @@ fn meant_block(situation: Situation<'_>, ui: &UiState, model: &Step) -> Result<u
 
 impl DialogContent for RunBlock {
     fn options(&self) -> DialogOptions {
+        let has_phrase = self.phrase.is_some();
+        let has_choice =
+            self.choice.hosts.len() > 1 || self.choice.selected.is_none() || self.has_parts;
         DialogOptions {
-            context: KeyContext::Choose,
-            has_fields: self.0.hosts.len() > 1 || self.0.selected.is_none(),
+            context: if has_phrase {
+                KeyContext::Type
+            } else {
+                KeyContext::Choose
+            },
+            has_fields: has_choice && !has_phrase,
+            allows_fast_typing: has_phrase,
             ..DialogOptions::confirm("run it")
         }
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let (state, choice) = (scene.state(), &self.0);
-        match choice.selected.and_then(|at| choice.hosts.get(at)) {
+        let state = scene.state();
+        match self.choice.host() {
             Some(host) => doc.text(
                 TextRole::Strong,
                 &format!("On {}:", describe_place(state, host)),
@@ -100,32 +119,73 @@ impl DialogContent for RunBlock {
                 "Where? This step names no host: choose with Tab.",
             ),
         }
-        doc.gap();
-        match choice.text(state) {
-            Ok(text) => doc.code(0, &text),
+        match self.choice.question(state) {
+            Ok(question) => {
+                if !question.facts.is_empty() {
+                    doc.text(TextRole::Plain, &question.facts.join(" "));
+                }
+                question
+                    .doubts
+                    .iter()
+                    .for_each(|doubt| doc.warning("! ", doubt));
+                doc.gap();
+                doc.code(0, &question.commands);
+                for (heading, lines) in question.left_out() {
+                    doc.gap();
+                    doc.text(TextRole::Warn, heading);
+                    doc.code(0, lines);
+                }
+            }
             Err(why) => doc.text(TextRole::Warn, &why),
         }
         doc.gap();
+        if self.has_parts {
+            doc.text(
+                TextRole::Dim,
+                "After the last host, Tab goes to the next part.",
+            );
+        }
         doc.text(TextRole::Dim, RECORDED);
         "Run this block?".to_owned()
     }
 
-    fn next_field(&mut self) {
-        let choice = &mut self.0;
-        choice.selected = Some(
-            choice
-                .selected
-                .map_or(0, |at| (at + 1) % choice.hosts.len()),
-        );
+    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
+        if let Some(editor) = &self.phrase {
+            footer
+                .doc
+                .labelled("type to confirm: ", TextRole::Strong, RUN_ANYWAY);
+            footer.field("> ", editor, true);
+        }
+    }
+
+    fn editor(&mut self) -> Option<&mut Editor> {
+        self.phrase.as_mut()
+    }
+
+    fn next_field(&mut self, state: &State) {
+        if self.phrase.is_none() {
+            self.choice = self.choice.next(state);
+        }
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        match self.0.command(situation.state) {
+        let state = situation.state;
+        let is_deliberate = (self.phrase.as_ref())
+            .is_some_and(|editor| phrase::is_same(&editor.text(), RUN_ANYWAY));
+        match self.choice.command(state, is_deliberate) {
             Ok(command) => {
                 ui.dialog = None;
                 if check_command(situation, ui, &command) {
-                    ui.requests.push(UiRequest::RunBlock(command));
+                    let rest = self.choice.question(state).map(|question| question.rest);
+                    ui.requests
+                        .push(UiRequest::RunBlock(command, rest.unwrap_or_default()));
                 }
+            }
+            Err(_) if self.phrase.is_none() && self.choice.command(state, true).is_ok() => {
+                ui.open_dialog(Self {
+                    phrase: Some(Editor::default()),
+                    ..self.clone()
+                });
             }
             Err(why) => ui.refuse(&why),
         }

@@ -71,7 +71,8 @@ pub enum UiRequest {
     Redraw,
     Suspend,
     /// Hand the terminal over to a block, with this command.
-    RunBlock(Command),
+    /// With the lines that are left to copy.
+    RunBlock(Command, String),
     /// Hand it over to the engineer's editor.
     EditBlock(String),
     /// End the wizard, and drive the session that it has watched.

@@ -299,6 +299,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
         Event::BlockStarted { host, text, .. } => {
             format!("{by} ran on {host}: {}", text.replace('\n', " ↵ "))
         }
+        Event::BlockLeft(_) => "the block has left its terminal".to_owned(),
         Event::BlockFinished { end, seen } => match end {
             session::BlockEnd::NotStarted => format!("the block was not run: {seen}"),
             session::BlockEnd::Unknown => format!("the result of the block is unknown: {seen}"),

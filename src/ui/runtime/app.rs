@@ -578,8 +578,8 @@ impl App {
                     );
                 }
             }
-            UiRequest::RunBlock(command) => self.lend_terminal(|app| {
-                let result = hand_over::run_block(&app.handle, command);
+            UiRequest::RunBlock(command, rest) => self.lend_terminal(|app| {
+                let result = hand_over::run_block(&app.handle, command, &rest);
                 hand_over::wait_for_enter(&result, || app.waker().is_asked_to_quit());
             })?,
             UiRequest::EditBlock(text) => {

@@ -15,16 +15,24 @@ use session::Command;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Runs the block of this command to its end, and returns a sentence about it. This blocks the thread.
-pub fn run_block(handle: &EngineHandle, command: Command) -> String {
+/// Runs the block of this command to its end, and returns a sentence about it. This blocks the thread. `rest`
+/// has the lines for the shell that it opens.
+pub fn run_block(handle: &EngineHandle, command: Command, rest: &str) -> String {
     let _loan = TerminalLoan::begin();
     if let Command::RunBlock { host, text, .. } = &command {
         let place = describe_place(&handle.snapshots.borrow().state, host);
-        let lines: String = text.lines().map(|line| format!("  {line}\n")).collect();
-        drop(writeln!(
-            io::stdout(),
-            "\nfirstlight: on {place}; Ctrl-C ends it\n{lines}"
-        ));
+        let indented =
+            |text: &str| -> String { text.lines().flat_map(|line| ["  ", line, "\n"]).collect() };
+        let mut shown = format!(
+            "\nfirstlight: on {place}; Ctrl-C ends it\n{}",
+            indented(text.expose())
+        );
+        if !rest.is_empty() {
+            shown = format!(
+                "{shown}\nfirstlight: these lines are not run; paste them into that shell:\n{rest}\n"
+            );
+        }
+        drop(writeln!(io::stdout(), "{}", text::clean::text(&shown)));
     }
     if let Err(refusal) = handle.send_blocking(command) {
         return format!("It was not run: {refusal}");

@@ -1,6 +1,7 @@
 //! Answers files, line mode, and the locks of a session.
 
 pub mod answers;
+pub mod blocks;
 pub mod by_person;
 pub mod journal_copies;
 pub mod locks;

@@ -10,6 +10,7 @@ fn runbook(step: &serde_json::Value) -> String {
     let inputs = [
         json!({ "id": "plain", "title": "Plain", "type": "text", "default": "db-1" }),
         json!({ "id": "odd", "title": "Odd", "type": "text", "default": "a b; rm x" }),
+        json!({ "id": "dir", "title": "Directory", "type": "text", "default": "/spare/" }),
         json!({ "id": "key", "title": "Key", "type": "secret", "optional": true }),
     ];
     let steps = [step, &json!({ "title": "Last" })];
@@ -26,7 +27,9 @@ fn run_block(text: &str) -> Command {
     Command::RunBlock {
         step: "work".into(),
         host: "s2".into(),
-        text: text.to_owned(),
+        block: 0,
+        text: text::secret::Secret::new(text.to_owned()),
+        recorded: text.to_owned(),
     }
 }
 
@@ -36,8 +39,20 @@ fn only_shell_commands_with_safe_values_can_run() {
         ("```sh\n# a comment\nls\n```", Ok("# a comment\nls")),
         ("Run:\n\n    ls -l", Ok("ls -l")),
         (
-            "```console\n$ ls \\\n  -l\nrm -rf x\nroot@db1:~# id\nuid=0\n```",
-            Ok("ls \\\n  -l\nid"),
+            "```console\n$ ls \\\n  -l\nrm -rf x\n$ for a in b; do\n> id\n> done\nuid=0\n```",
+            Ok("ls \\\n  -l\nfor a in b; do\nid\ndone"),
+        ),
+        (
+            "```sh\n# 3.5\" disks\nrm {{ inputs.odd }}\n```",
+            Ok("# 3.5\" disks\nrm 'a b; rm x'"),
+        ),
+        (
+            "```sh\nrsync {{ inputs.dir }} live/\n```",
+            Ok("rsync /spare/ live/"),
+        ),
+        (
+            "```sh\ncat <<db-1\n{{ inputs.plain }}\nreboot\ndb-1\n```",
+            Err("in a here-document"),
         ),
         ("```\n[ada@db1 ~]$ id\nuid=0\n```", Ok("id")),
         ("```sh\nrm {{ inputs.odd }}\n```", Ok("rm 'a b; rm x'")),
@@ -81,6 +96,12 @@ fn only_shell_commands_with_safe_values_can_run() {
             (found, _) => panic!("{markdown}: {found:?}"),
         }
         assert_eq!(sim.state.offers_block(), expected.is_ok(), "{markdown}");
+        if let Ok(commands) = expected
+            && !markdown.contains('$')
+        {
+            let page = ui::question_text(&sim.state, &"work".into(), 200);
+            assert!(commands.lines().all(|line| page.contains(line)), "{page}");
+        }
     }
 }
 
@@ -164,4 +185,131 @@ fn no_block_runs_in_a_practice_or_a_shipped_runbook_or_on_another_host() {
         let refusal = sim.send(&run_block("touch x")).unwrap_err().to_string();
         assert!(refusal.contains(why), "{refusal}");
     }
+}
+
+/// The question before a block of a step without `on`, none of whose blocks has run.
+fn question(blocks: &[&str], index: usize, host: &str) -> (ui::BlockChoice, Sim<Healthy>) {
+    let markdown: Vec<String> = blocks
+        .iter()
+        .map(|code| format!("```sh\n{code}\n```\n"))
+        .collect();
+    let sim = begun(&json!({ "id": "work", "title": "Work", "instructions": markdown.concat() }));
+    let mut choice =
+        ui::BlockChoice::new(&sim.state, sim.state.step_with_blocks().unwrap(), index).unwrap();
+    choice.selected = choice.hosts.iter().position(|own| own.as_str() == host);
+    (choice, sim)
+}
+
+#[test]
+fn a_block_that_may_not_do_what_its_page_means_takes_a_deliberate_answer() {
+    for (blocks, index, doubt) in [
+        (
+            &["cd /srv/spool", "rm -rf ./*"][..],
+            1,
+            Some("It lacks the directory. First run `cd /srv/spool`"),
+        ),
+        (
+            &["cd /a", "cd /b", "cd c", "ls"],
+            3,
+            Some("`cd /b`, of the step “Work”. It lacks the directory. First run `cd c`"),
+        ),
+        (&["cd ..", "cd ..\nls"], 1, Some("It lacks the directory")),
+        (&["cd /srv/spool", "cd /tmp && ls"], 1, None),
+        (&["(cd /srv/spool; ls)", "ls"], 1, None),
+        (&["OLD=1", "rm -r releases/$OLD"], 1, Some("It lacks OLD")),
+        (
+            &["OLD=1", "rm -r releases/${OLD:-0}"],
+            1,
+            Some("It lacks OLD"),
+        ),
+        (&["OLD=1", "ls"], 1, None),
+        (
+            &["export KUBECONFIG=staging", "kubectl delete ns shop"],
+            1,
+            Some("It lacks KUBECONFIG"),
+        ),
+        (
+            &[". ./staging.env", "deploy"],
+            1,
+            Some("the settings that it reads"),
+        ),
+        (
+            &["rm -rf $NOWHERE/*"],
+            0,
+            Some("It uses NOWHERE, which no block has set"),
+        ),
+        (&["[ -z \"$NOWHERE\" ] || echo $HOME"], 0, None),
+        (
+            &["ssh s2", "rm -r data"],
+            1,
+            Some("opened a shell with `ssh s2`"),
+        ),
+        (&["ssh ada@s1", "rm -r data"], 1, None),
+        (
+            &["sudo -iu postgres\npsql -l", "rm -r data"],
+            1,
+            Some("`sudo -iu postgres`"),
+        ),
+        (&["ssh s2\nls\nexit", "rm -r data"], 1, None),
+        (&["root@s2:~# rm -r data"], 0, Some("names the host s2")),
+        (&["root@s1.example:~# rm -r data"], 0, None),
+        (
+            &["root@s1:/srv/spool# rm -r ./*"],
+            0,
+            Some("names the directory /srv/spool"),
+        ),
+        (&["$ ls\n# reboot"], 0, Some("`# reboot` may be a command")),
+    ] {
+        let (choice, sim) = question(blocks, index, "s1");
+        let doubts = choice.question(&sim.state).unwrap().doubts.join(" ");
+        assert!(
+            doubts.contains(doubt.unwrap_or_default()),
+            "{blocks:?}: {doubts}"
+        );
+        assert_eq!(
+            choice.command(&sim.state, false).is_ok(),
+            doubt.is_none(),
+            "{blocks:?}: {doubts}"
+        );
+        choice.command(&sim.state, true).unwrap();
+    }
+}
+
+#[test]
+fn a_block_ends_with_a_login_and_is_split_by_its_prompts() {
+    let (choice, mut sim) = question(&["ls\nssh s2\n\nrm -r cache\n# done"], 0, "local");
+    let asked = choice.question(&sim.state).unwrap();
+    assert_eq!(
+        [asked.commands, asked.rest],
+        ["ls\nssh s2", "rm -r cache\n# done"]
+    );
+    let refusal = sim
+        .send(&run_block("su -\nrm -r cache"))
+        .unwrap_err()
+        .to_string();
+    assert!(refusal.contains("after a login"), "{refusal}");
+
+    let (_, sim) = question(
+        &["root@s2:~# promote\npromoted\nroot@s2:~# ls\nroot@s1:~# rm -r data"],
+        0,
+        "s2",
+    );
+    let parts = [0, 1].map(|index| {
+        let choice =
+            ui::BlockChoice::new(&sim.state, sim.state.step_with_blocks().unwrap(), index).unwrap();
+        let asked = choice.question(&sim.state).unwrap();
+        assert!(
+            asked.facts[0].contains(&format!("`root@{}:~#`", choice.host().unwrap())),
+            "{asked:?}"
+        );
+        [
+            choice.host().unwrap().to_string(),
+            asked.commands,
+            asked.output,
+        ]
+    });
+    assert_eq!(
+        parts,
+        [["s2", "promote\nls", "promoted"], ["s1", "rm -r data", ""]]
+    );
 }

@@ -4,7 +4,8 @@ use std::fs;
 
 use portable_pty::CommandBuilder;
 
-use super::rig::Rig;
+use super::rig::{Rig, has_passwordless_sudo};
+use crate::driver::blocks::{Page, assert_a_job_survives};
 use crate::screen::{Terminal, program};
 
 const RUNBOOK: &str = r#"
@@ -56,7 +57,10 @@ fn the_wizard_lends_its_terminal_and_survives_ctrl_c() {
     terminal.wait("[!] run code");
     terminal.press("!");
     let dialog = terminal.wait("choose with Tab");
-    assert!(dialog.contains("Its output does not"), "{dialog}");
+    assert!(
+        crate::screen::flowed(&dialog).contains("but no output"),
+        "{dialog}"
+    );
     terminal.press("\t\t");
     terminal.wait("On a (ssh");
     terminal.press("\r");
@@ -99,4 +103,55 @@ fn line_mode_edits_a_block_and_the_report_has_its_text_and_its_exit_code() {
         report.contains("; exit 3") && !report.contains("k3y"),
         "{report}"
     );
+}
+
+const CLUSTER: [&str; 2] = ["--cluster", "./vault.yaml"];
+
+#[test]
+fn a_job_survives_its_block_over_ssh() {
+    let Some(rig) = Rig::start(1, "") else { return };
+    fs::write(rig.dir.path().join("vault.yaml"), rig.inventory_yaml("")).unwrap();
+    assert_a_job_survives(rig.dir.path(), "a", &CLUSTER);
+}
+
+#[test]
+fn a_block_has_a_login_shell_and_its_locale_also_through_sudo() {
+    let Some(rig) = Rig::start(1, "AcceptEnv LANG").filter(|_| has_passwordless_sudo()) else {
+        return;
+    };
+    let config = fs::read_to_string(&rig.config).unwrap();
+    fs::write(&rig.config, format!("SendEnv LANG\n{config}")).unwrap();
+    fs::write(
+        rig.dir.path().join("vault.yaml"),
+        rig.inventory_yaml("sudo: root"),
+    )
+    .unwrap();
+    let blocks = [
+        "shopt -q login_shell\nOWN=$(locale charmap)",
+        "echo \"[$OWN]\"",
+        "true",
+    ];
+    let mut page = Page::start(rig.dir.path(), "a", &blocks, &CLUSTER);
+    page.run();
+    let printed = page.run();
+    assert!(printed.contains("[UTF-8]"), "{printed}");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_block_survives_half_a_minute_without_a_network() {
+    let Some(rig) = Rig::start(1, "") else { return };
+    fs::write(rig.dir.path().join("vault.yaml"), rig.inventory_yaml("")).unwrap();
+    let mut page = Page::start(
+        rig.dir.path(),
+        "a",
+        &["echo $((6 * 7)); sleep 2\necho after"],
+        &CLUSTER,
+    );
+    page.ask();
+    page.answer("run", "42");
+    rig.host("a").freeze();
+    std::thread::sleep(std::time::Duration::from_secs(35));
+    rig.host("a").thaw();
+    page.wait("has ended with exit code 0");
 }
