@@ -86,8 +86,8 @@ impl Secrets {
     pub(crate) fn describe_missing(input: &InputId) -> String {
         if input.0.starts_with(NAMED) {
             "its secret could not be read when Firstlight started".to_owned()
-        } else if input.0.starts_with(secret_mark::RESULT) {
-            "it needs an earlier result that contains a secret, which is lost after a resume. Go back to the step that has read it, or do this one by hand".to_owned()
+        } else if let Some((placeholder, _)) = secret_mark::split_result(&input.0) {
+            secret_mark::describe_lost(placeholder)
         } else {
             format!("this process does not know the secret {input}: enter it again")
         }
@@ -100,8 +100,8 @@ impl Secrets {
     fn get(&self, name: &str) -> Result<String, InputId> {
         let input = InputId::from(name);
         let known = self.known();
-        let secret = match name.strip_prefix(secret_mark::RESULT) {
-            Some(result) => known.originals.get(result),
+        let secret = match secret_mark::split_result(name) {
+            Some((_, result)) => known.originals.get(result),
             None => known.by_input.get(&input),
         };
         secret.cloned().ok_or(input)

@@ -12,17 +12,30 @@ pub fn of(name: &str) -> String {
     format!("{START}{name}{END}")
 }
 
-/// The beginning of the name of a result that contains a secret.
-pub const RESULT: &str = "result.";
+const RESULT: &str = " in result ";
 
-/// The mark for the original of such a result.
-pub(crate) fn of_result(name: &str) -> String {
-    of(&format!("{RESULT}{name}"))
+/// The mark for the original of a result that contains a secret. `placeholder` is only for people.
+pub(crate) fn of_result(placeholder: &str, original: &str) -> String {
+    of(&format!("{placeholder}{RESULT}{original}"))
 }
 
-/// True if a rendered text needs the original of a result.
-pub fn has_result(text: &str) -> bool {
-    text.contains(&format!("{START}{RESULT}"))
+/// Splits the name in such a mark into the placeholder and the name of the original.
+pub fn split_result(name: &str) -> Option<(&str, &str)> {
+    name.split_once(RESULT)
+}
+
+/// The placeholder and the original of each result that a rendered text needs.
+pub fn results(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.split(START)
+        .skip(1)
+        .filter_map(|mark| split_result(mark.split_once(END)?.0))
+}
+
+/// Says why an action cannot get such a result.
+pub fn describe_lost(placeholder: &str) -> String {
+    format!(
+        "`{placeholder}` contains a secret, so no record has it, and the resume has lost it. Find its value again, and do this by hand"
+    )
 }
 
 /// A mark without a name stands for the bracket, so not even two values together can form a mark.

@@ -2,7 +2,7 @@
 //! text around it. Otherwise the text is refused.
 
 use crate::{
-    kind::Command,
+    kind::{Command, Kind},
     secret_mark,
     shell::{
         self, Hole, Needs, Source,
@@ -12,6 +12,9 @@ use crate::{
     text::{ShellText, Text, TextSlot},
     value::{Found, Withheld},
 };
+
+/// The limit of Linux, with room for the name of a variable.
+const ARGUMENT_BYTES_MAX: usize = 128 * 1024 - 256;
 
 pub(crate) fn render(slot: &TextSlot<'_>, lookup: &dyn Lookup) -> Result<String, RenderError> {
     render_parts(slot, template::parse(slot.as_str())?, lookup)
@@ -65,7 +68,7 @@ fn render_parts(
                     insert(slot, &rendered, &name, value, holes.next())?
                 }
                 Err(Withheld::Secret { original }) if is_private && !original.is_empty() => {
-                    secret_mark::of_result(&original)
+                    secret_mark::of_result(&name.to_string(), &original)
                 }
                 Err(why) => {
                     return Err(RenderError::Withheld {
@@ -80,33 +83,58 @@ fn render_parts(
     Ok(rendered)
 }
 
-/// Checks the values that a command passes on: to another shell in its `argv`, or to arithmetic in its `env`.
-pub(crate) fn check_command(command: &Command, lookup: &dyn Lookup) -> Result<(), RenderError> {
-    let check = |name: &PlaceholderName, test: &dyn Fn(&str) -> Result<(), Unfit>| {
-        let found = Found::at(&name.parts(), lookup)?;
-        let unfit = found
-            .exact()
-            .ok()
-            .and_then(|value| test(value.as_str()).err());
-        unfit.map_or(Ok(()), |why| {
-            Err(RenderError::Unfit {
-                name: name.to_string(),
-                why,
-            })
-        })
-    };
-    let texts = command
-        .argv
-        .iter()
-        .chain(command.env.values())
-        .chain(&command.cwd);
-    for text in texts.filter(|text| text.has_placeholder()) {
-        for name in template::names(text.as_str())? {
-            check(&name, &|value| {
-                if value.contains('\0') {
-                    Err(Unfit::Nul)
+/// Checks each value for what its kind does with it, so that the kind cannot fail after an earlier one has made a change.
+pub(crate) fn check_kind(kind: &Kind, lookup: &dyn Lookup) -> Result<(), RenderError> {
+    for text in kind.one_line_texts() {
+        for name in template::names(&text)? {
+            let is_broken =
+                |value: &str| value.contains(|char: char| char.is_ascii_control() && char != '\t');
+            check(&name, lookup, |value| {
+                if is_broken(value) {
+                    Err(Unfit::NotOneLine)
                 } else {
                     Ok(())
+                }
+            })?;
+        }
+    }
+    kind.get()
+        .map_or(Ok(()), |command| check_command(command, lookup))
+}
+
+fn check(
+    name: &PlaceholderName,
+    lookup: &dyn Lookup,
+    test: impl FnOnce(&str) -> Result<(), Unfit>,
+) -> Result<(), RenderError> {
+    let found = Found::at(&name.parts(), lookup)?;
+    let unfit = found
+        .exact()
+        .ok()
+        .and_then(|value| test(value.as_str()).err());
+    unfit.map_or(Ok(()), |why| {
+        Err(RenderError::Unfit {
+            name: name.to_string(),
+            why,
+        })
+    })
+}
+
+/// A command can pass a value on: to another shell in its `argv`, or to arithmetic in its `env`.
+fn check_command(command: &Command, lookup: &dyn Lookup) -> Result<(), RenderError> {
+    for text in command
+        .all_texts()
+        .chain(command.cwd.iter().map(Text::as_str))
+    {
+        let mut bytes = text.len();
+        for name in template::names(text)? {
+            check(&name, lookup, |value| {
+                // A quote takes up to five bytes in a shell line.
+                bytes += value.len() + 4 * value.matches('\'').count();
+                match bytes {
+                    _ if value.contains('\0') => Err(Unfit::Nul),
+                    ..ARGUMENT_BYTES_MAX => Ok(()),
+                    _ => Err(Unfit::TooLong),
                 }
             })?;
         }
@@ -122,7 +150,7 @@ pub(crate) fn check_command(command: &Command, lookup: &dyn Lookup) -> Result<()
             .filter_map(TemplatePart::name)
             .zip(insert::holes(&parts))
         {
-            check(name, &|value| insert::check_unquoted(value, hole))?;
+            check(name, lookup, |value| insert::check_unquoted(value, hole))?;
         }
     }
     if let Some(line) = command.shell.as_ref().filter(|_| !command.env.is_empty()) {
@@ -130,7 +158,7 @@ pub(crate) fn check_command(command: &Command, lookup: &dyn Lookup) -> Result<()
         let evaluated = source.scan().evaluated;
         for text in evaluated.iter().filter_map(|name| command.env.get(name)) {
             for name in template::names(text.as_str())? {
-                check(&name, &|value| insert::check(value, Needs::Number))?;
+                check(&name, lookup, |value| insert::check(value, Needs::Number))?;
             }
         }
     }
@@ -203,7 +231,7 @@ fn is_in_path(before: &str) -> bool {
 }
 
 /// Returns a value for its place in a URL. It can have slashes and a query, but cannot cut the path off with `#`. What a
-/// parser of URLs would drop or turn into a slash is encoded.
+/// parser of URLs would drop or turn into a slash is encoded, and so is what would end the value of a parameter.
 pub fn in_url(before: &str, value: &str) -> String {
     if before.is_empty() {
         return value.to_owned();
@@ -213,8 +241,14 @@ pub fn in_url(before: &str, value: &str) -> String {
     } else {
         0
     };
+    let is_parameter = before
+        .rsplit_once(['?', '&'])
+        .is_some_and(|(_, last)| last.contains('='))
+        && before.contains('?');
     let encoded = value.char_indices().map(|(at, char)| match char {
         '#' if at < path_end => "%23".to_owned(),
+        '#' if before.contains('?') => "%23".to_owned(),
+        '&' | '+' if is_parameter => format!("%{:02X}", u32::from(char)),
         '\0'..=' ' | '\\' => format!("%{:02X}", u32::from(char)),
         _ => char.to_string(),
     });

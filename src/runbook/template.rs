@@ -329,9 +329,7 @@ pub fn render_shell(text: &ShellText, lookup: &dyn Lookup) -> Result<String, Ren
 
 /// Inserts the values into every text of a kind. After an error the kind is only partly rendered and must not be used.
 pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderError> {
-    let mut result = kind.get().map_or(Ok(()), |command| {
-        slot_values::check_command(command, lookup)
-    });
+    let mut result = slot_values::check_kind(kind, lookup);
     kind.visit_texts(&mut |slot| {
         if result.is_ok() {
             result = slot_values::render(&slot, lookup).map(|rendered| match slot {

@@ -42,10 +42,17 @@ pub fn split_mark(value: &str) -> Option<(&str, &str)> {
     value.strip_suffix(MARK_END)?.rsplit_once(MARK_START)
 }
 
+/// The name of the member beside a printed number, if JSON would write that number with other digits.
+pub fn as_printed(member: &str) -> String {
+    format!("{member} as printed")
+}
+
 /// The value of a placeholder.
 #[derive(Debug, Clone)]
 pub(crate) struct Found {
     text: String,
+    /// The digits of a number, if they are not those of `text`.
+    printed: Option<String>,
     origin: Origin,
 }
 
@@ -83,8 +90,13 @@ impl Found {
             name: path.join("."),
             what,
         };
+        let mut printed = None;
         let text = match value {
             Value::String(text) => text,
+            Value::Number(number) if number.is_f64() => {
+                printed = printed_number(path, lookup);
+                number.to_string()
+            }
             Value::Number(number) => number.to_string(),
             Value::Bool(value) => value.to_string(),
             Value::Null => return Err(no_scalar("empty")),
@@ -96,7 +108,11 @@ impl Found {
             ["inputs", ..] => Origin::Answer,
             _ => Origin::Written,
         };
-        Ok(Self { text, origin })
+        Ok(Self {
+            text,
+            printed,
+            origin,
+        })
     }
 
     /// For a page. A host's output is cleaned.
@@ -120,17 +136,29 @@ impl Found {
     }
 
     pub fn exact(&self) -> Result<Exact<'_>, Withheld> {
-        if self.origin == Origin::Written || !has_mark(&self.text) {
-            return Ok(Exact(&self.text));
+        let text = self.printed.as_ref().unwrap_or(&self.text);
+        if self.origin == Origin::Written || !has_mark(text) {
+            return Ok(Exact(text));
         }
-        Err(match split_mark(&self.text) {
-            _ if is_not_text(&self.text) => Withheld::NotText,
+        Err(match split_mark(text) {
+            _ if is_not_text(text) => Withheld::NotText,
             // A list of results has its marks in the middle, and no original as a whole.
             mark => Withheld::Secret {
                 original: mark.map_or("", |(_, name)| name).to_owned(),
             },
         })
     }
+}
+
+fn printed_number(path: &[&str], lookup: &dyn Lookup) -> Option<String> {
+    let [root @ ("outputs" | "inputs"), between @ .., member] = path else {
+        return None;
+    };
+    let member = as_printed(member);
+    let beside = lookup
+        .get(&[&[*root], between, &[member.as_str()]].concat())
+        .ok()?;
+    beside.as_str().map(str::to_owned)
 }
 
 impl<'a> Exact<'a> {

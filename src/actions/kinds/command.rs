@@ -3,12 +3,12 @@
 //! At the deadline, its process group is killed and the result is unknown. A later process can take over a
 //! running command, because the host keeps its exit code and output.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use crate::{needs, prelude::*, program::sh};
 use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
 use runbook::kind::{CaptureMode, Command, ExpectedOutput};
-use serde_json::{Map, json};
+use serde_json::{Map, json, value::RawValue};
 
 /// Maximum size of standard output for outputs.
 const CAPTURE_BYTES_MAX: usize = 1024 * 1024;
@@ -229,9 +229,41 @@ pub fn capture_outputs(capture: CaptureMode, bytes: &[u8]) -> Result<Value, Stri
             Ok(json!({ "lines": lines }))
         }
         CaptureMode::Json => match serde_json::from_slice::<Map<String, Value>>(bytes) {
-            Ok(members) => Ok(Value::Object(members)),
+            Ok(members) => {
+                let mut outputs = Value::Object(members);
+                add_printed_numbers(&mut outputs, &String::from_utf8_lossy(bytes));
+                Ok(outputs)
+            }
             Err(error) => Err(format!("it did not print a JSON object: {error}")),
         },
+    }
+}
+
+/// A number such as `1.10`, or one with 30 digits, is read as another one. Its digits are kept beside it.
+fn add_printed_numbers(value: &mut Value, printed: &str) {
+    match value {
+        Value::Array(items) => {
+            let raw = serde_json::from_str::<Vec<&RawValue>>(printed)
+                .into_iter()
+                .flatten();
+            (items.iter_mut().zip(raw))
+                .for_each(|(item, raw)| add_printed_numbers(item, raw.get()));
+        }
+        Value::Object(members) => {
+            for (name, raw) in serde_json::from_str::<BTreeMap<String, &RawValue>>(printed)
+                .into_iter()
+                .flatten()
+            {
+                match members.get_mut(&name) {
+                    Some(Value::Number(number)) if number.to_string() != raw.get() => {
+                        members.insert(runbook::value::as_printed(&name), raw.get().into());
+                    }
+                    Some(member) => add_printed_numbers(member, raw.get()),
+                    None => {}
+                }
+            }
+        }
+        _ => {}
     }
 }
 

@@ -25,7 +25,7 @@ fields! {
     pub struct Http {
         /// `http://host:port/path` or `https://…`. The server's certificate is always checked. In the path, a captured
         /// value must not be empty, `.` or `..`, so that an undo cannot delete a whole collection. A value's `#` is encoded
-        /// there, but `/` and `?` are not.
+        /// there, but `/`, `?` and `%` are not. As the value of a parameter, `&` and `+` are encoded, too.
         pub url: Text,
         /// With `https`: a PEM file with certificate authorities on your machine, instead of the ones that it trusts.
         pub ca: Option<Text> = default,
@@ -140,6 +140,10 @@ impl Spec for Http {
         &["headers", "body", "json", "query", "proxy"]
     }
 
+    fn one_line_field(&self) -> Option<&'static str> {
+        Some("headers")
+    }
+
     fn url_field(&self) -> Option<&'static str> {
         Some("url")
     }
@@ -154,18 +158,6 @@ impl Spec for Http {
     fn lint(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let has_value =
             |text: &str| runbook::template::names(text).is_ok_and(|names| !names.is_empty());
-        if self
-            .url
-            .as_str()
-            .split_once('?')
-            .is_some_and(|(_, query)| has_value(query))
-        {
-            checker.warn(
-                &path.key("url"),
-                "a value with `&` or `#` would break this query",
-                Some("write `query: { NAME: VALUE }`"),
-            );
-        }
         if self.json.is_some() && self.method == Method::Get {
             checker.warn(path, "this sends JSON with GET", Some("add `method: POST`"));
         }

@@ -237,6 +237,9 @@ pub(super) fn recorded_answer<'a>(state: &'a State, id: &InputId) -> Option<&'a 
 
 /// True if the file has another answer than the session. Different spellings of the same value do not count.
 pub(super) fn is_different(input: &Input, text: &str, given: &str) -> bool {
+    if matches!(input.kind, InputKind::Pick { .. }) {
+        return !text::phrase::is_same(text, given);
+    }
     normalize_answer(&input.kind, text).map_or(true, |text| text != given)
 }
 

@@ -88,7 +88,7 @@ pub enum CaptureMode {
     /// Nothing.
     #[default]
     Nothing,
-    /// All of it as `text`, without the last line break. Several lines keep every carriage return.
+    /// All of it as `text`, without the last line break. A carriage return before it goes only if there is just one line.
     Text,
     /// A list of `lines`.
     Lines,

@@ -179,6 +179,22 @@ impl Kind {
         }
     }
 
+    pub(crate) fn one_line_texts(&self) -> Vec<String> {
+        let mut texts = Vec::new();
+        if let Some(wanted) = self.one_line_field() {
+            let mut spec = self.clone();
+            for (_, field) in spec
+                .make_mut()
+                .fields()
+                .into_iter()
+                .filter(|(name, _)| *name == wanted)
+            {
+                field.visit_texts(&mut |slot| texts.push(slot.as_str().to_owned()));
+            }
+        }
+        texts
+    }
+
     /// True if running it changes nothing. Only such a kind can be a gate, a guard or a repeated check.
     pub fn is_read_only(&self) -> bool {
         self.change().is_none()

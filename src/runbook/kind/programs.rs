@@ -14,6 +14,22 @@ use crate::{
 const FALLBACK_MARKERS: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
 /// Words after which a name may be a function, or a program in another directory.
 const REDEFINING: [&str; 5] = [".", "source", "eval", "alias", "PATH="];
+/// A strict line can run in bash, while `/bin/sh` looks for its programs.
+const BASH_BUILTINS: [&str; 13] = [
+    "shopt",
+    "declare",
+    "typeset",
+    "let",
+    "mapfile",
+    "readarray",
+    "pushd",
+    "popd",
+    "dirs",
+    "disown",
+    "builtin",
+    "select",
+    "function",
+];
 /// Programs that run the program named after them.
 const WRAPPERS: [&str; 8] = [
     "sudo", "env", "nice", "timeout", "nohup", "setsid", "time", "chroot",
@@ -56,6 +72,7 @@ impl Command {
         let programs = programs
             .into_iter()
             .filter(|program| !program.is_empty() && !program.contains("{{"))
+            .filter(|program| !(self.is_strict() && BASH_BUILTINS.contains(program)))
             .filter(|program| program.contains('/') || !self.env.contains_key("PATH"));
         programs
             .filter_map(|program| match cwd {
@@ -174,6 +191,16 @@ mod tests {
         ] {
             assert_eq!(shell_programs(line), programs, "{line}");
         }
+    }
+
+    #[test]
+    fn a_strict_line_needs_no_program_for_what_bash_has() {
+        let command = Command {
+            shell: Some("shopt -s nullglob; jq . *".into()),
+            strict: Some(true),
+            ..Command::default()
+        };
+        assert_eq!(command.named_programs(), ["jq"]);
     }
 
     #[test]

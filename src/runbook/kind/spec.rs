@@ -40,6 +40,11 @@ pub trait Spec: Fields + ErasedSpec {
         &[]
     }
 
+    /// Names the field in whose texts a value must not have a line break, or another control character.
+    fn one_line_field(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Names the field with the address of its request. It is private, too.
     fn url_field(&self) -> Option<&'static str> {
         None

@@ -491,12 +491,14 @@ impl<'a> Walker<'a> {
         }
     }
 
-    /// Checks a text, number or bool. A number stays a text if JSON would write it differently than the author.
+    /// Checks a text, number or bool. It stays a text if JSON would write it differently than the author.
     fn check_scalar(&mut self, spot: CheckedValue<'a, '_>) {
         match (&spot.node.content, &*spot.value) {
             (YamlContent::Scalar { text, .. }, Value::Number(number))
                 if number.to_string() == *text => {}
-            (_, Value::Bool(_) | Value::String(_)) => {}
+            (YamlContent::Scalar { text, .. }, Value::Bool(value))
+                if value.to_string() == *text => {}
+            (_, Value::String(_)) => {}
             _ => self.check_text(spot),
         }
     }

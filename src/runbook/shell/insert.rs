@@ -23,6 +23,12 @@ pub enum Unfit {
         "may not stay one word, because a shell reads it a second time there, as after `ssh` or `eval`"
     )]
     ReadAgain,
+    #[error("has a line break or another control character, but must stay within its line")]
+    NotOneLine,
+    #[error(
+        "makes its text longer than the 128 KiB that a program can get as one argument or variable"
+    )]
+    TooLong,
     #[error("may not stay one word {0}")]
     Enclosed(&'static str),
 }
@@ -60,7 +66,7 @@ pub(crate) fn check_placeholders(parts: &[TemplatePart]) -> Result<(), String> {
     for (name, hole) in names.zip(&scan.holes) {
         if let Some(place) = hole.quoting.describe() {
             return Err(format!(
-                "`{{{{ {name} }}}}` is {place}: move it into plain text, because its value is already quoted"
+                "`{{{{ {name} }}}}` is {place}: move it into plain text, where its value gets its own quotes, or pass it through `env`"
             ));
         }
     }

@@ -123,12 +123,16 @@ impl Scan<'_> {
     /// Notes that bash evaluates a word as arithmetic.
     fn evaluate(&mut self, word: &Word<'_>) {
         self.require(word, Needs::Number);
-        let expanded = word.expansions.iter().map(|one| one.name.as_str());
+        let expanded = word
+            .expansions
+            .iter()
+            .filter(|one| !one.is_length)
+            .map(|one| one.name.as_str());
         (self.evaluated).extend(word.names().chain(expanded).map(str::to_owned));
     }
 
     fn require(&mut self, word: &Word<'_>, needs: Needs) {
-        for index in &word.holes {
+        for index in word.holes.iter().chain(&word.echoed) {
             if let Some(hole) = self.holes.get_mut(*index) {
                 hole.needs = hole.needs.max(needs);
             }
@@ -207,6 +211,12 @@ impl<'a> SimpleCommand<'a> {
         self.words.iter().chain(targets)
     }
 
+    fn declares_maps(&self) -> bool {
+        let has_option = |word: &Word<'_>| word.raw.starts_with('-') && word.raw.contains('A');
+        matches!(self.program(), "declare" | "typeset" | "local")
+            && self.arguments().iter().any(has_option)
+    }
+
     fn is_piped(&self) -> bool {
         self.separator == Separator::Pipe && !self.is_substituted
     }
@@ -240,6 +250,8 @@ pub(crate) struct Word<'a> {
     pub text: String,
     /// The numbers of its placeholders, except those within a substitution.
     holes: Vec<usize>,
+    /// Those that a substitution only prints again.
+    echoed: Vec<usize>,
     expansions: Vec<Expansion>,
 }
 
@@ -275,6 +287,7 @@ struct Expansion {
     may_be_unset: bool,
     /// True for `${NAME:=DEFAULT}`.
     assigns: bool,
+    is_length: bool,
 }
 
 impl Expansion {
@@ -283,6 +296,7 @@ impl Expansion {
             name,
             may_be_unset,
             assigns: false,
+            is_length: false,
         }
     }
 }

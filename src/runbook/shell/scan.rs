@@ -3,7 +3,11 @@
 //! It reads the grammar of bash, and never fails. Where dash would read a text in another way, it says that the places
 //! of all later placeholders are unknown.
 
-use std::{collections::BTreeMap, mem::take, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem::take,
+    ops::Range,
+};
 
 use super::{Expansion, Hole, Needs, Quoting, Redirection, Scan, Separator, SimpleCommand, Word};
 
@@ -43,6 +47,8 @@ pub(super) fn scan<'a>(text: &'a str, holes: &[Range<usize>]) -> Scan<'a> {
         enclosing: None,
         depth: 0,
         is_lost: false,
+        maps: BTreeSet::new(),
+        is_in_map: false,
         found: Scan {
             holes: vec![unseen; holes.len()],
             ..Scan::default()
@@ -63,6 +69,9 @@ struct Scanner<'a> {
     enclosing: Option<Quoting>,
     depth: usize,
     is_lost: bool,
+    /// The names after `declare -A`, whose keys are no arithmetic.
+    maps: BTreeSet<String>,
+    is_in_map: bool,
     found: Scan<'a>,
 }
 
@@ -257,6 +266,7 @@ impl<'a> Scanner<'a> {
         if self.sees("(") {
             return self.parenthesis(list);
         }
+        self.is_in_map = list.command.declares_maps();
         let word = self.word(list.command.arguments().is_empty());
         // The number of a file descriptor.
         if word.raw.chars().all(|char| char.is_ascii_digit()) && self.sees_redirection() {
@@ -327,6 +337,11 @@ impl<'a> Scanner<'a> {
             && separator == Separator::Next
         {
             return;
+        }
+        if command.declares_maps() {
+            let words = command.arguments().iter().skip(1);
+            (self.maps)
+                .extend(words.map(|word| word.assigned_name().unwrap_or(word.raw).to_owned()));
         }
         command.separator = separator;
         command.is_substituted = self.depth > 0;
@@ -443,7 +458,9 @@ impl<'a> Scanner<'a> {
                 '(' if before.ends_with(['=', '?', '*', '+', '@']) => {
                     self.nested(None, |scanner| scanner.elements(&mut word));
                 }
-                '[' if may_assign && super::is_name(before) => self.subscript(&mut word),
+                '[' if may_assign && super::is_name(before) && !self.maps.contains(before) => {
+                    self.subscript(&mut word);
+                }
                 _ if ends_word(char) => break,
                 _ => self.part(&mut word, Quoting::Bare),
             }
@@ -463,7 +480,7 @@ impl<'a> Scanner<'a> {
             match self.peek() {
                 None => return self.lacks_end("a `(`"),
                 Some('#') => self.comment(),
-                Some('[') => self.subscript(word),
+                Some('[') if !self.is_in_map => self.subscript(word),
                 Some(char) if ends_word(char) => self.add(word, Quoting::Bare),
                 Some(_) => {
                     let element = self.word(false);
@@ -541,7 +558,16 @@ impl<'a> Scanner<'a> {
     }
 
     fn substitution(&mut self, word: &mut Word<'a>) {
+        let before = self.found.commands.len();
         self.nested(None, |scanner| scanner.list(true));
+        for command in self.found.commands.iter().skip(before) {
+            if matches!(command.program(), "echo" | "printf")
+                && command.separator != Separator::Pipe
+            {
+                word.echoed
+                    .extend(command.words.iter().flat_map(|own| &own.holes));
+            }
+        }
         word.text += "$()";
     }
 
@@ -610,14 +636,13 @@ impl<'a> Scanner<'a> {
     /// Reads what follows `${`.
     fn braces(&mut self, word: &mut Word<'a>, quoting: Quoting) {
         let is_indirect = !self.sees("!}") && self.eat("!");
-        if !self.sees("#}") {
-            self.eat("#");
-        }
+        let is_length = !self.sees("#}") && self.eat("#");
         let name = self.name();
         if self.is_at_hole() {
             self.add(word, Quoting::AfterSign);
         }
-        if self.eat("[") {
+        // The key of a map is a word, as the rest is.
+        if !self.maps.contains(&name) && self.eat("[") {
             self.arithmetic(word, ('[', ']'), 1);
         }
         if is_indirect {
@@ -643,6 +668,7 @@ impl<'a> Scanner<'a> {
         word.expansions.extend(inner.expansions);
         word.expansions.push(Expansion {
             assigns,
+            is_length,
             ..Expansion::of(name, has_default)
         });
     }

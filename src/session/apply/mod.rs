@@ -404,6 +404,7 @@ impl State {
                     self.only_release = None;
                 }
                 self.block_terminals.clear();
+                self.resumed_outputs.clone_from(&self.outputs);
                 self.current_operator.clone_from(operator);
                 self.driver = format!("{operator} on {machine}");
                 self.is_paused = false;

@@ -81,6 +81,7 @@ impl State {
             is_paused: false,
             halts_after: None,
             block_runs: Vec::new(),
+            resumed_outputs: Arc::default(),
             block_terminals: BTreeMap::new(),
             lessons: None,
             repassed_at: Arc::default(),

@@ -254,6 +254,11 @@ impl DecisionDraft<'_> {
         entry: UndoEntry,
     ) -> DecideResult {
         let mut request = self.new_request(model, &entry.host, entry.kind);
+        let undone = self.state.runbook_step(&entry.step);
+        if undone.is_some_and(|step| !step.undo.actions().is_empty()) {
+            let session = &self.state.session.opened.session;
+            (request.kind).assign_attempt_names(&format!("{session}-{}", request.attempt));
+        }
         for guard in model.guards() {
             request
                 .guards

@@ -90,7 +90,8 @@ impl State {
                 "the answer is longer than {ANSWER_BYTES_MAX} bytes"
             ));
         }
-        let text = normalize_answer(&input.kind, text)?;
+        let written = text.as_str();
+        let text = normalize_answer(&input.kind, written)?;
         match &input.kind {
             InputKind::Host(group)
                 if !self
@@ -106,9 +107,18 @@ impl State {
             {
                 return Err(why);
             }
-            InputKind::Pick { .. } => {
+            InputKind::Pick { value, .. } => {
                 let entries = RenderContext::local(self).nameable_entries(input);
-                return picks::choose(input, &entries, &text).map(Some);
+                let is_exact = |entry| {
+                    crate::values::context::member_text(entry, value)
+                        .is_some_and(|own| own == written)
+                };
+                let text = if entries.iter().any(is_exact) {
+                    written
+                } else {
+                    &text
+                };
+                return picks::choose(input, &entries, text).map(Some);
             }
             InputKind::Choice(choices) => {
                 let choice = choices.iter().find(|choice| choice.value == text);

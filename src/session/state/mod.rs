@@ -93,6 +93,8 @@ pub struct State {
     pub side_actions: Vec<SideAction>,
     pub halts_after: Option<StepId>,
     pub block_runs: Vec<crate::BlockRun>,
+    /// The outputs at the last resume. This process has no original of those that are masked.
+    pub(crate) resumed_outputs: Arc<BTreeMap<Register, Arc<BTreeMap<HostName, Value>>>>,
     pub(crate) block_terminals: BTreeMap<HostName, crate::changes::block_terminal::BlockTerminal>,
     /// From leaving the session until its resume.
     pub pause: Option<crate::PauseRun>,

@@ -64,23 +64,40 @@ impl State {
             .skip(next)
             .map(|action| (&action.when, &action.kind));
         let gates = model.gates.iter().map(|gate| (&gate.when, &gate.kind));
-        if let Some(error) = actions
+        let is_lost = |original: &str| {
+            let mut all = self
+                .resumed_outputs
+                .values()
+                .flat_map(|by_host| by_host.values());
+            all.any(|outputs| outputs.to_string().contains(original))
+        };
+        let refusal = actions
             .chain(gates)
-            .find_map(|(when, kind)| render(when, kind).err())
-        {
-            return Some(error.to_string());
-        }
-        model.undo.actions().iter().find_map(|action| match render(&action.when, &action.kind) {
-            Err(error) => Some(format!("its undo could not run: {error}")),
-            Ok(kind) => needs_original(kind?).then(|| {
-                "its undo needs a result that contains a secret. No record has that, so the undo could not run after a resume. Let the step keep a copy on the host, as `edit` and `copy` do".to_owned()
-            }),
+            .find_map(|(when, kind)| match render(when, kind) {
+                Err(error) => Some(error.to_string()),
+                Ok(kind) => (masked_results(kind?).into_iter())
+                    .find(|(_, original)| is_lost(original))
+                    .map(|(placeholder, _)| secret_mark::describe_lost(&placeholder)),
+            });
+        refusal.or_else(|| {
+            model.undo.actions().iter().find_map(|action| match render(&action.when, &action.kind) {
+                Err(error) => Some(format!("its undo could not run: {error}")),
+                Ok(kind) => masked_results(kind?).pop().map(|(placeholder, _)| {
+                    format!("its undo needs `{placeholder}`, which contains a secret. No record has that, so the undo could not run after a resume. Let the step keep a copy on the host, as `edit` and `copy` do")
+                }),
+            })
         })
     }
 }
 
-fn needs_original(mut kind: Kind) -> bool {
-    let mut needs = false;
-    kind.visit_texts(&mut |slot| needs |= secret_mark::has_result(slot.as_str()));
-    needs
+/// The placeholder and the original of each result with a secret that a rendered kind needs.
+fn masked_results(mut kind: Kind) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    kind.visit_texts(&mut |slot| {
+        all.extend(
+            secret_mark::results(slot.as_str())
+                .map(|(name, original)| (name.to_owned(), original.to_owned())),
+        );
+    });
+    all
 }

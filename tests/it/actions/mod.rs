@@ -231,7 +231,10 @@ async fn command_outcome_is_done_failed_or_in_doubt() {
             }),
             "failed: exit code 127: firstlight: cannot run /no/such/program",
         ),
-        (Kind::from(Command::default()), "failed: neither a program"),
+        (
+            Kind::from(Command::default()),
+            "Refused { why: \"neither a program",
+        ),
         (reads("exit 1"), "failed: exit code 1"),
         (reads("exit 0"), "done"),
     ];

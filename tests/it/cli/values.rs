@@ -149,6 +149,16 @@ fn a_step_that_cannot_pass_a_value_on_changes_nothing() {
             json!({ "do": [first, in_env] }),
             "not printed as UTF-8",
         ),
+        (
+            b"1\nADMIN=yes",
+            json!({ "do": [first, { "edit": { "set": { "file": "HOME/in", "lines": { "K=": "OLD" } } } }] }),
+            "line break",
+        ),
+        (
+            &vec![b'a'; 200_000],
+            json!({ "do": [first], "undo": [in_env] }),
+            "128 KiB",
+        ),
         (b"a\0b", json!({ "do": [first, in_env] }), "NUL byte"),
         (
             b"many",
@@ -203,4 +213,55 @@ fn no_output_makes_the_journal_unwritable() {
         assert_eq!(ended, Some(code), "{}", text::truncate(&said, 900, '…'));
         assert_eq!(trial.home.run(&["journal", "verify", "last"]).0, Some(0));
     }
+}
+
+#[test]
+fn an_undo_writes_captured_text_back() {
+    let undo = json!({ "edit": { "write": { "file": "HOME/in", "text": "OLD\n" } } });
+    let trial = Trial::new(
+        b"a\tb\n",
+        &json!({ "do": [{ "command": { "shell": ": > in" } }], "undo": [undo] }),
+    );
+    let (code, said) = trial.run("abort_after: change");
+    assert_eq!(
+        (code, trial.file("in")),
+        (Some(10), Some(b"a\tb\n".into())),
+        "{said}"
+    );
+}
+
+#[test]
+fn a_picked_entry_keeps_its_spaces_and_the_digits_of_its_numbers() {
+    let printed = br#"{ "list": [{ "name": "a" }, { "name": "a ", "version": 1.10, "id": 123456789012345678901234567890 }] }"#;
+    let inputs = json!([{ "id": "one", "title": "One", "type": "pick", "from": "old", "list": "list", "value": "name" }]);
+    let value = "{{ inputs.one }}{{ inputs.one.version }}/{{ inputs.one.id }}";
+    let trial = Trial::new(printed, &json!({ "inputs": inputs, "do": writing(value) }));
+    let runbook = String::from_utf8(trial.file("own.yaml").unwrap()).unwrap();
+    trial.home.write(
+        "own.yaml",
+        &runbook.replace(r#""capture":"text""#, r#""capture":"json""#),
+    );
+    let (code, said) = trial.run("inputs: { one: 'a ' }");
+    assert_eq!(code, Some(0), "{said}");
+    assert_written(&trial, "a 1.10/123456789012345678901234567890");
+}
+
+#[test]
+fn after_a_resume_a_step_that_needs_a_masked_result_changes_nothing() {
+    let guard = json!([{ "files": { "exists": { "path": "HOME/ready" } } }]);
+    let actions = json!([{ "command": { "argv": ["touch", "changed"] } }, writing("OLD")[2]]);
+    let trial = Trial::new(
+        PASSWORD.as_bytes(),
+        &json!({ "guard": guard, "do": actions }),
+    );
+    assert_eq!(trial.run("").0, Some(7));
+    trial.home.write("ready", "");
+    let (code, out, err) = trial
+        .home
+        .run(&["resume", "last", "--answers", "own.answers.yaml"]);
+    assert!(
+        code != Some(0) && (out + &err).contains("`outputs.old.text` contains a secret"),
+        "{err}"
+    );
+    assert_eq!(trial.file("changed"), None);
 }

@@ -184,7 +184,7 @@ fn unquoted_scalars_keep_their_exact_text() {
 
 #[test]
 fn variables_keep_their_type_unless_json_would_respell_them() {
-    let yaml = "format: 1\ncluster:\n  name: c\n  vars: { a: 12, b: 1e3, c: 0123, d: true, e: no, f: 1.5, g: x }\ngroups: \
+    let yaml = "format: 1\ncluster:\n  name: c\n  vars: { a: 12, b: 1e3, c: 0123, d: true, e: no, f: 1.5, g: True }\ngroups: \
                 {}\n";
     let inventory =
         load_inventory("x.yaml", yaml.as_bytes()).unwrap_or_else(|error| panic!("{error}"));
@@ -194,7 +194,7 @@ fn variables_keep_their_type_unless_json_would_respell_them() {
         .map(|(name, value)| (name.as_str(), value.clone()))
         .collect();
     let expected =
-        json!({ "a": 12, "b": "1e3", "c": "0123", "d": true, "e": "no", "f": 1.5, "g": "x" });
+        json!({ "a": 12, "b": "1e3", "c": "0123", "d": true, "e": "no", "f": 1.5, "g": "True" });
     assert_eq!(serde_json::to_value(vars).unwrap(), expected);
 }
 

@@ -188,6 +188,7 @@ fn bash_evaluates_only_whole_numbers() {
         "read -r n <<< @; echo $(($n))",
         "f() { (($1)); }; f @",
         "set -- @; echo $(($1))",
+        "n=$(echo @); echo $((n + $(printf %s @)))",
     ] {
         let quoted = line.replace('@', &format!("'{attack}'"));
         assert!(runs_a_program(&quoted), "bash does not evaluate {line}");
@@ -218,6 +219,9 @@ fn bash_evaluates_only_whole_numbers() {
         "n=$(wc -l < @); ((n > 1))",
         "echo $(($(wc -l < @) + 1))",
         "[ @ -gt 1 ]",
+        "n=@; [[ ${#n} -gt 1 ]]",
+        "echo $(($(echo @ | wc -c)))",
+        "declare -A m=([@]=1); k=@; m[$k]=1; echo ${m[$k]}",
         "[[ @ == a ]]",
         "read -p @ n; ((n))",
     ] {

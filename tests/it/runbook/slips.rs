@@ -22,10 +22,6 @@ fn each_slip_is_a_warning() {
             "",
         ),
         (
-            action("http: { url: 'http://a/?b={{ cluster.name }}' }"),
-            "write `query",
-        ),
-        (
             action(r#"http: { url: 'http://a', body: '["{{ cluster.name }}"]' }"#),
             "write `json",
         ),

@@ -478,6 +478,18 @@ fn a_value_cannot_cut_off_the_path_of_a_url() {
         ("http://h/s/VALUE", " ", None),
         ("http://h/s/VALUE", "..", None),
         ("http://h/s{{ inputs.typed }}", "", Some("http://h/s")),
+        ("http://h/s/VALUE", "a/%2E./b", None),
+        (
+            "http://h/s/VALUE",
+            "a\tb\\c ",
+            Some("http://h/s/a%09b%5Cc%20"),
+        ),
+        (
+            "http://h/s?id=VALUE&z=1",
+            "1+2#3&a=b",
+            Some("http://h/s?id=1%2B2%233%26a=b&z=1"),
+        ),
+        ("http://h/s?VALUE", "a=1&b=2", Some("http://h/s?a=1&b=2")),
         ("http://h/s?page=VALUE", "", Some("http://h/s?page=")),
         ("VALUE", "http://h/a%20b#top", Some("http://h/a%20b#top")),
         (

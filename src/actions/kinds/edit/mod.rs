@@ -240,6 +240,10 @@ impl Spec for Edit {
         })
     }
 
+    fn one_line_field(&self) -> Option<&'static str> {
+        Some("lines")
+    }
+
     fn outputs(&self) -> OutputType {
         OutputType::NONE
     }
