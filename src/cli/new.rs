@@ -27,7 +27,7 @@ const SCHEMA_FILE: &str = "runbook.schema.json";
 pub struct NewArgs {
     /// Its name.
     name: String,
-    /// Make a checklist from this Markdown page, or from standard input with `-`. Its commands are shown, and never run.
+    /// Make a checklist from this Markdown page, or from standard input with `-`. Its commands run only if you ask.
     #[arg(long, value_name = "PAGE", conflicts_with_all = ["drill", "practice"])]
     from: Option<PathBuf>,
     /// Import only the section with this heading, and its subsections. Write `OUTER > INNER` if several have it.

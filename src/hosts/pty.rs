@@ -38,8 +38,8 @@ const CTRL_C: u8 = 3;
 #[derive(Debug)]
 pub enum PtyEvent {
     Output(Vec<u8>),
-    /// The person has typed something, and the program gets it.
-    Typed,
+    /// The person has typed this many bytes, and the program gets them.
+    Typed(usize),
     Ended(ExitStatus),
     /// A stop was requested, or the person's terminal is gone.
     Stopped,
@@ -138,7 +138,7 @@ impl<'a> Pty<'a> {
                     break;
                 };
                 self.unsent.extend(buffer.iter().take(count));
-                return Ok(PtyEvent::Typed);
+                return Ok(PtyEvent::Typed(count));
             }
             self.last_chunks += usize::from(ended.is_some());
             if self.last_chunks < LAST_CHUNKS_MAX

@@ -23,10 +23,13 @@ static PROMPT: LazyLock<Regex> = LazyLock::new(|| {
     regex(r"^\s*(?:\([\w.-]+\) )?(?:\$|\[?([\w.-]+)@([\w.-]+)[: ]?([^\s$#\]]*)\]? ?[$#]) +")
 });
 /// A line that may be a command behind an unknown prompt.
-static MAYBE_PROMPT: LazyLock<Regex> = LazyLock::new(|| regex(r"^\s*\S*[#$>] +[A-Za-z./]"));
+static MAYBE_PROMPT: LazyLock<Regex> =
+    LazyLock::new(|| regex(r"^\s*([~/]\S* )?\S*[#$>] +[A-Za-z./]"));
 /// Such as `mysql> `, `postgres=# ` and `>>> `.
 static OTHER_PROMPT: LazyLock<Regex> =
     LazyLock::new(|| regex(r"^\s*([\w.:\[\]()-]+(>|=[#>])|>>>|[>%]) "));
+/// Such as `/data $ ` in a container.
+static DIRECTORY_PROMPT: LazyLock<Regex> = LazyLock::new(|| regex(r"^\s*[~/]\S* \$ |^\s*[~/] # "));
 static ANNOUNCES_OUTPUT: LazyLock<Regex> = LazyLock::new(|| {
     regex(
         r"(?i)\b(output|prints|returns|response|results?|looks? like|should (see|show|say)|will see|expected|message)\b[^.]*\.?$",
@@ -123,6 +126,9 @@ fn parts_of(code: &str, language: &str, before: &str) -> Result<Vec<Part>, Strin
     }
     if code.lines().any(|line| PROMPT.is_match(line)) {
         return behind_prompts(code);
+    }
+    if code.lines().any(|line| DIRECTORY_PROMPT.is_match(line)) {
+        return Err("it has the prompt of another shell".to_owned());
     }
     let may_be_session = code
         .lines()

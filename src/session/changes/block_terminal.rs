@@ -203,6 +203,11 @@ impl State {
         added
     }
 
+    /// The destination of the `ssh` within which the page has this block.
+    pub fn login_destination(&self, model: &Step, index: usize) -> Option<String> {
+        self.earlier_blocks(model, &LOCAL.into(), index).1?.1.host
+    }
+
     /// Returns the blocks before one, and the login that they leave open.
     fn earlier_blocks(
         &self,

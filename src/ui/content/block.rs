@@ -58,7 +58,7 @@ impl BlockQuestion {
 }
 
 impl BlockChoice {
-    /// It selects the host that the prompt names, or else the first one on which this block has not succeeded yet.
+    /// It selects the host that the prompt or an earlier `ssh` names, or else the first one on which this block has not succeeded yet.
     pub fn new(state: &State, model: &Step, index: usize) -> Result<Self, String> {
         let mut choice = Self {
             step: model.id.clone(),
@@ -68,6 +68,7 @@ impl BlockChoice {
             edit: None,
         };
         let named = choice.block(state)?.prompt.and_then(|prompt| prompt.host);
+        let named = named.or_else(|| state.login_destination(model, index));
         choice.selected = named.and_then(|name| {
             choice
                 .hosts

@@ -145,7 +145,10 @@ fn blocks_share_one_terminal_and_no_record_has_its_variables() {
 fn a_block_stops_at_its_first_failing_command() {
     let dir = tempfile::tempdir().unwrap();
     let blocks = [
-        ("touch a\nsh -c 'exit 3'\ntouch never", "exit code 3"),
+        (
+            "touch a\nsh -c 'exit 3'\ntouch never",
+            "exit code 3, in line 2, so the rest has not run",
+        ),
         ("cd /missing && touch never\ntouch never", "exit code 1"),
         ("false | cat; touch never", "exit code 1"),
         ("touch never\nif true; then", "was not run: exit code 2"),
@@ -271,4 +274,34 @@ pub fn assert_a_job_survives(dir: &Path, host: &'static str, more: &[&str]) {
 #[test]
 fn a_job_survives_its_block() {
     assert_a_job_survives(tempfile::tempdir().unwrap().path(), "local", &[]);
+}
+
+#[test]
+fn the_options_of_a_block_protect_the_next_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let blocks = [
+        "set -fua\nshopt -s dotglob",
+        "shopt -q dotglob\nA=1\necho * \"$(env | grep -c '^A=\\|^firstlight')\" >got\necho \"$1\" >never",
+    ];
+    let mut page = Page::start(dir.path(), "local", &blocks, &[]);
+    page.run();
+    page.ask();
+    page.answer("run", "FAILED");
+    assert_eq!(fs::read_to_string(dir.path().join("got")).unwrap(), "* 1\n");
+    assert!(!dir.path().join("never").exists());
+}
+
+#[test]
+fn keys_that_no_program_reads_need_no_answer() {
+    let dir = tempfile::tempdir().unwrap();
+    let block =
+        "echo $((6 * 7)); for i in $(seq 600); do [ -e go ] && break; sleep 0.1; done\ntouch after";
+    let mut page = Page::start(dir.path(), "local", &[block], &[]);
+    page.ask();
+    page.answer("run", "42\r\n");
+    page.terminal.press("\rtouch never\rhm");
+    page.wait("hm");
+    fs::write(dir.path().join("go"), "").unwrap();
+    page.wait("has ended with exit code 0");
+    assert!(dir.path().join("after").exists() && !dir.path().join("never").exists());
 }

@@ -72,6 +72,10 @@ fn only_shell_commands_with_safe_values_can_run() {
             "```sh\nlogin {{ inputs.key }}\n```",
             Err("needs the secret"),
         ),
+        (
+            "```\n ~ kubectl exec -it db -- sh\n/data $ rm -r wal\n```",
+            Err("another shell"),
+        ),
         ("```yaml\nreboot: true\n```", Err("it is yaml")),
         ("```console\nreboot required\n```", Err("sample output")),
         (
@@ -312,4 +316,11 @@ fn a_block_ends_with_a_login_and_is_split_by_its_prompts() {
         parts,
         [["s2", "promote\nls", "promoted"], ["s1", "rm -r data", ""]]
     );
+}
+
+#[test]
+fn the_host_of_an_earlier_login_is_proposed() {
+    let (_, sim) = question(&["ssh ada@s2", "ls"], 1, "local");
+    let choice = ui::BlockChoice::new(&sim.state, sim.state.step_with_blocks().unwrap(), 1);
+    assert_eq!(choice.unwrap().host(), Some(&"s2".into()));
 }

@@ -34,8 +34,9 @@ pub(super) struct Conversation<'a> {
     stop: &'a StopSignal,
     token: &'a str,
     reports: Reports,
-    /// True if the person has typed during the last command.
-    pub has_typed: bool,
+    last: ShellState,
+    /// The bytes that the person has typed during the last command.
+    typed: usize,
 }
 
 impl<'a> Conversation<'a> {
@@ -45,7 +46,8 @@ impl<'a> Conversation<'a> {
             stop,
             token,
             reports: Reports::new(token),
-            has_typed: false,
+            last: ShellState::default(),
+            typed: 0,
         }
     }
 
@@ -53,7 +55,7 @@ impl<'a> Conversation<'a> {
     pub fn wait(&mut self) -> Result<ShellState, Over> {
         loop {
             match self.pty.next(self.stop)? {
-                PtyEvent::Typed => self.has_typed = true,
+                PtyEvent::Typed(count) => self.typed += count,
                 PtyEvent::Ended(status) => return Err(Over::Ended(status)),
                 PtyEvent::Stopped => return Err(Over::Stopped),
                 PtyEvent::Output(bytes) => {
@@ -61,9 +63,14 @@ impl<'a> Conversation<'a> {
                     let mut stdout = io::stdout();
                     stdout.write_all(&shown).and_then(|()| stdout.flush())?;
                     if let Some(report) = report {
-                        let why = "its shell cannot report its variables: it needs `base64`, and at most 12 MB of them";
-                        return ShellState::read(&report)
-                            .ok_or_else(|| io::Error::other(why).into());
+                        if !report.is_empty() {
+                            self.last = ShellState::read(&report).unwrap_or_default();
+                        }
+                        if self.last.directory().is_empty() {
+                            let why = "its shell cannot report its variables: it needs `base64`, and at most 12 MB of them";
+                            return Err(io::Error::other(why).into());
+                        }
+                        return Ok(self.last.clone());
                     }
                 }
             }
@@ -80,9 +87,15 @@ impl<'a> Conversation<'a> {
             }
         }
         typed.push(END_OF_COMMAND);
-        self.has_typed = false;
+        self.typed = 0;
         self.pty.send(&typed);
         self.wait()
+    }
+
+    /// True if the last command has read some of the person's keys. An impatient Enter waits unread.
+    pub fn has_taken_keys(&mut self) -> Result<bool, Over> {
+        let typed = self.typed;
+        Ok(typed > 0 && self.run(b"")?.unread() != Some(typed))
     }
 
     /// True if the person answers with `run`.
@@ -142,7 +155,7 @@ impl Reports {
             } else if self.report.len() + self.held_back.len() < REPORT_BYTES_MAX {
                 self.held_back.push(*byte);
             } else {
-                (self.report, complete) = (Vec::new(), Some(Vec::new()));
+                (self.report, complete) = (Vec::new(), Some(b"too long".to_vec()));
                 self.held_back.clear();
             }
         }

@@ -9,26 +9,11 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use runbook::model::HostName;
 
-/// Bash changes these by itself.
-const VOLATILE: [&str; 13] = [
-    "_",
-    "RANDOM",
-    "SRANDOM",
-    "SECONDS",
-    "LINENO",
-    "PIPESTATUS",
-    "FUNCNAME",
-    "PWD",
-    "DIRSTACK",
-    "SHELLOPTS",
-    "COLUMNS",
-    "LINES",
-    "HISTCMD",
-];
-const VOLATILE_PREFIXES: [&str; 3] = ["BASH", "EPOCH", "firstlight_"];
 const DIRECTORY: &str = "directory";
+const UNREAD: &str = "unread";
 
-/// Everything in a shell at one moment, as `shell.sh` reports it. The name of a variable begins with `$`.
+/// Everything in a shell at one moment, as `shell.sh` reports it. The name of a variable begins with `$`, and that of
+/// other code to run with `-`.
 #[derive(Clone, Default)]
 pub(super) struct ShellState(BTreeMap<String, Vec<u8>>);
 
@@ -38,20 +23,17 @@ impl ShellState {
         let fields: Vec<&[u8]> = bytes.split(|byte| *byte == 0).collect();
         let pairs = (fields.as_chunks().0.iter())
             .map(|[name, code]| (String::from_utf8_lossy(name).into_owned(), code.to_vec()));
-        let is_volatile = |name: &str| {
-            VOLATILE.contains(&name)
-                || VOLATILE_PREFIXES
-                    .iter()
-                    .any(|prefix| name.starts_with(prefix))
-        };
-        let all: BTreeMap<_, _> = pairs
-            .filter(|(name, _)| !name.strip_prefix('$').is_some_and(is_volatile))
-            .collect();
+        let all: BTreeMap<_, _> = pairs.collect();
         all.contains_key(DIRECTORY).then_some(Self(all))
     }
 
     pub fn directory(&self) -> &[u8] {
         self.0.get(DIRECTORY).map_or(&[], Vec::as_slice)
+    }
+
+    /// How many typed bytes no program had read before the last command.
+    pub fn unread(&self) -> Option<usize> {
+        str::from_utf8(self.0.get(UNREAD)?).ok()?.parse().ok()
     }
 
     pub fn has_variable(&self, name: &str) -> bool {
@@ -73,8 +55,9 @@ impl ShellState {
         &'a self,
         before: &'a Self,
     ) -> impl Iterator<Item = (&'a String, &'a Vec<u8>)> {
-        (self.0.iter())
-            .filter(|(name, code)| *name != DIRECTORY && before.0.get(*name) != Some(code))
+        (self.0.iter()).filter(|(name, code)| {
+            name.starts_with(['$', '-']) && before.0.get(*name) != Some(code)
+        })
     }
 
     /// What a new shell needs to be like this one. `login` is how this one began.

@@ -65,7 +65,9 @@ pub async fn run(context: &Context<'_>, text: &str, setup: &BlockSetup) -> Actio
     let (end, progress) = ran
         .await
         .map_err(|error| ActionError::InDoubt(error.to_string()))?;
+    let line = progress.line.filter(|_| matches!(end, End::Shell(_)));
     let (finding, seen) = describe(end, is_remote);
+    let seen = seen + &phrase(", in line ", line, ", so the rest has not run");
     let Some(shells) = progress.shells else {
         return refused(seen);
     };
@@ -106,6 +108,8 @@ struct Progress {
     shells: Option<Shells>,
     /// The commands that have succeeded.
     completed: String,
+    /// The line in which the running command ends, if others follow.
+    line: Option<usize>,
 }
 
 /// The shell at three moments.
@@ -142,26 +146,33 @@ impl Block {
         self.ask_about_directory(&shell, &first)?;
         let last = first.clone();
         let shells = progress.shells.insert(Shells { login, first, last });
-        for piece in &pieces {
+        for (index, piece) in pieces.iter().enumerate() {
+            let (done, rest) = self.text.split_at(piece.end);
+            let has_rest = index + 1 < pieces.len();
+            progress.line = has_rest.then(|| done.lines().count());
             shells.last = shell.run(piece.text.as_bytes())?;
             progress.completed += piece.text;
-            if shell.has_typed && !piece.only_asks && Some(piece) != pieces.last() {
-                self.ask_about_rest(&shell, piece)?;
+            if has_rest && !piece.only_asks && shell.has_taken_keys()? {
+                self.ask_about_rest(&shell, done.lines().count(), rest)?;
             }
         }
         shell.run(b"exit 0")?;
         Err(io::Error::other("its shell did not end").into())
     }
 
-    /// Nothing runs if a command has a syntax error.
+    /// Nothing runs if the text has a syntax error, or if bash does not take each piece for a complete command.
     fn preparation(&self, pieces: &[Piece<'_>]) -> Vec<u8> {
-        let checks = pieces.iter().map(|piece| {
+        let apart: String = pieces
+            .iter()
+            .flat_map(|piece| ["{\n", piece.text, "\n}\n"])
+            .collect();
+        let check = |text: &str| {
             format!(
                 "printf %s {} | \"$BASH\" -O extglob -n || exit 2\n",
-                shell_quote(piece.text)
+                shell_quote(text)
             )
-        });
-        let mut code = checks.collect::<String>().into_bytes();
+        };
+        let mut code = (check(&self.text) + &check(&apart)).into_bytes();
         code.extend(
             self.remembered
                 .iter()
@@ -190,19 +201,18 @@ impl Block {
     }
 
     /// Any program can be a shell on another machine.
-    fn ask_about_rest(&self, shell: &Conversation<'_>, piece: &Piece<'_>) -> Result<(), End> {
-        let (done, rest) = self.text.split_at(piece.end);
-        let (line, place) = (done.lines().count(), &self.place);
+    fn ask_about_rest(&self, shell: &Conversation<'_>, line: usize, rest: &str) -> Result<(), End> {
+        let place = &self.place;
         let rest: String = rest.lines().flat_map(|line| ["  ", line, "\n"]).collect();
         let question = format!(
-            "You have typed into the command that ends in line {line}.\n\
+            "The command in line {line} has read your keys.\n\
              If that was a shell, the page may mean these lines for it:\n{rest}Run them on {place}?"
         );
         if shell.agrees(&question)? {
             Ok(())
         } else {
             Err(End::Declined(format!(
-                "your stop after line {line}, so the rest has not run"
+                "your answer after line {line}, so the rest has not run"
             )))
         }
     }
