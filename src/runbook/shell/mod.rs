@@ -76,6 +76,7 @@ pub fn pieces(text: &str) -> Vec<Piece<'_>> {
                 end,
                 opens_shell: launchers::login(own),
                 leaves_shell: matches!(own, [one] if matches!(one.program(), "exit" | "logout")),
+                cuts_pipe: own.windows(2).any(|pair| matches!(pair, [from, to] if from.separator == Separator::Pipe && to.may_stop_reading())),
                 only_asks: own.iter().all(|command| command.program() == "read"),
             });
             start = end;
@@ -94,6 +95,8 @@ pub struct Piece<'a> {
     pub leaves_shell: bool,
     /// True if what a person types during it is only the value of a variable.
     pub only_asks: bool,
+    /// True if a program such as `head` may end a pipe, which makes the one before it fail.
+    pub cuts_pipe: bool,
 }
 
 /// A command that opens a shell for a person.
@@ -215,6 +218,20 @@ impl<'a> SimpleCommand<'a> {
         let has_option = |word: &Word<'_>| word.raw.starts_with('-') && word.raw.contains('A');
         matches!(self.program(), "declare" | "typeset" | "local")
             && self.arguments().iter().any(has_option)
+    }
+
+    fn may_stop_reading(&self) -> bool {
+        let is_early = |word: &Word<'_>| {
+            word.raw == "--quiet"
+                || word.raw.starts_with('-')
+                    && !word.raw.starts_with("--")
+                    && word.raw.contains(['q', 'm'])
+        };
+        match self.program() {
+            "head" | "less" | "more" => true,
+            "grep" | "egrep" => self.arguments().iter().any(is_early),
+            _ => false,
+        }
     }
 
     fn is_piped(&self) -> bool {

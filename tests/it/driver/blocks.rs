@@ -151,6 +151,10 @@ fn a_block_stops_at_its_first_failing_command() {
         ),
         ("cd /missing && touch never\ntouch never", "exit code 1"),
         ("false | cat; touch never", "exit code 1"),
+        (
+            "yes | head -n 1 && touch cut\nfalse | cat\ntouch never",
+            "exit code 1, in line 2",
+        ),
         ("touch never\nif true; then", "was not run: exit code 2"),
         (
             "false || echo a\nif false; then\n  touch never\nfi\ncat <<END \\\n  >b\n$#\nfalse\nEND\n# the end",
@@ -168,6 +172,7 @@ fn a_block_stops_at_its_first_failing_command() {
         page.answer("run anyway", end);
         page.next();
     }
+    assert!(dir.path().join("cut").exists());
     assert!(dir.path().join("a").exists() && !dir.path().join("never").exists());
     assert_eq!(
         fs::read_to_string(dir.path().join("b")).unwrap(),

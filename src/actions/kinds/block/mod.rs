@@ -150,9 +150,16 @@ impl Block {
             let (done, rest) = self.text.split_at(piece.end);
             let has_rest = index + 1 < pieces.len();
             progress.line = has_rest.then(|| done.lines().count());
+            if piece.cuts_pipe {
+                shell.run(b"firstlight_before=$SHELLOPTS; set +o pipefail")?;
+            }
             shells.last = shell.run(piece.text.as_bytes())?;
             progress.completed += piece.text;
-            if has_rest && !piece.only_asks && shell.has_taken_keys()? {
+            let asks = has_rest && !piece.only_asks && shell.has_taken_keys()?;
+            if piece.cuts_pipe {
+                shell.run(b"[[ $firstlight_before != *pipefail* ]] || set -o pipefail")?;
+            }
+            if asks {
                 self.ask_about_rest(&shell, done.lines().count(), rest)?;
             }
         }
