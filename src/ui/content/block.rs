@@ -284,8 +284,10 @@ impl BlockQuestion {
         self.doubts
             .extend(start.missing.iter().map(describe_missing));
         if !start.missing.is_empty() {
-            self.doubts
-                .push("If you edit this block, those commands stand in front of it.".to_owned());
+            self.doubts.push(
+                "To do that, edit this block: the editor has those commands in front of it."
+                    .to_owned(),
+            );
         }
         if !unset.is_empty() {
             self.doubts.push(format!(

@@ -258,3 +258,22 @@ fn a_value_that_another_shell_would_split_is_refused() {
         rendered("17").unwrap();
     }
 }
+
+#[test]
+fn any_text_is_scanned_to_its_end() {
+    let signs: Vec<&str> = r#"$ ( ) (( )) { } [ ] [[ ]] ' " ` \ # ; ;; & | < << > = a= é case in esac function if fi ! : @ declare -A"#.split(' ').chain([" ", "\n", "\0"]).collect();
+    let random = (0..5_000).map(|seed| {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        (0..rng.usize(..25))
+            .map(|_| signs[rng.usize(..signs.len())])
+            .collect()
+    });
+    for text in random.chain(["$(", "${a:-", "\"$((", "a=("].map(|sign| sign.repeat(20_000))) {
+        let whole: String = runbook::shell::pieces(&text)
+            .iter()
+            .map(|piece| piece.text)
+            .collect();
+        assert!(text.starts_with(&whole), "{text:?}");
+        drop(render(&text, "a b"));
+    }
+}
