@@ -13,6 +13,8 @@ use crate::{
     text::Text,
 };
 
+static GAP: LazyLock<Regex> = LazyLock::new(|| regex(r"<([A-Za-z](?:[\w. -]*\w)?)>"));
+
 /// A block with its values filled in, or a part of one whose prompts name several hosts or users.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CodeBlock {
@@ -20,7 +22,7 @@ pub struct CodeBlock {
     pub shown: String,
     /// The text to run, or why it can only be copied.
     pub commands: Result<String, String>,
-    /// Its commands for a person, also if they can only be copied.
+    /// Its commands, also if they can only be copied. A gap is a word here, such as `‹host›`.
     pub written: String,
     pub prompt: Option<Prompt>,
     /// The lines that count as sample output.
@@ -60,7 +62,7 @@ impl Runbook {
                 Ok(parts) => blocks.extend(parts.into_iter().map(|part| {
                     CodeBlock {
                         shown: shown.clone(),
-                        written: for_people(&part.commands),
+                        written: for_people(&GAP.replace_all(&part.commands, "‹$1›")),
                         commands: self.with_values(&Text(part.commands), lookup),
                         prompt: part.prompt,
                         output: part
@@ -125,6 +127,5 @@ pub fn up_to_login(commands: &str) -> (&str, &str) {
 
 /// Finds a gap for the reader, such as `<host>`. A shell would take it for two redirections.
 pub fn gap_in(commands: &str) -> Option<&str> {
-    static GAP: LazyLock<Regex> = LazyLock::new(|| regex(r"<[A-Za-z]([\w. -]*\w)?>"));
     Some(GAP.find(commands)?.as_str())
 }

@@ -248,6 +248,7 @@ fn a_block_that_may_not_do_what_its_page_means_takes_a_deliberate_answer() {
             1,
             Some("opened a shell with `ssh s2`"),
         ),
+        (&["ssh <server>", "rm -r data"], 1, Some("`ssh ‹server›`")),
         (&["ssh ada@s1", "rm -r data"], 1, None),
         (
             &["sudo -iu postgres\npsql -l", "rm -r data"],
