@@ -10,7 +10,7 @@ use crate::{
     },
     template::{self, Lookup, PlaceholderName, RenderError, TemplatePart},
     text::{ShellText, Text, TextSlot},
-    value::{Found, Withheld},
+    value::{Exact, Found, Withheld},
 };
 
 /// The limit of Linux, with room for the name of a variable.
@@ -63,10 +63,14 @@ fn render_parts(
             TemplatePart::Literal(literal) if is_private => secret_mark::escape(&literal),
             TemplatePart::Literal(literal) => literal,
             TemplatePart::Placeholder(name) => match Found::at(&name.parts(), lookup)?.exact() {
-                Ok(value) => {
-                    let value = before_suffix(&name, value.as_str(), parts.peek(), lookup);
-                    insert(slot, &rendered, &name, value, holes.next())?
-                }
+                Ok(value) => insert(
+                    slot,
+                    (&rendered, parts.peek()),
+                    &name,
+                    value,
+                    holes.next(),
+                    lookup,
+                )?,
                 Err(Withheld::Secret { original }) if is_private && !original.is_empty() => {
                     secret_mark::of_result(&name.to_string(), &original)
                 }
@@ -184,11 +188,13 @@ pub(crate) fn before_suffix<'a>(
 
 fn insert(
     slot: &TextSlot<'_>,
-    before: &str,
+    (before, next): (&str, Option<&TemplatePart>),
     name: &PlaceholderName,
-    value: &str,
+    value: Exact<'_>,
     hole: Option<Hole>,
+    lookup: &dyn Lookup,
 ) -> Result<String, RenderError> {
+    let value = before_suffix(name, value.as_str(), next, lookup);
     let is_captured = matches!(*name.parts(), ["outputs", ..]);
     let is_secret = match *name.parts() {
         ["secrets", _] => true,
