@@ -19,7 +19,7 @@ phases:
         instructions: |
           ```console
           $ read -r -p "Key $((1 + 1)): " key
-          Key 2: (typed)
+          Key N: (typed)
           $ echo "got $key over ${SSH_TTY:+ssh}"; sleep 100
           ```
 "#;
