@@ -236,8 +236,8 @@ fn is_in_path(before: &str) -> bool {
     !before.is_empty() && !before.contains(['?', '#'])
 }
 
-/// Returns a value for its place in a URL. It can have slashes and a query, but cannot cut the path off with `#`. What a
-/// parser of URLs would drop or turn into a slash is encoded, and so is what would end the value of a parameter.
+/// Returns a value for its place in a URL. It can have slashes and a query, but cannot cut the path off with `#`. Spaces,
+/// control characters and backslashes are encoded. In the value of a parameter, so are `&` and `+`.
 pub fn in_url(before: &str, value: &str) -> String {
     if before.is_empty() {
         return value.to_owned();

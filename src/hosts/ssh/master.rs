@@ -80,8 +80,8 @@ const BATCH_OPTIONS: &[&str] = &[BATCH, "-oStrictHostKeyChecking=yes", "-oLogLev
 /// outlive this process for long.
 const MASTER_OPTIONS: &[&str] = &["-M", "-N", "-f", "-oControlPersist=15m"];
 
-/// Options for a person's terminal. It has a connection of its own, which survives two minutes without a network, and
-/// which later terminals on that host use again.
+/// Options for a person's terminal. It uses a second connection, which waits two minutes for a lost network. Later
+/// terminals on that host use it again.
 const TERMINAL_OPTIONS: &[&str] = &[
     "-t",
     "-oServerAliveInterval=10",

@@ -1,7 +1,7 @@
 //! The one scanner of shell text. It finds the commands, their words, and the quotes around each placeholder.
 //!
-//! It reads the grammar of bash, and never fails. Where dash would read a text in another way, it says that the places
-//! of all later placeholders are unknown.
+//! It reads the grammar of bash, and never fails. If dash would read a part differently, all later placeholders get
+//! `Quoting::Unknown`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

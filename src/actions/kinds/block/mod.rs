@@ -167,7 +167,7 @@ impl Block {
         Err(io::Error::other("its shell did not end").into())
     }
 
-    /// Nothing runs if the text has a syntax error, or if bash does not take each piece for a complete command.
+    /// Checks the syntax of the whole text and of each piece, and then restores what earlier blocks have left.
     fn preparation(&self, pieces: &[Piece<'_>]) -> Vec<u8> {
         let apart: String = pieces
             .iter()
