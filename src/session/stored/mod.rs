@@ -20,19 +20,20 @@ use runbook::{
     output::Output,
     retired,
     stored::OldOutputs,
+    value,
 };
 use text::units::release;
 
-/// True for the versions that left some facts to their sentences.
-fn wrote_sentences(version: &str) -> bool {
-    release::parse(version).is_some_and(|release| (release.major, release.minor) < (0, 5))
-}
+/// The first release that left no facts to its sentences.
+const TYPED_FACTS: (u16, u16) = (0, 5);
+/// The first release that marked a result with stars in place of a secret.
+const MARKED_STARS: (u16, u16) = (0, 10);
 
 /// Reads the events of one journal, in order.
 #[derive(Default)]
 pub struct Upgrader {
-    /// True while the events come from a version before 0.5.0.
-    reads_sentences: bool,
+    /// The release that has written the current events.
+    writer: Option<(u16, u16)>,
     /// The first event, until `initial` is made from it.
     opened: Option<Box<SessionStart>>,
     /// For the titles of the steps. It is made late, because a list of sessions needs none.
@@ -57,7 +58,7 @@ impl Upgrader {
         }
         let mut event = serde_json::from_value(json)?;
         self.follow(&event);
-        if self.reads_sentences {
+        if self.is_before(TYPED_FACTS) {
             self.add_facts(&mut event);
         }
         self.complete_outputs(&mut event);
@@ -67,16 +68,24 @@ impl Upgrader {
         Ok(event)
     }
 
+    fn set_writer(&mut self, version: &str) {
+        self.writer = release::parse(version).map(|release| (release.major, release.minor));
+    }
+
+    fn is_before(&self, release: (u16, u16)) -> bool {
+        self.writer.is_some_and(|writer| writer < release)
+    }
+
     /// Keeps what later events refer to.
     fn follow(&mut self, event: &Event) {
         match event {
             Event::Opened(opened) => {
-                self.reads_sentences = wrote_sentences(&opened.version);
-                if self.reads_sentences {
+                self.set_writer(&opened.version);
+                if self.is_before(TYPED_FACTS) {
                     self.opened = Some(opened.clone());
                 }
             }
-            Event::Resumed { version, .. } => self.reads_sentences = wrote_sentences(version),
+            Event::Resumed { version, .. } => self.set_writer(version),
             Event::AttemptStarted {
                 attempt,
                 host,
@@ -162,10 +171,23 @@ impl Upgrader {
             _ => return,
         };
         let Some(kind) = kind else { return };
+        if kind.facts().capture.is_some() && self.is_before(MARKED_STARS) {
+            mark_stars(outputs);
+        }
         OldOutputs::complete_all(kind, outputs, self.prediction.as_ref());
         if kind.report_role() == Some(ReportRole::LossPredicted) {
             self.prediction = Some(outputs.clone());
         }
+    }
+}
+
+/// Stars that a program has printed cannot be told from those of a secret, so neither reach an action.
+fn mark_stars(output: &mut Value) {
+    match output {
+        Value::String(text) if text.contains("***") => *text = value::inexact(text),
+        Value::Array(items) => items.iter_mut().for_each(mark_stars),
+        Value::Object(members) => members.values_mut().for_each(mark_stars),
+        _ => {}
     }
 }
 

@@ -130,3 +130,24 @@ fn a_stored_runbook_is_not_checked_again() {
         "{problems}"
     );
 }
+
+#[test]
+fn stars_that_an_earlier_release_has_captured_reach_no_action() {
+    for (version, is_marked) in [("0.9.0", true), ("0.10.0", false)] {
+        let mut upgrader = Upgrader::default();
+        let kind = json!({ "command": { "argv": ["cat", "settings"], "capture": "text" } });
+        let done = json!({ "finding": "holds", "seen": "", "outputs": { "text": "password=***", "lines": ["port=1"] } });
+        let events = [
+            json!({ "resumed": { "operator": "a", "machine": "m", "version": version, "pid": 1 } }),
+            json!({ "attempt_started": {
+                "attempt": 1, "step": "b", "host": "s1", "action": 0, "kind": kind, "guards": [], "timeout_ms": 1,
+            } }),
+            json!({ "attempt_finished": { "attempt": 1, "took_ms": 1, "outcome": { "done": done } } }),
+        ];
+        let [.., last] = events.map(|event| json!(upgrader.upgrade(event).unwrap()));
+        let outputs = &last["attempt_finished"]["outcome"]["done"]["outputs"];
+        let text = outputs["text"].as_str().unwrap();
+        assert_eq!(runbook::value::has_mark(text), is_marked, "{version}");
+        assert_eq!(outputs["lines"], json!(["port=1"]));
+    }
+}
