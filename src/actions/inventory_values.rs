@@ -233,16 +233,12 @@ fn find_useless_status_command(
 const ALWAYS_SUCCEED: [&str; 11] = [
     "true", ":", "echo", "printf", "date", "hostname", "uptime", "whoami", "id", "sleep", "ps",
 ];
-/// Programs that run another program.
-const WRAPPERS: [&str; 5] = ["sudo", "env", "nice", "exec", "command"];
 
 /// Returns whether a command obviously always exits with 0.
 fn always_succeeds(argv: &[&str]) -> bool {
-    let mut words = argv.iter().copied().skip_while(|word| {
-        WRAPPERS.contains(&file_name(word)) || word.starts_with('-') || word.contains('=')
-    });
+    let mut words = runbook::shell::unwrapped(argv).0.iter().copied();
     let program = words.next().map_or("", file_name);
-    if !matches!(program, "sh" | "bash" | "dash" | "ash" | "ksh" | "zsh") {
+    if !runbook::shell::SHELLS.contains(&program) {
         return ALWAYS_SUCCEED.contains(&program);
     }
     let script = words

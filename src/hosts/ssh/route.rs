@@ -2,8 +2,8 @@
 //!
 //! ssh itself evaluates the user's configuration (`ssh -G`, since OpenSSH 6.8).
 
-/// Options of ssh that have a value, as in its manual.
-const OPTIONS_WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
+use runbook::shell::SSH_OPTIONS_WITH_VALUE;
+
 /// Characters that only a shell can interpret.
 const SHELL_CHARACTERS: &[char] = &[
     '$', '`', '|', '&', ';', '<', '>', '(', ')', '*', '?', '[', '\\', '#',
@@ -167,7 +167,7 @@ fn parse_proxy_command(command: &str) -> Option<(Destination, Option<String>)> {
         // `-qW %h:%p` is `-q -W %h:%p`.
         while let Some(flag) = flags.chars().next() {
             flags = flags.get(flag.len_utf8()..)?;
-            if !OPTIONS_WITH_VALUE.contains(flag) {
+            if !SSH_OPTIONS_WITH_VALUE.contains(flag) {
                 if !"NnqTt".contains(flag) {
                     jump.options.push(format!("-{flag}"));
                 }

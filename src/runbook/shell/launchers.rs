@@ -18,7 +18,8 @@ const WRAPPERS: [(&str, &str); 9] = [
     ("timeout", "ks"),
     ("sshpass", "pfdP"),
 ];
-const SSH_OPTIONS_WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
+/// As in the manual of ssh.
+pub const SSH_OPTIONS_WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
 /// These join all their words into one command.
 const JOINING: [&str; 6] = ["watch", "pssh", "parallel-ssh", "pdsh", "clush", "parallel"];
 /// These run their last words in a container, or with another view of the machine.
@@ -64,7 +65,7 @@ fn after_options<'w>(mut words: &'w [&'w str], with_value: &str) -> (&'w [&'w st
 }
 
 /// Returns the command behind `sudo` and the like, and whether one of them starts a shell for it.
-fn unwrapped<'w>(mut words: &'w [&'w str]) -> (&'w [&'w str], bool) {
+pub fn unwrapped<'w>(mut words: &'w [&'w str]) -> (&'w [&'w str], bool) {
     let mut has_shell = false;
     while let [program, rest @ ..] = words
         && let Some((name, with_value)) = WRAPPERS

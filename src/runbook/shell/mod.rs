@@ -13,7 +13,8 @@ use std::{collections::BTreeSet, ops::Range};
 
 use crate::{kind::file_name, template::TemplatePart};
 
-pub(crate) use launchers::{SHELLS, words_read_again};
+pub(crate) use launchers::words_read_again;
+pub use launchers::{SHELLS, SSH_OPTIONS_WITH_VALUE, unwrapped};
 
 /// Words that come before a command.
 const OPENING: [&str; 11] = [
