@@ -285,7 +285,7 @@ impl BlockQuestion {
             .extend(start.missing.iter().map(describe_missing));
         if !start.missing.is_empty() {
             self.doubts.push(
-                "To do that, edit this block: the editor has those commands in front of it."
+                "You can also edit this block: the editor has those commands in front of it."
                     .to_owned(),
             );
         }
@@ -308,7 +308,9 @@ impl BlockQuestion {
 fn describe_missing(block: &MissingBlock) -> String {
     let (title, what) = (&block.step_title, &block.what);
     let commands = text::truncate(&block.commands.join("; "), 120, '…');
-    format!("It lacks {what}. First run `{commands}`, of the step “{title}”.")
+    format!(
+        "It needs {what} from `{commands}`. That block, of the step “{title}”, must succeed first."
+    )
 }
 
 /// Where a block would run, as far as that is known.

@@ -21,6 +21,7 @@ use text::phrase;
 pub struct RunBlock {
     choice: BlockChoice,
     has_parts: bool,
+    has_doubts: bool,
     /// What was typed so far, once Enter has met a doubt.
     phrase: Option<Editor>,
 }
@@ -41,6 +42,7 @@ impl RunBlock {
         match choice {
             Ok(choice) => ui.open_dialog(Self {
                 has_parts: choice.has_parts(state),
+                has_doubts: has_doubts(&choice, state),
                 choice,
                 phrase: None,
             }),
@@ -64,10 +66,15 @@ impl RunBlock {
             && let DialogKind::RunBlock(own) = &mut dialog.kind
         {
             own.choice.set_text(state, text);
+            own.has_doubts = has_doubts(&own.choice, state);
             dialog.revision += 1;
             dialog.refusal = None;
         }
     }
+}
+
+fn has_doubts(choice: &BlockChoice, state: &State) -> bool {
+    (choice.question(state)).is_ok_and(|question| !question.doubts.is_empty())
 }
 
 /// The position of the block that `y` would copy. If the page shows none, the step's only block.
@@ -103,7 +110,11 @@ impl DialogContent for RunBlock {
             },
             has_fields: has_choice && !has_phrase,
             allows_fast_typing: has_phrase,
-            ..DialogOptions::confirm("run it")
+            ..DialogOptions::confirm(if self.has_doubts && !has_phrase {
+                "go on"
+            } else {
+                "run it"
+            })
         }
     }
 
@@ -165,6 +176,7 @@ impl DialogContent for RunBlock {
     fn next_field(&mut self, state: &State) {
         if self.phrase.is_none() {
             self.choice = self.choice.next(state);
+            self.has_doubts = has_doubts(&self.choice, state);
         }
     }
 

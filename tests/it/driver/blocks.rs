@@ -192,7 +192,7 @@ fn after_a_resume_a_block_names_the_one_to_run_first() {
     page.run();
     let mut page = page.resumed();
     let question = page.ask();
-    assert!(question.contains("It lacks the directory, STAGE. First run `cd spool; export STAGE=staging`, of the step “Step 1”"), "{question}");
+    assert!(question.contains("It needs the directory, STAGE from `cd spool; export STAGE=staging`. That block, of the step “Step 1”"), "{question}");
     page.answer("run", "goes back.");
     assert!(!dir.path().join("stage").exists());
     page.answer("run anyway", "exit code 0");

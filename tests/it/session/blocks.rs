@@ -206,31 +206,37 @@ fn question(blocks: &[&str], index: usize, host: &str) -> (ui::BlockChoice, Sim<
 
 #[test]
 fn a_block_that_may_not_do_what_its_page_means_takes_a_deliberate_answer() {
+    // The hosts are on this machine, so their user is that of the test.
+    let user = std::env::var("USER").unwrap_or_else(|_| "root".to_owned());
+    let at_home = format!("{user}@s1.example:~# rm -r data");
+    let in_spool = format!("{user}@s1:/srv/spool# rm -r ./*");
     for (blocks, index, doubt) in [
         (
             &["cd /srv/spool", "rm -rf ./*"][..],
             1,
-            Some("It lacks the directory. First run `cd /srv/spool`"),
+            Some("It needs the directory from `cd /srv/spool`"),
         ),
         (
             &["cd /a", "cd /b", "cd c", "ls"],
             3,
-            Some("`cd /b`, of the step “Work”. It lacks the directory. First run `cd c`"),
+            Some(
+                "`cd /b`. That block, of the step “Work”, must succeed first. It needs the directory from `cd c`",
+            ),
         ),
-        (&["cd ..", "cd ..\nls"], 1, Some("It lacks the directory")),
+        (&["cd ..", "cd ..\nls"], 1, Some("It needs the directory")),
         (&["cd /srv/spool", "cd /tmp && ls"], 1, None),
         (&["(cd /srv/spool; ls)", "ls"], 1, None),
-        (&["OLD=1", "rm -r releases/$OLD"], 1, Some("It lacks OLD")),
+        (&["OLD=1", "rm -r releases/$OLD"], 1, Some("It needs OLD")),
         (
             &["OLD=1", "rm -r releases/${OLD:-0}"],
             1,
-            Some("It lacks OLD"),
+            Some("It needs OLD"),
         ),
         (&["OLD=1", "ls"], 1, None),
         (
             &["export KUBECONFIG=staging", "kubectl delete ns shop"],
             1,
-            Some("It lacks KUBECONFIG"),
+            Some("It needs KUBECONFIG"),
         ),
         (
             &[". ./staging.env", "deploy"],
@@ -257,9 +263,9 @@ fn a_block_that_may_not_do_what_its_page_means_takes_a_deliberate_answer() {
         ),
         (&["ssh s2\nls\nexit", "rm -r data"], 1, None),
         (&["root@s2:~# rm -r data"], 0, Some("names the host s2")),
-        (&["root@s1.example:~# rm -r data"], 0, None),
+        (&[at_home.as_str()], 0, None),
         (
-            &["root@s1:/srv/spool# rm -r ./*"],
+            &[in_spool.as_str()],
             0,
             Some("names the directory /srv/spool"),
         ),
