@@ -47,7 +47,8 @@
 //!    that blocks a step also writes the reason, and views show it unchanged.
 //! 8. Live output may lose lines. It is never an event, and no gate depends on it. The full output of each attempt is
 //!    in a file.
-//! 9. Data from hosts is not trusted. It is limited before it is read into memory, and cleaned only where it is shown.
+//! 9. Data from hosts is not trusted. It is limited before it is read into memory, and cleaned only where it is shown. A
+//!    cleaned line has its own type (`ShownLine`), which cannot be an output.
 //!    An action gets a value as it was written or printed, or is refused (`runbook::value`).
 //! 10. Secrets are never part of a command, an event or the state. Texts contain a placeholder instead. The code that runs an action
 //!     inserts the secret, only into the environment or an HTTP request. The same holds for a result that contains one.

@@ -1,6 +1,6 @@
 //! Prepares a result for the record: without secrets, and small enough for a line of the journal.
 //!
-//! Later actions work with the outputs. So an output that had to be masked gets a mark (`runbook::value`), which keeps
+//! Only the sentences are cleaned, here and in no kind. Later actions work with the outputs. So an output that had to be masked gets a mark (`runbook::value`), which keeps
 //! the stars from reaching an action.
 
 use serde_json::Value;
@@ -11,6 +11,7 @@ use crate::{
 };
 use runbook::{kind::Kind, shipped, value};
 use session::{Outcome, Report};
+use text::clean;
 
 /// A line of the journal has 4 MiB. This leaves room for the rest of a report.
 const OUTPUTS_BYTES_MAX: usize = 3_300_000;
@@ -20,8 +21,11 @@ const LINE_BYTES_MAX: usize = 16 * 1024;
 const DETAILS_BYTES_MAX: usize = 128 * 1024;
 
 pub fn report(env: &Environment, kind: &Kind, mut report: Report) -> Report {
-    report.seen = shortened(env.secrets.redact(&report.seen));
+    report.seen = sentence(env, &report.seen);
     env.secrets.redact_lines(&mut report.details);
+    for line in &mut report.details {
+        *line = shown(env, line);
+    }
     mask_outputs(env, kind, &mut report.outputs);
     if kind.facts().capture.is_some() {
         let lines = report
@@ -59,6 +63,20 @@ pub fn outcome(env: &Environment, kind: &Kind, mut outcome: Outcome) -> Outcome 
         | Outcome::Cancelled { ref mut why } => *why = shortened(env.secrets.redact(why)),
     }
     outcome
+}
+
+fn sentence(env: &Environment, text: &str) -> String {
+    shortened(shown(env, &env.secrets.redact(text)))
+}
+
+/// Cleaning can join the parts of a secret that a colour has split.
+fn shown(env: &Environment, text: &str) -> String {
+    let line = clean::line(text).to_string();
+    if line == text {
+        line
+    } else {
+        env.secrets.redact(&line)
+    }
 }
 
 fn shortened(mut text: String) -> String {

@@ -105,7 +105,7 @@ impl LockOwner {
         } else {
             ""
         };
-        let claim = clean::line(claim);
+        let claim = clean::line(claim).to_string();
         Self {
             cluster: read_or_unknown(text, "cluster"),
             session: claim.split('.').next().unwrap_or_default().to_owned(),
@@ -124,7 +124,7 @@ pub fn read_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 }
 
 fn read_or_unknown(text: &str, name: &str) -> String {
-    clean::line(read_value(text, name).unwrap_or("unknown"))
+    clean::line(read_value(text, name).unwrap_or("unknown")).to_string()
 }
 
 fn describes_claim(text: &str, claim: &str) -> bool {

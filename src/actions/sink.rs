@@ -172,7 +172,7 @@ impl SharedSink {
         for line in text.split_inclusive(|byte| *byte == b'\n') {
             let file_line = [prefix, line.strip_suffix(b"\n").unwrap_or(line), b"\n"].concat();
             let error = pending.write(&file_line);
-            self.show(stream, clean::line(line));
+            self.show(stream, clean::line(line).to_string());
             if let Some(error) = error {
                 self.show(Stream::Note, error);
             }

@@ -130,7 +130,7 @@ fn import_page(name: &str, page: &Path, section: Option<&str>) -> anyhow::Result
         let lines: Vec<_> = [title]
             .into_iter()
             .chain(own)
-            .map(text::clean::line)
+            .map(|line| text::clean::line(line).to_string())
             .collect();
         format!("  {}\n", lines.join("\n    - "))
     });

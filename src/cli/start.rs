@@ -206,7 +206,9 @@ fn describe_unfinished(
     let inventory = &session.opened.inventory;
     let state = match load(sessions.root(), &session.id) {
         Ok((_, state)) => state,
-        Err(error) => return vec![clean::line(format!("{}: {error}", inventory.cluster))],
+        Err(error) => {
+            return vec![clean::line(format!("{}: {error}", inventory.cluster)).to_string()];
+        }
     };
     let age_ms = system_clock().utc_ms - state.last_driven_at().utc_ms;
     let place = match state.current_step() {
@@ -232,7 +234,11 @@ fn describe_unfinished(
         listing.continued_elsewhere.clone(),
         remaining_changes(&state),
     ];
-    lines.into_iter().flatten().map(clean::line).collect()
+    lines
+        .into_iter()
+        .flatten()
+        .map(|line| clean::line(line).to_string())
+        .collect()
 }
 
 /// Asks which of these sessions to continue. Returns none if there are none, or if a new one is wanted.

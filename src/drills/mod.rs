@@ -228,7 +228,9 @@ fn ask_names(question: &str) -> anyhow::Result<Vec<String>> {
 }
 
 fn split_names(names: &str) -> Vec<String> {
-    let names = names.split(',').map(|name| text::clean::line(name.trim()));
+    let names = names
+        .split(',')
+        .map(|name| text::clean::line(name.trim()).to_string());
     names.filter(|name| !name.is_empty()).collect()
 }
 

@@ -92,7 +92,9 @@ impl ClusterLocks {
                     let why_missing = (before + new == 0 && !had_locks && has_changes).then(|| {
                         without
                             .first()
-                            .map_or(NO_LOCK_DIRECTORY.to_owned(), clean::line)
+                            .map_or(NO_LOCK_DIRECTORY.to_owned(), |line| {
+                                clean::line(line).to_string()
+                            })
                     });
                     let sessions = sessions.clone();
                     return Ok(Self {

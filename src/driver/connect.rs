@@ -48,7 +48,7 @@ pub fn to_more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<H
             "connecting to the hosts{}…",
             prefixed(
                 " of ",
-                Some(clean::line(&inventory.cluster)).filter(|name| !name.is_empty())
+                Some(clean::line(&inventory.cluster).to_string()).filter(|name| !name.is_empty())
             )
         );
     }

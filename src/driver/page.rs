@@ -37,12 +37,12 @@ impl TextPage {
 
     /// Adds one line, cut at the width.
     pub fn line(&mut self, text: &str) {
-        self.push(&truncate(&clean::line(text), WIDTH, '…'));
+        self.push(&truncate(&clean::line(text).to_string(), WIDTH, '…'));
     }
 
     /// Adds a line of a file or a script, however long it is.
     pub fn code(&mut self, line: &str) {
-        self.push(&clean::line(line));
+        self.push(&clean::line(line).to_string());
     }
 
     /// Adds a command on its own line. It is never wrapped, so that it can be copied.
@@ -63,7 +63,7 @@ impl TextPage {
     /// Adds wrapped text: `lead` before the first line, as many blanks before the others.
     pub fn hanging(&mut self, lead: &str, text: &str) {
         let indent = " ".repeat(lead.width());
-        for line in wrap_hanging(lead, &indent, &clean::line(text), WIDTH) {
+        for line in wrap_hanging(lead, &indent, &clean::line(text).to_string(), WIDTH) {
             self.push(&line);
         }
     }
@@ -108,7 +108,11 @@ impl TextPage {
 fn align_columns(aligns: &[ColumnAlign], rows: &[Vec<String>]) -> Vec<String> {
     let rows: Vec<Vec<String>> = rows
         .iter()
-        .map(|row| row.iter().map(clean::line).collect())
+        .map(|row| {
+            row.iter()
+                .map(|line| clean::line(line).to_string())
+                .collect()
+        })
         .collect();
     let mut lines = vec![String::new(); rows.len()];
     for (index, align) in aligns.iter().enumerate() {
@@ -134,7 +138,7 @@ pub fn shell_command(words: &[&str]) -> String {
         .iter()
         .map(|word| shlex::try_quote(word).unwrap_or("''".into()))
         .collect();
-    clean::line(quoted.join(" "))
+    clean::line(quoted.join(" ")).to_string()
 }
 
 #[cfg(test)]

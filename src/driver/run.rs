@@ -552,7 +552,12 @@ fn read_secrets(frontend: &Frontend, runbook: &Runbook) -> Result<Secrets> {
 fn print_what_stays(state: &State) {
     let of_team = (!state.is_over()).then(|| state.describe_team_changes());
     let notices = [state.describe_absence(), of_team.flatten()];
-    print_notices(notices.into_iter().flatten().map(text::clean::line));
+    print_notices(
+        notices
+            .into_iter()
+            .flatten()
+            .map(|line| text::clean::line(line).to_string()),
+    );
 }
 
 /// Only the wizard asks first: scripts type into line mode, and expect no further question.

@@ -19,11 +19,11 @@ const COPY_MARK: &str = "# A copy from Firstlight ";
 static NOTES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 pub fn note(text: impl AsRef<str>) {
-    let text = text::clean::line(text.as_ref());
+    let text = text::clean::line(text.as_ref()).to_string();
     let mut notes = lock(&NOTES);
     if !notes.contains(&text) {
         tell!("firstlight: {text}");
-        notes.push(text);
+        notes.push(text.clone());
     }
 }
 

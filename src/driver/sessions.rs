@@ -65,7 +65,7 @@ fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
     for listing in listings {
         let status = match &listing.status {
             StoredStatus::Ended { outcome } => {
-                text::truncate(&clean::line(outcome.describe()), 36, '~')
+                text::truncate(&clean::line(outcome.describe()).to_string(), 36, '~')
             }
             StoredStatus::Damaged { .. } => "DAMAGED".to_owned(),
             StoredStatus::Unfinished if listing.held_by.is_some() => "in use".to_owned(),
@@ -77,8 +77,12 @@ fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
         let by = listing
             .header
             .as_ref()
-            .map(|header| clean::line(&header.operator));
-        rows.push(vec![listing.id.clone(), by.unwrap_or_default(), status]);
+            .map(|header| clean::line(&header.operator).to_string());
+        rows.push(vec![
+            listing.id.clone(),
+            by.unwrap_or_default().clone(),
+            status,
+        ]);
         if let Some(work) = remaining_work(root, listing) {
             notes.hanging("! ", &format!("{}: {work}", listing.id));
         }
@@ -300,9 +304,10 @@ pub(crate) fn earlier_stops(
 pub fn status_line(sessions: &SessionStore, id: &str) -> String {
     match load(sessions.root(), id) {
         Ok((_, state)) => {
-            clean::line(ui::report::outcome(&state)) + &prefixed("; ", remaining_changes(&state))
+            clean::line(ui::report::outcome(&state)).to_string()
+                + &prefixed("; ", remaining_changes(&state))
         }
-        Err(error) => clean::line(error.to_string()),
+        Err(error) => clean::line(error.to_string()).to_string(),
     }
 }
 

@@ -128,7 +128,7 @@ pub fn describe(members: &[ListedMember]) -> String {
             one.entry()
         }
     });
-    text::clean::line(entries.joined(", "))
+    text::clean::line(entries.joined(", ")).to_string()
 }
 
 #[cfg(test)]

@@ -104,9 +104,9 @@ pub fn why_not_runnable(commands: &str) -> Option<&'static str> {
         Some("it is empty")
     } else if shell::pieces(commands).is_empty() {
         Some("it has only comments. If `#` is the prompt of root, remove it with an edit")
-    } else if chars
-        .any(|char| text::clean::line(char.to_string()) != char.to_string() && char != ' ')
-    {
+    } else if chars.any(|char| {
+        text::clean::line(char.to_string()).to_string() != char.to_string() && char != ' '
+    }) {
         Some("it has characters that the screen cannot show")
     } else {
         None

@@ -7,7 +7,7 @@
 use serde_json::Value;
 
 use crate::template::{Lookup, RenderError};
-use text::clean;
+use text::{clean, compose::JoinExt as _};
 
 const MARK_START: &str = "\u{27e6}withheld:";
 const MARK_END: char = '\u{27e7}';
@@ -131,8 +131,7 @@ impl Found {
         if self.origin != Origin::Result || is_clean() {
             return self.text;
         }
-        let lines: Vec<String> = self.text.split('\n').map(clean::line).collect();
-        lines.join("\n")
+        self.text.split('\n').map(clean::line).joined("\n")
     }
 
     pub fn exact(&self) -> Result<Exact<'_>, Withheld> {

@@ -9,7 +9,7 @@ use unicode_width::UnicodeWidthChar as _;
 const TAB_WIDTH: usize = 8;
 
 /// Sanitizes a text as one line. Line ends inside it become spaces.
-pub fn line(text: impl AsRef<[u8]>) -> String {
+pub fn line(text: impl AsRef<[u8]>) -> ShownLine {
     let bytes = trim_line_end(text.as_ref());
     let mut out = LineBuilder {
         text: String::with_capacity(bytes.len()),
@@ -21,7 +21,7 @@ pub fn line(text: impl AsRef<[u8]>) -> String {
             out.push_ascii(&format!("\\x{byte:02x}"));
         }
     }
-    out.text
+    ShownLine(out.text)
 }
 
 /// Sanitizes a text with several lines. Line ends and tabs stay.
@@ -34,15 +34,15 @@ pub fn text(text: &str) -> String {
             .enumerate()
         {
             out.extend((index > 0).then_some('\t'));
-            out.push_str(&line(part));
+            out.push_str(&line(part).0);
         }
         out.extend(raw_line.ends_with('\n').then_some('\n'));
     }
     out
 }
 
-/// A line of a program's output, for a page. It is no `str` and cannot be serialized, so code cannot read a name from it,
-/// and cannot make it a result. [`exact_lines`] is for that.
+/// A cleaned line, for a page. It is no `str` and cannot be serialized, so it cannot be an output, a path or an argument.
+/// [`exact_lines`] is for those.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShownLine(String);
 
@@ -63,7 +63,7 @@ impl ShownLine {
 
 impl std::fmt::Display for ShownLine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
+        f.pad(&self.0)
     }
 }
 
@@ -85,7 +85,7 @@ pub fn lines(text: impl AsRef<[u8]>, limit: usize) -> Vec<ShownLine> {
     trimmed
         .split(|byte| *byte == b'\n')
         .take(limit)
-        .map(|bytes| ShownLine(line(bytes)))
+        .map(line)
         .collect()
 }
 
@@ -249,7 +249,7 @@ mod tests {
             ("\u{9d}all is lost".as_bytes(), "<009d>all is lost"),
         ];
         for (bytes, expected) in cases {
-            assert_eq!(&line(bytes), expected, "{bytes:?}");
+            assert_eq!(&line(bytes).0, expected, "{bytes:?}");
         }
         for (input, expected) in [
             ("", ""),
@@ -273,14 +273,14 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn no_control_character_is_left(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..200)) {
-            proptest::prop_assert!(!line(&bytes).chars().any(|char| char.is_control() || is_hidden(char)));
+            proptest::prop_assert!(!line(&bytes).0.chars().any(|char| char.is_control() || is_hidden(char)));
         }
 
         #[test]
         fn no_part_of_an_escape_sequence_is_left(text in "[\u{1b}\u{9b}\u{9d}\u{9c}\u{7}\\\\\\[\\]0-9;mA \u{202e}\u{feff}]{0,60}") {
-            let clean = line(&text);
+            let clean = line(&text).0;
             proptest::prop_assert!(!clean.chars().any(|char| char.is_control() || is_hidden(char)));
-            proptest::prop_assert_eq!(line(&clean), clean.clone());
+            proptest::prop_assert_eq!(line(&clean).0, clean.clone());
         }
     }
 }

@@ -130,7 +130,7 @@ fn compare_output(context: &Context<'_>, expected: &ExpectedOutput, ran: &RunRes
     // Secrets go first, because a part of one would not be recognized.
     let shown = |text: &str| {
         text::truncate(
-            &clean::line(context.env.secrets.redact(text)),
+            &clean::line(context.env.secrets.redact(text)).to_string(),
             VALUE_CHARS_MAX,
             '…',
         )
@@ -194,7 +194,7 @@ fn is_success(command: &Command, code: i32) -> bool {
 
 /// Returns the result line that the command printed itself, if it did.
 fn printed_summary(outputs: &Value) -> Option<String> {
-    let line = clean::line(outputs.get("seen")?.as_str()?);
+    let line = clean::line(outputs.get("seen")?.as_str()?).to_string();
     (!line.trim().is_empty()).then_some(line)
 }
 

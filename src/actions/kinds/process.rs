@@ -261,7 +261,7 @@ impl ServiceProcesses {
 }
 
 pub fn describe_process(process: &ProcessInfo) -> String {
-    let line = clean::line(process.command_line());
+    let line = process.command_line();
     format!(
         "{}: {}",
         process.pid,

@@ -127,7 +127,7 @@ impl Probe for Tally {
         }
         if let Some(member) = &self.most {
             let highest = find_highest(&results, member)
-                .map_err(|why| clean::line(format!("the highest {member} is unknown: {why}")))?;
+                .map_err(|why| format!("the highest {member} is unknown: {why}"))?;
             parts.extend(highest.describe(member));
             silent += highest.unknown_on.len();
             let (host, value) = highest.best.unwrap_or((NONE, NONE.into()));
@@ -154,7 +154,7 @@ impl Probe for Tally {
         if parts.is_empty() {
             parts.push(format!("{} hosts", hosts.len()));
         }
-        Ok(Report::passes(clean::line(parts.join("; "))).with_outputs(Value::Object(outputs)))
+        Ok(Report::passes(parts.join("; ")).with_outputs(Value::Object(outputs)))
     }
 }
 

@@ -30,7 +30,7 @@ async fn describe(cluster: &ClusterRef) -> anyhow::Result<String> {
         && other != name
     {
         let why = format!("the scheduler belongs to cluster {other:?}, not to {name}");
-        return Err(Exit::Differs.error(clean::line(why)));
+        return Err(Exit::Differs.error(clean::line(why).to_string()));
     }
     let is_binary = client.version().supports(Feature::BinaryProtocol) == Support::Yes;
     let mut text = field_line("cluster", &format!("{name}, from {}", cluster.file()));

@@ -213,7 +213,7 @@ async fn leader_from_entry(entry: &ClusterEntry, file: &str) -> Result<(String, 
                      isolated from Mesos is not advertised: name it with scheduler_uri instead of zk, or use an inventory",
                     candidates
                         .iter()
-                        .map(text::clean::line)
+                        .map(|line| text::clean::line(line).to_string())
                         .collect::<Vec<_>>()
                         .join(", ")
                 ),

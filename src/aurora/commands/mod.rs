@@ -50,7 +50,7 @@ impl System for Aurora {
             .problems
             .first()
             .filter(|_| !report.fit)
-            .map(|problem| text::clean::line(&problem.message))
+            .map(|problem| text::clean::line(&problem.message).to_string())
     }
 
     fn manual_pages(&self) -> &'static [Document] {

@@ -80,7 +80,7 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
         }
         Some(Err(why)) => {
             board.set(LeaderDisplay::without_leader(
-                clean::line(format!("unknown: {why}")),
+                clean::line(format!("unknown: {why}")).to_string(),
                 LeaderPhase::Unknown,
             ));
         }
@@ -118,7 +118,7 @@ fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
         .last()
         .filter(|_| tone == LeaderPhase::Unknown);
     Some(LeaderDisplay {
-        description: clean::line(span.status.summary()),
+        description: clean::line(span.status.summary()).to_string(),
         host: match &span.status {
             LeaderStatus::Advertised(host) | LeaderStatus::Elected(host) => Some(host.clone()),
             _ => None,
@@ -127,7 +127,7 @@ fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
         since: span.from,
         began_earlier: !span.is_start_known,
         last_checked: span.to,
-        last_leader: before.map(|span| clean::line(span.status.summary())),
+        last_leader: before.map(|span| clean::line(span.status.summary()).to_string()),
         elections: history.elections(),
         running_members: None,
         serving: None,

@@ -38,7 +38,7 @@ impl Author {
         })?;
         let message = event.message.as_deref().unwrap_or_default();
         if let Some(user) = message.strip_prefix("Transition forced by ") {
-            return Some((Self::Person(text::clean::line(user)), event.timestamp_ms));
+            return Some((Self::Person(user.to_owned()), event.timestamp_ms));
         }
         let by = message
             .strip_prefix("Killed by ")
@@ -52,7 +52,7 @@ impl Author {
             _ if message.starts_with(OWN_MARK) => Self::Firstlight,
             _ if message.starts_with("Killed for job update") => Self::Update,
             (Killing, Some("cronScheduler")) => Self::Cron,
-            (Killing | Restarting, Some(user)) => Self::Person(text::clean::line(user)),
+            (Killing | Restarting, Some(user)) => Self::Person(user.to_owned()),
             (Draining, _) => Self::Drain,
             (Preempting, _) => Self::Preemption,
             (Failed, _) => Self::Failure,

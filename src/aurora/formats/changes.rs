@@ -10,7 +10,7 @@ use crate::{
     },
     value::{Struct, Value},
 };
-use text::{clean, words::count};
+use text::words::count;
 
 /// The most changes, and the most instances of one, that are named.
 const NAMED_MAX: usize = 6;
@@ -63,7 +63,7 @@ impl TransactionWords {
             .chain((more > 0).then(|| format!("and {}", count(more, "more change"))))
             .collect();
         Self {
-            text: clean::line(parts.join("; ")),
+            text: parts.join("; "),
             ..all.words
         }
     }

@@ -201,10 +201,8 @@ async fn ask_helper(
         _ => context.time_left(),
     };
     match send_request(&*context.host, task, timeout, &notes, &context.stop).await? {
-        Some((HelperResponse::Seen { mut report, values }, rest)) => {
+        Some((HelperResponse::Seen { report, values }, rest)) => {
             // This text comes from the host, so control characters are removed.
-            report.seen = clean::line(&report.seen);
-            report.details = report.details.iter().map(clean::line).collect();
             Ok(Some(FileReport {
                 report,
                 values: values.then_some(rest),

@@ -157,9 +157,10 @@ impl<'a> Import<'a> {
             match self.reach(host, vars) {
                 Ok(reach) => drop(reachable.insert(*host, (reach, vars))),
                 Err(why) => {
-                    self.yaml.line(&text::clean::line(format!(
-                        "# LEFT OUT: {host}, because {why}"
-                    )));
+                    self.yaml.line(
+                        &text::clean::line(format!("# LEFT OUT: {host}, because {why}"))
+                            .to_string(),
+                    );
                     self.note(host, &format!("LEFT OUT, because {why}. Correct the JSON, or add it to the inventory by hand"));
                 }
             }

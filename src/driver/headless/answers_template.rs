@@ -234,7 +234,7 @@ impl TemplateWriter {
         for line in wrap_hanging(
             &lead,
             &lead,
-            &clean::line(text),
+            &clean::line(text).to_string(),
             indent.len() + COMMENT_COLUMNS,
         ) {
             self.line(&line);

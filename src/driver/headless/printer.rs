@@ -100,9 +100,13 @@ impl EventPrinter {
 
 fn step_warning(state: &State, event: &Event) -> Option<String> {
     let text = match event {
-        Event::Watched { warning, .. } => return warning.as_ref().map(text::clean::line),
+        Event::Watched { warning, .. } => {
+            return warning
+                .as_ref()
+                .map(|line| text::clean::line(line).to_string());
+        }
         Event::StepDone { step } if !state.failures_of(step).is_empty() => {
-            return Some(text::clean::line(state.failures_of(step).join("; ")));
+            return Some(text::clean::line(state.failures_of(step).join("; ")).to_string());
         }
         Event::StepDone { step } => &state.runbook_step(step)?.warning,
         Event::StepReopened { step, .. } => &state.runbook_step(step)?.if_reverted,
@@ -110,7 +114,7 @@ fn step_warning(state: &State, event: &Event) -> Option<String> {
     };
     RenderContext::local(state)
         .render_if_known(text.as_ref())
-        .map(text::clean::line)
+        .map(|line| text::clean::line(line).to_string())
 }
 
 /// True for the events that a smooth session does not have.

@@ -92,5 +92,5 @@ fn plan_command(state: &State, mode: Mode) -> String {
     }
     words.extend(["--mode", mode.as_str()]);
     let quoted: Vec<String> = words.into_iter().map(shell_quote).collect();
-    clean::line(quoted.join(" "))
+    clean::line(quoted.join(" ")).to_string()
 }

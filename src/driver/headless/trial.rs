@@ -152,7 +152,7 @@ impl Trial {
         }
         let warning = self.state.runbook_step(id)?.warning.as_ref();
         let warning = RenderContext::local(&self.state).render_if_known(warning)?;
-        Some(text::clean::line(warning))
+        Some(text::clean::line(warning).to_string())
     }
 
     pub fn phrase_warning(&self, answers: &AnswersFile) -> Option<String> {

@@ -318,7 +318,7 @@ pub fn correction_hint(state: &State, step: &StepId) -> Option<String> {
 fn table_lines(path: &str) -> anyhow::Result<String> {
     let table = text::table::read(&mut std::io::BufReader::new(std::fs::File::open(path)?))?;
     Ok((0..table.len())
-        .map(|row| text::clean::line(table.cells(row).join("  ")) + "\n")
+        .map(|row| text::clean::line(table.cells(row).join("  ")).to_string() + "\n")
         .collect())
 }
 

@@ -71,9 +71,7 @@ impl LogFindings {
             })
         };
         let last = |kinds: &[LineKind]| since().find(|(kind, _)| kinds.contains(kind));
-        let shown = |(_, text): &(LineKind, String)| {
-            text::truncate(&text::clean::line(text), CHARS_MAX, '…')
-        };
+        let shown = |(_, text): &(LineKind, String)| text::truncate(text, CHARS_MAX, '…');
         let error = last(&[LineKind::Panic, LineKind::Error]);
         let mut before_panic = since().skip_while(|(kind, _)| *kind != LineKind::Panic);
         let never_served =
@@ -100,7 +98,7 @@ pub fn failed_call(lines: &[&str], peer: u64) -> Option<String> {
     let (_, text) = about_peer
         .map(|line| parse(line))
         .find(|(kind, _)| *kind == LineKind::PeerWarning)?;
-    Some(text::truncate(&text::clean::line(text), CHARS_MAX, '…'))
+    Some(text::truncate(&text, CHARS_MAX, '…'))
 }
 
 /// Other lines can quote requests.

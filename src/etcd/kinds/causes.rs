@@ -28,7 +28,7 @@ pub fn obstacles(host: &MemberHost<'_>, facts: &Printed) -> Vec<Obstacle> {
     let kubelet = facts.has("no-kubelet") && limits::parking_directory(host).is_some();
     let certificates = facts
         .all("api-expired")
-        .map(|file| Obstacle::ExpiredApiCertificate(clean::line(file)));
+        .map(|file| Obstacle::ExpiredApiCertificate(file.to_owned()));
     certificates
         .chain(address.map(Obstacle::MissingAddress))
         .chain(kubelet.then_some(Obstacle::StoppedKubelet))
@@ -68,23 +68,23 @@ pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMe
         .filter(|_| member.data == MemberData::Yes);
     let wrong_owner = wrong_owner.map(|(owner, user)| {
         let dirs = ["data_dir", "wal_dir"].map(|name| host.var(name));
-        clean::line(format!(
+        format!(
             "its data belongs to {owner}, but etcd runs as {}. Run `chown -R {user} {}`",
             facts.get("user-name").unwrap_or(user),
             dirs.iter()
                 .filter(|dir| !dir.is_empty())
                 .map(|dir| quoted(dir))
                 .joined(" ")
-        ))
+        )
     });
     member.hindrance = wrong_owner.or_else(|| {
         let parked = limits::parking_directory(host).filter(|_| member.data == MemberData::Yes)?;
         let manifest = facts
             .get("manifest")
             .filter(|file| !limits::start_looks_in(hosts::parent_dir(file), parked))?;
-        Some(clean::line(format!(
+        Some(format!(
             "its manifest was moved to {manifest}. Move it back"
-        )))
+        ))
     });
 }
 

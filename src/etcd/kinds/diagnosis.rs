@@ -157,17 +157,14 @@ impl Probe for EtcdDiagnosis {
             members.iter().filter(|member| wanted(member)).count()
         };
         let unwell = cluster.unwell();
-        let (headline, advice) = (
-            clean::line(diagnosis.headline),
-            clean::line(diagnosis.advice),
-        );
+        let (headline, advice) = (diagnosis.headline, diagnosis.advice);
         let next_commands = repair_commands(&cluster, &unlisted);
         let report = Report::passes(&headline)
             .with_details([vec![advice.clone()], next_commands.clone()].concat());
         let shrinks = shrink_warning(context, &self.among);
         let unfit = sources.unfit.as_deref();
         let v2_keys = count(|member| member.has_v2_keys) > 0;
-        let others = unlisted.describe().map(clean::line);
+        let others = unlisted.describe();
         let warning = [
             v2_keys.then_some("The restore LOSES ALL v2 KEYS."),
             others.as_deref(),

@@ -77,7 +77,7 @@ async fn ask(host: &MemberHost<'_>) -> Result<Option<Report>, String> {
     let status = printed
         .get("status")
         .and_then(|status| status.parse::<u16>().ok());
-    Ok(printed.get("url").map(clean::line).map(|url| match status {
+    Ok(printed.get("url").map(String::from).map(|url| match status {
         None => Report::unknown(format!("install curl on this host, to ask {url}")),
         Some(200) => Report::passes("the Kubernetes API server is ready"),
         Some(401 | 403) => Report::unknown(format!(
@@ -86,9 +86,9 @@ async fn ask(host: &MemberHost<'_>) -> Result<Option<Report>, String> {
         Some(0) => Report::fails(format!(
             "Kubernetes is NOT ready: {url} does not answer. Read the log of the API server"
         )),
-        Some(status) => Report::fails(clean::line(format!(
+        Some(status) => Report::fails(format!(
             "Kubernetes is NOT ready: {} failed. After a restore, check that the API server has the snapshot's encryption keys",
             printed.all("failed").take(3).joined_or(", ", &format!("/readyz with {status}"))
-        ))),
+        )),
     }))
 }

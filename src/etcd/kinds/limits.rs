@@ -24,7 +24,7 @@ pub fn from_facts(facts: &Printed) -> HostLimits {
         let (megabytes, path) = facts.get(name)?.split_once(' ')?;
         Some(FreeSpace {
             place,
-            path: clean::line(path),
+            path: path.to_owned(),
             megabytes: megabytes.parse().ok()?,
         })
     });
@@ -35,7 +35,7 @@ pub fn from_facts(facts: &Printed) -> HostLimits {
         Some(Err(_)) => None,
         None => facts.has("flags-known").then_some(DEFAULT_QUOTA),
     };
-    let all = |name| facts.all(name).map(clean::line).collect();
+    let all = |name| facts.all(name).map(String::from).collect();
     HostLimits {
         free: free.collect(),
         uncopied: facts
@@ -43,7 +43,7 @@ pub fn from_facts(facts: &Printed) -> HostLimits {
             .and_then(|size| size.parse().ok())
             .unwrap_or(0),
         quota,
-        release: facts.get("release").map(clean::line),
+        release: facts.get("release").map(String::from),
         encryption_keys: facts.has("keys-known").then(|| all("encryption-key")),
         authorities: all("authority"),
     }
@@ -87,9 +87,9 @@ pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> 
     let parked = parking_directory(host)?;
     let place = match facts.get("manifest").map(hosts::parent_dir) {
         Some(directory) if start_looks_in(directory, parked) => return None,
-        Some(directory) => clean::line(directory),
+        Some(directory) => directory,
         None if facts.has("running") => return None,
-        None => "an unknown place".to_owned(),
+        None => "an unknown place",
     };
     let settings = host.var("settings_file");
     let above = settings
@@ -99,10 +99,10 @@ pub fn moved_manifest(host: &MemberHost<'_>, facts: &Printed) -> Option<String> 
         quoted(facts.get("manifest").unwrap_or("FILE")),
         quoted(&format!("{above}/{parked}")),
     );
-    Some(clean::line(format!(
+    Some(format!(
         "someone has moved the manifest of etcd to {place}, so the start command would not start it. Run `mkdir -p {to} && \
          mv {from} {to}/etcd.yaml`, and put the other moved manifests there, too"
-    )))
+    ))
 }
 
 /// Recognizes the stop command that an earlier `discover` wrote for a static pod.

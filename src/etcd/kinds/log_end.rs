@@ -34,7 +34,7 @@ pub(crate) async fn check(context: &Context<'_>) -> CheckResult {
             )
         }
         Err(why) if context.host.is_silent() => return Err(why),
-        Err(why) => (None, clean::line(format!("its log was not read: {why}"))),
+        Err(why) => (None, format!("its log was not read: {why}")),
     };
     Ok(Report::passes(seen).with_outputs(FoundEnd { end }.into()))
 }

@@ -161,14 +161,14 @@ impl Probe for EtcdMember {
             mistake = disk::started_elsewhere(&host, &facts).await.or(mistake);
         }
         if let Some(mistake) = mistake {
-            return Ok(Report::fails(clean::line(mistake)).with_cause(Cause::WrongDirectory));
+            return Ok(Report::fails(mistake).with_cause(Cause::WrongDirectory));
         }
         let member = match observe::observe(&host, &facts, depth).await {
             Ok(member) => member,
             Err(why) if context.host.is_silent() => return Err(why),
-            Err(mistake) => return Ok(Report::fails(clean::line(mistake))),
+            Err(mistake) => return Ok(Report::fails(mistake)),
         };
-        let seen = clean::line(member.describe());
+        let seen = member.describe();
         let report = match self {
             Self::Up {
                 revision,

@@ -64,7 +64,7 @@ pub fn obstacles(host: &MemberHost<'_>, facts: &Printed) -> Vec<Obstacle> {
             .any(|value| ["true", "t", "1"].contains(&value.to_lowercase().as_str()));
     let expired = expired
         .into_iter()
-        .map(|file| Obstacle::ExpiredCertificate(clean::line(file)));
+        .map(|file| Obstacle::ExpiredCertificate(file.to_owned()));
     expired
         .chain(is_forced.then_some(Obstacle::ForceNewCluster))
         .chain(causes::obstacles(host, facts))
@@ -92,14 +92,14 @@ pub async fn observe(
     let mut member = EtcdMemberFacts {
         data_nearby: facts.has("nearby").then(|| {
             let places: std::collections::BTreeSet<_> = facts.all("nearby").collect();
-            clean::line(places.iter().joined(" and "))
+            places.iter().joined(" and ")
         }),
         obstacles: obstacles(host, facts),
         limits: limits::from_facts(facts),
         kept_owner: facts
             .get("owner")
             .filter(|_| !facts.has("user"))
-            .map(clean::line),
+            .map(String::from),
         has_api_server: facts.has("api-server"),
         has_v2_keys: facts.has("v2-keys"),
         megabytes: facts
@@ -220,7 +220,7 @@ async fn take_status(host: &MemberHost<'_>, member: &mut EtcdMemberFacts, status
     };
     member.set_revision(status.header.revision);
     (member.id, member.cluster_id) = (Some(id), Some(status.header.cluster_id));
-    member.version = Some(clean::line(status.version));
+    member.version = Some(status.version);
     let has = |words: &[&str]| {
         status.errors.iter().any(|error| {
             words

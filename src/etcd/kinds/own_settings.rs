@@ -3,7 +3,6 @@
 use serde::Deserialize;
 
 use crate::member_host::{MemberHost, Printed};
-use actions::prelude::*;
 use hosts::PortState;
 use text::units::host;
 
@@ -86,7 +85,7 @@ pub fn differences_from_start(line: &str, name: &str, client: &str, wal_dir: &st
     }
     let notes = found
         .into_iter()
-        .map(|what| clean::line(format!("its last start had {what} in the inventory")));
+        .map(|what| format!("its last start had {what} in the inventory"));
     notes.collect()
 }
 

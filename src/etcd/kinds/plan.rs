@@ -220,7 +220,7 @@ impl EtcdPlan {
                 .then(|| format!("{host} is back with NEWER DATA: revision {revision}")),
             Err(why) => Some(format!("{host} is back, and its data is unknown: {why}")),
         });
-        let newer = clean::line(found.joined(". "));
+        let newer = found.joined(". ");
         let back = hosts.iter().map(|(host, _)| host.clone()).collect();
         let newer = (!newer.is_empty()).then_some(newer);
         Report::passes(
@@ -342,7 +342,7 @@ impl Choice {
                 Some(same),
                 "It loses more than was known before the stop".to_owned(),
             ),
-            _ if let Some(loss) = new_loss() => (same, clean::line(format!("It now loses {loss}"))),
+            _ if let Some(loss) = new_loss() => (same, format!("It now loses {loss}")),
             _ => return (same, None),
         };
         (next, Some(format!("You chose {}. {why}.", self.name)))

@@ -67,9 +67,8 @@ impl SnapshotReadiness {
                 None => usable.push(source),
             }
         }
-        let unusable =
-            (!unusable.is_empty()).then(|| clean::line(unusable.iter().first_few(SHOWN_MAX)));
-        let unchecked = survey.unchecked.first().map(clean::line);
+        let unusable = (!unusable.is_empty()).then(|| unusable.iter().first_few(SHOWN_MAX));
+        let unchecked = survey.unchecked.first().map(String::from);
         if let Some(newest) = usable.into_iter().max_by_key(|source| source.written_ms) {
             return Self::Usable {
                 newest: newest.clone(),
@@ -78,7 +77,7 @@ impl SnapshotReadiness {
             };
         }
         if let Some(unread) = survey.unsearched.as_ref().or(survey.unread.first()) {
-            return Self::Unknown(clean::line(unread));
+            return Self::Unknown(unread.clone());
         }
         match (unusable, unchecked) {
             // The packed file may be no snapshot at all, so it does not make up for a damaged one.

@@ -153,7 +153,7 @@ impl ActionImpl for EtcdReplace {
             Self::Possible { among, host } => {
                 Ok(possible(context, among, &HostName(host.0.clone()))
                     .await
-                    .unwrap_or_else(|why| Report::fails(clean::line(why))))
+                    .unwrap_or_else(Report::fails))
             }
             _ => not_a_check(),
         }

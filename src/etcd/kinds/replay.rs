@@ -143,11 +143,10 @@ pub(crate) async fn run(
     let done =
         |seen: String, outputs: Replayed| Ok(Report::passes(seen).with_outputs(outputs.into()));
     let without = |why: &str| {
-        let why = clean::line(why);
         done(
             format!("the log of {} is not used: {why}", host.name()),
             Replayed {
-                problem: Some(why),
+                problem: Some(why.to_owned()),
                 ..Replayed::default()
             },
         )

@@ -49,7 +49,7 @@ pub(crate) async fn run(
     ends: &LogEnds,
 ) -> ActionResult {
     let not_rescued = |why: &str| {
-        let why = clean::line(format!("its database cannot be rescued, because {why}"));
+        let why = format!("its database cannot be rescued, because {why}");
         let outputs = Replayed {
             problem: Some(why.clone()),
             ..Replayed::default()

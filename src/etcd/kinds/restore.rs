@@ -354,7 +354,7 @@ impl ActionImpl for EtcdRestore {
                     .ask(include_str!("scripts/can-restore.sh"), &[])
                     .await?;
                 Ok(match printed.get("tool") {
-                    Some(tool) => Report::passes(clean::line(format!("{tool} can restore"))),
+                    Some(tool) => Report::passes(format!("{tool} can restore")),
                     None => Report::fails(
                         "no program here can restore a snapshot: install etcdutl (Debian: package etcd-server). etcdctl 3.6 cannot do it",
                     ),
@@ -436,11 +436,11 @@ impl ActionImpl for EtcdRestore {
                 let printed = host
                     .change(context, include_str!("scripts/keep-programs.sh"), &[])
                     .await?;
-                Ok(Report::passes(clean::line(format!(
+                Ok(Report::passes(format!(
                     "copied{}: {}",
                     phrase(" to ", to, ""),
                     printed.all("copied").joined_or(", ", "nothing")
-                ))))
+                )))
             }
             Self::SaveData {
                 had,
@@ -481,7 +481,7 @@ impl ActionImpl for EtcdRestore {
                     text_if(!is_raised, ", which cannot raise the revision"),
                     phrase(": ", printed.get("ran"), "")
                 );
-                Ok(Report::passes(clean::line(seen)).with_outputs(
+                Ok(Report::passes(seen).with_outputs(
                     Loaded {
                         marked: is_raised,
                         kept: kept_paths(&printed),
@@ -509,10 +509,10 @@ impl ActionImpl for EtcdRestore {
                 let printed = host
                     .change(context, include_str!("scripts/own.sh"), &[user.as_str()])
                     .await?;
-                Ok(Report::passes(clean::line(format!(
+                Ok(Report::passes(format!(
                     "changed the owner of {}",
                     printed.all("given").joined_or(", ", "nothing")
-                ))))
+                )))
             }
             Self::Write {} => write(&host).await,
             _ => not_an_action(),
@@ -652,14 +652,14 @@ async fn save_data(
         }
         None => (None, "no data".to_owned()),
     };
-    Ok(Report::passes(clean::line(seen)).with_outputs(
+    Ok(Report::passes(seen).with_outputs(
         SavedData {
             revision: revision.map(Digits),
             path: Some(path),
             kept: kept_paths(&printed),
             found: revision.iter().joined_or("", without_revision),
             replayed: revision.is_some() && !printed.has("without-log"),
-            without_log: printed.get("without-log").map(clean::line),
+            without_log: printed.get("without-log").map(String::from),
             apart: printed.has("apart"),
             old: printed.get("old").map(str::to_owned),
             old_log: printed.has("old-log"),

@@ -449,9 +449,8 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         .chain(survey.describe_unused_logs())
         .chain(losses)
         .take(100)
-        .map(clean::line)
         .collect();
-    Report::passes(clean::line(parts.join("; ")))
+    Report::passes(parts.join("; "))
         .with_details(details)
         .with_outputs(outputs.into())
 }

@@ -82,7 +82,7 @@ impl SourceSurvey {
                 format!("The log of {hosts} is not used: {why}.")
             })
         });
-        Some(clean::line(sentences.joined(" "))).filter(|text| !text.is_empty())
+        Some(sentences.joined(" ")).filter(|text| !text.is_empty())
     }
 
     /// What is left if nothing can be restored, and the way on.
@@ -164,9 +164,9 @@ impl SourceSurvey {
                 ..Self::default()
             });
             if let Some(why) = found.unsearched {
-                all.unsearched.get_or_insert(clean::line(format!(
+                all.unsearched.get_or_insert(format!(
                     "{name} may have more snapshots, because the search failed: {why}"
-                )));
+                ));
             }
             all.sources.extend(found.sources);
             all.damaged.extend(found.damaged);
@@ -177,13 +177,13 @@ impl SourceSurvey {
                 found
                     .problems
                     .iter()
-                    .map(|problem| clean::line(format!("{name}: {problem}"))),
+                    .map(|problem| format!("{name}: {problem}")),
             );
         }
         for path in &context.env.inventory.local_backups {
             match local_snapshot(context, path).await {
                 Ok(source) => all.sources.push(source),
-                Err(why) => all.problems.insert(0, clean::line(format!("{path} {why}"))),
+                Err(why) => all.problems.insert(0, format!("{path} {why}")),
             }
         }
         all
@@ -225,7 +225,7 @@ impl SourceSurvey {
                 ));
                 break;
             }
-            let short = clean::line(short_name(path, &directory));
+            let short = short_name(path, &directory);
             match host.read_database(path).await {
                 Ok(read) if read.database.revision <= 1 => {
                     found.problems.push(format!("{short} is EMPTY"));
@@ -234,7 +234,7 @@ impl SourceSurvey {
                 Ok(read) => {
                     keys += read.database.keys.len();
                     found.sources.push(RestoreSource {
-                        name: short,
+                        name: short.to_owned(),
                         written_ms,
                         ..source(&host, path.to_owned(), SourceKind::Snapshot, read)
                     });
@@ -311,9 +311,9 @@ impl SourceSurvey {
         };
         match reading.await {
             Ok(current) => self.sources.push(current),
-            Err(why) => self.problems.push(clean::line(format!(
+            Err(why) => self.problems.push(format!(
                 "{name}: its keys cannot be compared before the stop: {why}"
-            ))),
+            )),
         }
     }
 
@@ -401,7 +401,7 @@ async fn local_snapshot(context: &Context<'_>, path: &str) -> Result<RestoreSour
         return Err("is EMPTY".to_owned());
     }
     Ok(RestoreSource {
-        name: clean::line(short_name(path, "")),
+        name: short_name(path, "").to_owned(),
         written_ms: host
             .context
             .host

@@ -151,10 +151,7 @@ impl EtcdUnlisted {
 
     /// `own_ids` are the clusters of the listed members that answer now.
     pub fn report(&self, context: &Context<'_>, unlisted: &Unlisted, own_ids: &[u64]) -> Report {
-        let (seen, all) = (
-            unlisted.describe().map(clean::line),
-            names(&unlisted.with(|_| true)),
-        );
+        let (seen, all) = (unlisted.describe(), names(&unlisted.with(|_| true)));
         let (serving, could_serve) = (
             !unlisted.serving().is_empty(),
             unlisted.could_form_quorum(context.excluded_hosts().len()),
@@ -178,19 +175,17 @@ impl EtcdUnlisted {
             {
                 Report::unknown(refusal(seen))
             }
-            Some(_) if self.one_cluster && !apart.is_empty() => {
-                Report::fails(clean::line(format!(
-                    "a second cluster runs on {}: add these hosts to the inventory, and compare both sides with etcd-restore",
-                    names(&apart).join(", ")
-                )))
-            }
+            Some(_) if self.one_cluster && !apart.is_empty() => Report::fails(format!(
+                "a second cluster runs on {}: add these hosts to the inventory, and compare both sides with etcd-restore",
+                names(&apart).join(", ")
+            )),
             Some(seen) => Report::passes(seen),
         };
         let outputs = UnlistedOutputs {
             serving,
             could_serve,
-            names: seen.as_ref().map(|_| clean::line(all.join(" "))),
-            reminder: seen.as_ref().map(|_| clean::line(format!("Keep etcd stopped on {}. That data was NOT READ, and may be newer. To use such a host again, add it to the inventory, and run etcd-replace-member.", all.join(", ")))),
+            names: seen.as_ref().map(|_| all.join(" ")),
+            reminder: seen.as_ref().map(|_| format!("Keep etcd stopped on {}. That data was NOT READ, and may be newer. To use such a host again, add it to the inventory, and run etcd-replace-member.", all.join(", "))),
             how_to_add: seen.as_ref().map(|_| how_to_add(context, &self.among, unlisted)),
             seen,
             unlisted: unlisted.clone(),
@@ -229,11 +224,11 @@ pub fn how_to_add(context: &Context<'_>, group: &str, unlisted: &Unlisted) -> St
         .map(|peer| host_of(peer))
         .filter(|host| !(host.starts_with("127.") || *host == "localhost"));
     let hosts: std::collections::BTreeSet<_> = listed.chain(others).map(quoted).collect();
-    clean::line(format!(
+    format!(
         "Add their hosts to the inventory, and start again. `firstlight discover {}{} --out -` prints the entries.",
         quoted(&inventory.cluster),
         phrase(" --etcd ", hosts, "")
-    ))
+    )
 }
 
 /// `clusters` are those of the listed members. `None` if this host cannot ask.

@@ -151,7 +151,10 @@ fn offered_too_many_keys(stderr: &[u8]) -> bool {
 
 /// Returns the last useful messages of ssh in one line.
 pub fn last_messages(stderr: &[u8]) -> String {
-    let lines: Vec<String> = clean::exact_lines(stderr).iter().map(clean::line).collect();
+    let lines: Vec<String> = clean::exact_lines(stderr)
+        .iter()
+        .map(|line| clean::line(line).to_string())
+        .collect();
     let is_useful =
         |line: &&String| line.chars().any(char::is_alphanumeric) && !line.contains(NO_MASTER);
     let mut last_lines: Vec<&str> = lines
@@ -188,7 +191,10 @@ pub async fn sudo_problem(host: &dyn crate::Host, user: &str) -> Option<String> 
 
 /// Explains why sudo refused, if it did.
 pub fn sudo_refusal(stderr: &[u8], user: &str, login: &str) -> Option<String> {
-    let stderr: Vec<String> = clean::exact_lines(stderr).iter().map(clean::line).collect();
+    let stderr: Vec<String> = clean::exact_lines(stderr)
+        .iter()
+        .map(|line| clean::line(line).to_string())
+        .collect();
     let is_missing = |line: &String| {
         [
             "sudo: not found",

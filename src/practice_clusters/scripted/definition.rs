@@ -113,7 +113,7 @@ impl PracticeSystem {
             Self::Shipped(shipped) => shipped.name.to_owned(),
             Self::Own(dir) => dir
                 .file_name()
-                .map(|name| text::clean::line(name.as_encoded_bytes()))
+                .map(|name| text::clean::line(name.as_encoded_bytes()).to_string())
                 .unwrap_or_default(),
         }
     }
@@ -462,8 +462,8 @@ fn parse_damages(script: &str) -> Vec<SystemDamage> {
             let (fault, best) = text.split_once("Better:").unwrap_or((&text, ""));
             SystemDamage {
                 name,
-                fault: text::clean::line(fault.trim()),
-                best: text::clean::line(best.trim()),
+                fault: text::clean::line(fault.trim()).to_string(),
+                best: text::clean::line(best.trim()).to_string(),
             }
         })
         .collect()

@@ -112,7 +112,7 @@ impl RunningSystem {
         let (mut lines, mut known) = (Vec::new(), BTreeSet::new());
         for line in printed
             .lines()
-            .map(text::clean::line)
+            .map(|line| text::clean::line(line).to_string())
             .filter(|line| !line.trim().is_empty())
         {
             let mut names = [line.clone()]

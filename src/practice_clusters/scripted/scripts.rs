@@ -175,7 +175,7 @@ fn marked_processes(dir: &Path) -> Vec<(Pid, String)> {
     pids.filter(|pid| is_marked(*pid, dir))
         .map(|pid| {
             let name = fs::read_to_string(proc_path(pid, "comm")).unwrap_or_default();
-            (pid, text::clean::line(name.trim()))
+            (pid, text::clean::line(name.trim()).to_string())
         })
         .collect()
 }

@@ -28,9 +28,7 @@ impl State {
                 Event::StepDone { .. } => self.why_passed_over(input, path)?,
                 _ => "this session restores no backup".to_owned(),
             };
-            Some(text::clean::line(format!(
-                "--backup {path} is not used: {why}"
-            )))
+            Some(format!("--backup {path} is not used: {why}"))
         };
         self.inventory()
             .local_backups

@@ -130,7 +130,7 @@ fn answer_text(state: &State, input: &Input) -> Option<String> {
         (RecordedAnswer::Picked { entry, .. }, InputKind::Pick { show, .. }) => {
             let recommended = only_if(session::is_advised(&entry), " (recommended)");
             let name = EntryName::read(&entry).name;
-            let name = name.map(text::clean::line);
+            let name = name.map(|line| text::clean::line(line).to_string());
             Some(
                 name.unwrap_or_else(|| crate::content::pick_list::describe(&entry, show))
                     + recommended,

@@ -117,7 +117,7 @@ fn finding_lines(findings: &[OutcomeFinding]) -> String {
 
 /// A line of the status; nothing without a text. Instructions and risks are never cut.
 fn line(label: &str, text: String) -> String {
-    let mut text = clean::line(text);
+    let mut text = clean::line(text).to_string();
     if !matches!(
         label,
         "to do"
@@ -136,7 +136,7 @@ fn line(label: &str, text: String) -> String {
         text.push('…');
     }
     if text.is_empty() {
-        return text;
+        return text.clone();
     }
     // A long label still has a space after it.
     format!("{:<BRIEF_LABEL_WIDTH$}{text}\n", format!("{label} "))

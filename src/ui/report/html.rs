@@ -132,7 +132,9 @@ fn line(ReportLine(spans): &ReportLine) -> String {
     let parts = spans.iter().map(|span| match span {
         ReportSpan::Plain(text) => with_code(text),
         ReportSpan::Strong(text) => element("strong", escaped(text)),
-        ReportSpan::Code(text) if clean::line(text).trim().is_empty() => "(nothing)".to_owned(),
+        ReportSpan::Code(text) if clean::line(text).to_string().trim().is_empty() => {
+            "(nothing)".to_owned()
+        }
         ReportSpan::Code(text) if text.trim_end().contains('\n') => {
             element("pre", text.lines().map(escaped).joined("\n"))
         }

@@ -158,10 +158,13 @@ impl Leftovers {
             ));
         }
         if let Some(step) = &self.left_stopped {
-            parts.push(clean::line(match self.stopped_in_clause() {
-                Some(stopped) => stopped,
-                None => format!("“{step}” has stopped a service"),
-            }));
+            parts.push(
+                clean::line(match self.stopped_in_clause() {
+                    Some(stopped) => stopped,
+                    None => format!("“{step}” has stopped a service"),
+                })
+                .to_string(),
+            );
         }
         parts
     }

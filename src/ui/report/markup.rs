@@ -5,7 +5,7 @@ use text::compose::only_if;
 
 /// A text inside a line of Markdown.
 pub(super) fn inline(text: &str) -> String {
-    let text = clean::line(text);
+    let text = clean::line(text).to_string();
     let text = text.trim();
     let mut out = String::with_capacity(text.len() + 8);
     let mut chars = text.chars().enumerate().peekable();
@@ -26,7 +26,7 @@ pub(super) fn inline(text: &str) -> String {
 
 /// A text as code inside a line of Markdown.
 pub(super) fn code(text: &str) -> String {
-    let text = clean::line(text);
+    let text = clean::line(text).to_string();
     if text.trim().is_empty() {
         return "(nothing)".to_owned();
     }
@@ -41,7 +41,10 @@ pub(super) fn code(text: &str) -> String {
 
 /// The lines of a Markdown block of code, with its fences.
 pub(super) fn code_block(text: &str) -> Vec<String> {
-    let lines: Vec<String> = text.lines().map(clean::line).collect();
+    let lines: Vec<String> = text
+        .lines()
+        .map(|line| clean::line(line).to_string())
+        .collect();
     let runs = lines.iter().flat_map(|line| line.split(|c| c != '`'));
     let fence = vec!["`".repeat(runs.map(str::len).fold(2, usize::max) + 1)];
     [fence.clone(), lines, fence].concat()
@@ -50,6 +53,7 @@ pub(super) fn code_block(text: &str) -> Vec<String> {
 /// A text inside an element or attribute of HTML.
 pub fn escaped(text: &str) -> String {
     clean::line(text)
+        .to_string()
         .replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")

@@ -107,11 +107,11 @@ pub fn named_by_a_step(state: &State) -> Option<Recommendation> {
         None => format!("firstlight doctor {cluster}"),
     };
     Some(Recommendation {
-        advice: text::clean::line(advice),
+        advice: text::clean::line(advice).to_string(),
         commands: first
             .into_iter()
             .chain([command])
-            .map(text::clean::line)
+            .map(|line| text::clean::line(line).to_string())
             .collect(),
         place: state.inventory().practice.then(|| practice_place(state)),
     })

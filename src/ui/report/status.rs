@@ -79,7 +79,11 @@ impl StatusReport {
         let uptime = summary.uptime.as_ref();
         let uptime = uptime.filter(|_| summary.downtime.is_some());
         let lines = [uptime, done, summary.next_event.as_ref()];
-        lines.into_iter().flatten().map(clean::line).collect()
+        lines
+            .into_iter()
+            .flatten()
+            .map(|line| clean::line(line).to_string())
+            .collect()
     }
 
     /// The lines for a person who leaves an unfinished session. The team's own changes follow after `on_pause`.
@@ -89,7 +93,7 @@ impl StatusReport {
         lines.extend(describe_count(on_cluster.count()).map(|text| text + "."));
         if !self.summary.keeps_down() {
             let stopped = self.remains.stopped_service.as_ref();
-            lines.extend(stopped.map(|text| clean::line(text) + "."));
+            lines.extend(stopped.map(|text| clean::line(text).to_string() + "."));
         }
         lines
     }
@@ -100,7 +104,7 @@ impl StatusReport {
         if let Some(down) = self.summary.uptime.as_ref()
             && self.summary.keeps_down()
         {
-            parts.insert(0, clean::line(down.trim_end_matches('.')));
+            parts.insert(0, clean::line(down.trim_end_matches('.')).to_string());
         }
         (!parts.is_empty()).then(|| parts.join(", and "))
     }
@@ -110,7 +114,7 @@ impl StatusReport {
         let findings = self.summary.findings.iter();
         findings
             .filter(|one| subjects.contains(&one.subject) && !one.details.is_empty())
-            .map(|one| clean::line(format!("{}: {}", one.subject.label(), one.details)))
+            .map(|one| clean::line(format!("{}: {}", one.subject.label(), one.details)).to_string())
             .collect()
     }
 }

@@ -231,7 +231,7 @@ impl Shells {
         let mut set = self.last.variables_since(&self.first);
         set.extend(written.sets);
         BlockLeft {
-            directory: clean::line(self.last.directory()),
+            directory: clean::line(self.last.directory()).to_string(),
             moved: written.moves.is_some() || self.last.directory() != self.first.directory(),
             sourced: written.sources,
             unset: set

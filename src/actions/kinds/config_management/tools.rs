@@ -209,7 +209,7 @@ fn of_process(line: &str) -> Vec<(ConfigTool, Trigger)> {
 /// Returns the file, and the words before a comment.
 fn cron_words(found: &str) -> Option<(String, Vec<&str>)> {
     let (file, line) = found.split_once(':')?;
-    Some((clean::line(file), words(line.split('#').next()?)))
+    Some((file.to_owned(), words(line.split('#').next()?)))
 }
 
 fn of_cron_line(found: &str) -> Option<(ConfigTool, Trigger)> {
@@ -230,5 +230,5 @@ fn of_cron_wrapper(found: &str) -> Option<(ConfigTool, Trigger)> {
 
 fn of_timer(line: &str) -> Option<(ConfigTool, Trigger)> {
     let unit = line.split_whitespace().next()?;
-    Some((of_name(unit)?, Trigger::Timer(quoted(&clean::line(unit)))))
+    Some((of_name(unit)?, Trigger::Timer(quoted(unit))))
 }

@@ -493,7 +493,7 @@ fn diff_lines(old: &str, new: &str, file: Attributes, named: &str) -> Vec<String
     let diff = diff(old, new);
     diff.lines()
         .take(DIFF_LINES)
-        .map(|line| clean::line(masked(line)))
+        .map(|line| clean::line(masked(line)).to_string())
         .collect()
 }
 

@@ -139,7 +139,7 @@ impl<'a> DirectoryCopy<'a> {
         {
             return refused(format!(
                 "{from}/{} is no file, directory or link: nothing was copied. Move it away, or copy with a command",
-                clean::line(&special.name)
+                special.name
             ));
         }
         if let Some(foreign) = not_among(&self.existing, &self.entries)
@@ -147,7 +147,7 @@ impl<'a> DirectoryCopy<'a> {
         {
             return not_copied(format!(
                 "{to} already has other contents ({})",
-                clean::line(&foreign.name)
+                foreign.name
             ));
         }
         if self.keep_owners {
@@ -332,7 +332,7 @@ impl<'a> DirectoryCopy<'a> {
         {
             return failed(format!(
                 "the copy of {from}/{} differs, so nothing was copied. Stop the program that writes there",
-                clean::line(&entry.name)
+                entry.name
             ));
         }
         match originals
@@ -342,8 +342,7 @@ impl<'a> DirectoryCopy<'a> {
         {
             Some((original, _)) => failed(format!(
                 "{} has no user {}, so nothing was copied. Create that user",
-                context.host_name,
-                clean::line(&original.stat.owner)
+                context.host_name, original.stat.owner
             )),
             None => Ok(()),
         }
@@ -424,7 +423,7 @@ impl<'a> DirectoryCopy<'a> {
         self.entries
             .iter()
             .filter(|entry| entry.stat.kind == PathKind::Link)
-            .map(|entry| clean::line(&entry.name))
+            .map(|entry| entry.name.clone())
     }
 
     /// The size of the source without its holes, if the copy keeps them.
@@ -465,7 +464,7 @@ impl<'a> DirectoryCopy<'a> {
         let owners = self.entries.iter().map(|entry| &entry.stat.owner);
         owners
             .filter(|owner| *owner != user)
-            .map(clean::line)
+            .map(String::from)
             .collect()
     }
 
@@ -488,7 +487,7 @@ impl<'a> DirectoryCopy<'a> {
             format!(
                 "; the OWNER CHANGES from {} to {}",
                 others.iter().joined(", "),
-                clean::line(owner)
+                owner
             ),
         );
         // A link can lead a second server to the first one's data.

@@ -651,7 +651,7 @@ fn describe_size(entries: &[TreeEntry]) -> String {
 fn file_lines(entries: &[TreeEntry]) -> Vec<String> {
     regular_files(entries)
         .take(DETAIL_LINES)
-        .map(|entry| format!("{} bytes  {}", entry.stat.len, clean::line(&entry.name)))
+        .map(|entry| format!("{} bytes  {}", entry.stat.len, entry.name))
         .collect()
 }
 

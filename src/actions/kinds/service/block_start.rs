@@ -66,8 +66,8 @@ impl StartBlock {
             ));
         };
         Ok(Self {
-            session: clean::line(session),
-            since: clean::line(read_value(text, "since").unwrap_or_default()),
+            session: clean::line(session).to_string(),
+            since: clean::line(read_value(text, "since").unwrap_or_default()).to_string(),
             was_blocked: read_value(text, "held before") == Some("yes"),
             stays: read_value(text, "stays") == Some("yes"),
         })

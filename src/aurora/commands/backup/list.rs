@@ -204,7 +204,7 @@ async fn list_from_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> any
             client.base_url(),
             cluster.name()
         );
-        return Err(Exit::Differs.error(clean::line(why)));
+        return Err(Exit::Differs.error(clean::line(why).to_string()));
     }
     let (names, others): (Vec<String>, Vec<String>) = answer
         .value

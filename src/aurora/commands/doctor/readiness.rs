@@ -84,7 +84,7 @@ fn summarize(backup: Option<UsableBackup>, impact: &RestoreImpact, known: &JobOw
         loss: (impact.is_complete() || loss.kills > 0).then_some(loss),
         unknown: impact.unknowns.first().map(|note| {
             let sentences = format!("{}. {}", note.message, impact.describe_unreachable());
-            clean::line(sentences.trim_end_matches(['.', ' ']))
+            clean::line(sentences.trim_end_matches(['.', ' '])).to_string()
         }),
         ..Readiness::default()
     }
@@ -104,7 +104,7 @@ fn loss(impact: &RestoreImpact, known: &JobOwners) -> PredictedLoss {
         };
         jobs_without_owner += u64::from(names.is_empty());
         for name in names {
-            *owners.entry(clean::line(name)).or_default() += 1;
+            *owners.entry(clean::line(name).to_string()).or_default() += 1;
         }
     }
     let jobs = &impact.reverted.jobs;

@@ -173,8 +173,9 @@ async fn compare_with_master(
         describe_jobs("the master does not have", dead),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
-    (!parts.is_empty())
-        .then(|| CheckKind::Tasks.good(clean::line(format!("note: {}", parts.join("; ")))))
+    (!parts.is_empty()).then(|| {
+        CheckKind::Tasks.good(clean::line(format!("note: {}", parts.join("; "))).to_string())
+    })
 }
 
 /// Takes the job of each task.
@@ -205,5 +206,5 @@ fn judge(found: &[Inconsistency], checked: String) -> CheckRow {
     if found.len() > NAMED_MAX {
         named.push(format!("and {} more", found.len() - NAMED_MAX));
     }
-    CheckKind::Tasks.bad(clean::line(named.join("; ")))
+    CheckKind::Tasks.bad(clean::line(named.join("; ")).to_string())
 }

@@ -422,7 +422,7 @@ fn list_log_files(path: &str, not_read: &mut Vec<UnreadFile>) -> Result<Vec<Path
     }
     let mut subdirs: Vec<String> = subdirs
         .iter()
-        .map(|dir| clean::line(file_name(dir)))
+        .map(|dir| clean::line(file_name(dir)).to_string())
         .collect();
     if !subdirs.is_empty() {
         let more = if subdirs.len() > SUBDIRS_SHOWN {

@@ -28,7 +28,7 @@ impl ReadProgress {
             .file_name()
             .unwrap_or(path.as_os_str())
             .to_string_lossy();
-        let name = truncate(&clean::line(&*name), NAME_WIDTH, '…');
+        let name = truncate(&clean::line(&*name).to_string(), NAME_WIDTH, '…');
         Self {
             name,
             len,

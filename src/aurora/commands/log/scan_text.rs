@@ -132,7 +132,7 @@ fn add_diagnosis(page: &mut TextPage, conclusion: &Diagnosis, with_file: bool) {
 
 /// Formats a new line of a followed log, with its meaning.
 pub(super) fn format_live_line(known: &MatchedLine<'_>) -> String {
-    let text = time_and_message(known.time_ms, &clean::line(known.bytes));
+    let text = time_and_message(known.time_ms, &clean::line(known.bytes).to_string());
     wrapped(
         &format!("{:<8}", health_label(known.pattern.health)),
         &truncate(&text, EVIDENCE_COLUMNS, '…'),

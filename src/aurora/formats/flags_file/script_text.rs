@@ -55,7 +55,7 @@ pub fn lines_that_reset(
             };
             found.push(format!(
                 "{path} can {deed} THE LOG at a start. Remove this command first: {}",
-                text::clean::line(command.trim())
+                command.trim()
             ));
         }
     }

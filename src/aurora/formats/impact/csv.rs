@@ -149,7 +149,7 @@ fn number(value: Option<impl ToString>) -> String {
 
 /// Makes a text safe for a spreadsheet, which would take some texts for formulas.
 pub fn csv_cell(text: &str) -> Cow<'_, str> {
-    let text = text::clean::line(text);
+    let text = text::clean::line(text).to_string();
     if text.starts_with(['=', '+', '-', '@']) {
         format!("'{text}").into()
     } else {

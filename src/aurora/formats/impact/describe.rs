@@ -455,7 +455,7 @@ impl ImpactWriter {
 
     /// Adds a paragraph; all lines but the first are indented by two more columns.
     fn line(&mut self, indent: &str, text: &str) {
-        let text = &clean::line(text);
+        let text = &clean::line(text).to_string();
         // There is a number before the indentation.
         let (first_prefix, other_prefix) = if text.starts_with(' ') || indent.len() > 2 {
             (String::new(), indent.to_owned())

@@ -15,7 +15,7 @@ use crate::{
     log_entry::{Op, op_id},
     types::{JobUpdateStatus, ScheduleStatus, Snapshot, locked_job},
 };
-use text::{clean, words::count};
+use text::words::count;
 
 /// Kills of several jobs are one change if each follows the last within this time, as those of a script do.
 pub(super) const ONE_CHANGE_MS: i64 = 15_000;
@@ -57,14 +57,14 @@ impl Deed {
 
     pub fn describe(&self) -> String {
         let tasks = count(self.kills(), "task");
-        clean::line(match self {
+        match self {
             Self::Killed(jobs) => match jobs.keys().collect::<Vec<_>>()[..] {
                 [job] => format!("{tasks} of {job} killed"),
                 _ => format!("{tasks} of {} killed", count(jobs.len() as u64, "job")),
             },
             Self::CronJobRemoved(job) => format!("cron job {job} removed"),
             Self::Other(text) => text.clone(),
-        })
+        }
     }
 }
 

@@ -133,7 +133,7 @@ async fn list(
             Err(error @ (HostError::ConnectionLost { .. } | HostError::Unreachable { .. })) => {
                 return Err(error.to_string());
             }
-            Err(error) => unread.push(clean::line(format!("not read: {error}"))),
+            Err(error) => unread.push(format!("not read: {error}")),
         }
     }
     reports.sort_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
@@ -395,7 +395,7 @@ pub(crate) async fn describe_changes(context: &Context<'_>, before: &str, after:
 pub(crate) fn first_problems(report: &BackupReport) -> Vec<String> {
     let all = report.problems.iter().chain(&report.warnings);
     all.take(REASONS_MAX)
-        .map(|problem| clean::line(&problem.message))
+        .map(|problem| problem.message.clone())
         .collect()
 }
 
@@ -445,9 +445,9 @@ fn describe_count(number: Option<u64>, noun: &str) -> String {
 }
 
 pub(crate) fn summary_line(report: &BackupReport) -> String {
-    let name = clean::line(file_name(&report.path));
+    let name = file_name(&report.path);
     let problem = report.problems.first().map(|first| &first.message);
-    let problem = clean::line(phrase("; not usable: ", problem, ""));
+    let problem = phrase("; not usable: ", problem, "");
     format!(
         "{name}: {}, {}, {}, {}{problem}",
         words::how_old(report.age_ms),

@@ -111,7 +111,7 @@ impl Probe for NewestBackup {
         let now_ms = jiff::Timestamp::now().as_millisecond();
         let age_ms = newest.timestamp_ms.map(|then| now_ms - then);
         let stale = is_stale(age_ms, limit);
-        let [host, name] = [&newest.host.0, &newest.name].map(clean::line);
+        let [host, name] = [&newest.host.0, &newest.name].map(String::from);
         let (age, limit) = (words::age(age_ms), self.max_age.as_str().trim());
         let how_old = words::how_old(age_ms);
         let (relation, verdict) = match age_ms {

@@ -69,12 +69,7 @@ impl Probe for SameState {
                 let tasks = (gone > 0).then(|| format!("{} no longer active", count(gone, "task")));
                 let all: Vec<_> = tasks
                     .into_iter()
-                    .chain(
-                        found
-                            .setbacks
-                            .iter()
-                            .map(|one| clean::line(one.to_string())),
-                    )
+                    .chain(found.setbacks.iter().map(ToString::to_string))
                     .collect();
                 let more = all.len().saturating_sub(NAMED_MAX);
                 let text = if all.is_empty() {

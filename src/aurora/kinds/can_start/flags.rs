@@ -176,7 +176,7 @@ fn compare(
             .iter()
             .any(|other| written(other) == written(flag))
     };
-    let shown = |flag: &Flag| clean::line(masked_flag(&written(flag)));
+    let shown = |flag: &Flag| masked_flag(&written(flag));
     let mut differences = Vec::new();
     for flag in &planned.flags {
         if has(running, flag) || is_guessed(&flag.name) {

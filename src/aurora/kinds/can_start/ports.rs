@@ -224,7 +224,7 @@ async fn foreign_owner(scheduler: &Scheduler<'_>, listener: &Listener) -> Owner 
                 .and_then(|path| path.split(' ').next()?.rsplit('/').next());
             Owner::Other(format!(
                 "{} (process {pid})",
-                clean::line(program.unwrap_or("a program"))
+                program.unwrap_or("a program")
             ))
         }
         None => Owner::Unknown,

@@ -207,8 +207,7 @@ fn judge(
     let first = terms()
         .filter_map(|(host, term)| Some((term.started_ms, host, &term.ended_at.as_ref()?.text)))
         .min();
-    let of_leader =
-        first.map(|(_, host, line)| clean::line(format!("{host}: {}", innermost(line))));
+    let of_leader = first.map(|(_, host, line)| format!("{host}: {}", innermost(line)));
     let error = match (starts.errors(), of_leader) {
         (Some(errors), _) if starts.have_failed_for_good() => Some(errors),
         (errors, of_leader) => of_leader.or(errors),

@@ -13,7 +13,7 @@ const SECRET_FLAG: &str = "zk_digest_credentials";
 pub(super) fn redacted_diff_lines(text: &str) -> Vec<String> {
     text.lines()
         .take(DIFF_LINES_MAX)
-        .map(|line| redact_digest(&clean::line(line)))
+        .map(|line| redact_digest(&clean::line(line).to_string()))
         .map(|line| match line.split_at_checked(1) {
             Some((sign, text)) => format!("{sign}{}", text::mask::secret_values(text)),
             None => line,

@@ -287,7 +287,7 @@ impl StartedMaster {
     pub fn describe(&self) -> String {
         let flags = self.values.iter();
         let flags = flags.map(|value| redact_credentials(&format!("-{MASTER_FLAG}={value}")));
-        clean::line(format!("{} has {}", self.source, flags.joined(" ")))
+        format!("{} has {}", self.source, flags.joined(" "))
     }
 }
 

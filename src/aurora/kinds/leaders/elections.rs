@@ -137,7 +137,7 @@ fn timeline_lines(elections: &[(&HostName, LeaderTerm)]) -> Vec<String> {
             } else {
                 "its log does not show its end"
             };
-            clean::line(election_line(host, election, without_end))
+            election_line(host, election, without_end)
         })
         .collect()
 }

@@ -118,7 +118,7 @@ impl Probe for Leader {
         let by_host = vars
             .iter()
             .map(|(host, observation)| format!("{host} says: {}", describe_vars(observation)));
-        let lines: Vec<String> = by_source.chain(by_host).map(clean::line).collect();
+        let lines: Vec<String> = by_source.chain(by_host).collect();
         let answers = lines
             .get(..observations.len())
             .unwrap_or_default()

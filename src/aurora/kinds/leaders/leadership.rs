@@ -167,7 +167,7 @@ async fn record_period(
 }
 
 fn period_report(history: &LeaderHistory, window: Duration) -> Report {
-    let mut timeline: Vec<String> = history.timeline().iter().map(clean::line).collect();
+    let mut timeline: Vec<String> = history.timeline();
     timeline.drain(..timeline.len().saturating_sub(TIMELINE_MAX));
     let Some(last) = history.current() else {
         return Report::unknown("ZooKeeper did not answer in time").with_details(timeline);
@@ -176,7 +176,7 @@ fn period_report(history: &LeaderHistory, window: Duration) -> Report {
         .spans()
         .all(|span| matches!(span.status, LeaderStatus::Unknown(_)))
     {
-        return Report::unknown(clean::line(last.status.describe())).with_details(timeline);
+        return Report::unknown(last.status.describe()).with_details(timeline);
     }
     let elections = history.elections();
     let no_contact = Duration::from_millis(history.gap_ms());
@@ -197,9 +197,8 @@ fn period_report(history: &LeaderHistory, window: Duration) -> Report {
         time_text(window),
         last.status.describe()
     );
-    let says = clean::line(&says);
     let leader = match &last.status {
-        LeaderStatus::Advertised(name) | LeaderStatus::Elected(name) => clean::line(name),
+        LeaderStatus::Advertised(name) | LeaderStatus::Elected(name) => name.clone(),
         _ => String::new(),
     };
     let outputs = LeadershipOutputs {

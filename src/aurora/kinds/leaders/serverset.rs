@@ -60,10 +60,10 @@ impl Spec for Serverset {
 }
 
 fn describe_member(member: &ServersetMember) -> String {
-    let address = clean::line(format!("{}:{}", member.host, member.port));
+    let address = format!("{}:{}", member.host, member.port);
     match &member.status {
         _ if member.is_alive() => address,
-        Some(status) => format!("{address} with status {}", clean::line(status)),
+        Some(status) => format!("{address} with status {status}"),
         None => format!("{address} without a status"),
     }
 }
@@ -79,10 +79,7 @@ impl Probe for Serverset {
         let mut members = Vec::new();
         for node in nodes.iter().flatten().filter(|node| node.is_member()) {
             let Some(member) = ServersetMember::parse(&node.data, DEFAULT_ENDPOINT) else {
-                return Err(format!(
-                    "{path}/{} has no endpoint",
-                    clean::line(&node.name)
-                ));
+                return Err(format!("{path}/{} has no endpoint", node.name));
             };
             members.push(member);
         }

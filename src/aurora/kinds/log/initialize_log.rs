@@ -483,7 +483,7 @@ async fn write_files(
         .iter()
         .find(|entry| !files.iter().any(|(name, _)| *name == entry.name))
     {
-        let name = clean::line(&other.name);
+        let name = &other.name;
         return refused(format!(
             "{path} already contains something else ({name}): rename it first"
         ));

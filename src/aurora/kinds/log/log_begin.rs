@@ -132,7 +132,7 @@ impl Probe for LogBegin {
         let begin = ends.safe_first_position().map_err(|error| {
             format!("{error}: make sure that the old replicas cannot start, and rename their logs")
         })?;
-        let (at, old_replicas) = (begin.position(), clean::line(old.join("; ")));
+        let (at, old_replicas) = (begin.position(), old.join("; "));
         if old.is_empty() {
             let message = format!("at position {at}, beyond the old logs");
             let outputs = Outputs {

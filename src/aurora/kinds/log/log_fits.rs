@@ -145,7 +145,6 @@ impl Probe for LogFits {
             .reasons
             .first()
             .map_or("no reason was found", |reason| reason.text.as_str());
-        let reason = clean::line(reason);
         let own = context.host_name.as_str();
         if let Some(host) = judged.conflicting_hosts().into_iter().find(|host| {
             *host == own

@@ -142,9 +142,9 @@ impl RegisteredReplicas {
                 Some((name, address))
                     if name.starts_with("log-replica(") && address.contains(':') =>
                 {
-                    replicas.addresses.push(clean::line(address));
+                    replicas.addresses.push(address.to_owned());
                 }
-                _ => replicas.unrecognized.push(clean::line(&node.name)),
+                _ => replicas.unrecognized.push(node.name.clone()),
             }
         }
         replicas.addresses.sort();

@@ -168,7 +168,7 @@ impl Evidence {
         if used.trim_end_matches('/') == path.0.trim_end_matches('/') {
             return Ok(Self::Same);
         }
-        let both = clean::line(format!("{witness} {used}, but log_dir is {path}"));
+        let both = format!("{witness} {used}, but log_dir is {path}");
         Ok(match inode(&*context.host, used).await {
             Ok(Some(theirs)) if used.starts_with('/') => {
                 if inode(&*context.host, path.as_str()).await? == Some(theirs) {

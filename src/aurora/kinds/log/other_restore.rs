@@ -179,7 +179,7 @@ impl OtherRestore {
             .flat_map(|(_, list)| list.backups);
         backups
             .find_map(|backup| (backup.timestamp_ms == Some(time)).then_some(backup.name))
-            .map_or_else(|| format!("a backup of {}", utc_time(time)), clean::line)
+            .map_or_else(|| format!("a backup of {}", utc_time(time)), String::from)
     }
 }
 

@@ -118,7 +118,7 @@ impl Probe for Quorum {
                     .as_ref()
                     .map_or_else(|| "could not be read".to_owned(), describe_replica);
                 let live = text_if(replica.is_running, " (live)");
-                clean::line(format!("{}{live}: {description}", replica.host))
+                format!("{}{live}: {description}", replica.host)
             })
             .collect();
         let (total, excluded_note) = (

@@ -122,10 +122,10 @@ impl Probe for RebuiltLog {
                 describe_spans(&replica.gives)
             };
             let why = phrase("; NOT USED: ", &replica.refused, "");
-            clean::line(format!(
+            format!(
                 "{}: has {} positions, provided {gives}{why}",
                 replica.name, replica.count
-            ))
+            )
         }));
         details.append(&mut notes);
         let log = built
@@ -368,7 +368,7 @@ fn describe_costs(
 
 /// Reports that no log can be built, and why.
 fn unusable_report(why: &str, notes: Vec<String>) -> Report {
-    let why = clean::line(why);
+    let why = why.to_owned();
     let mut details = vec![why.clone()];
     details.extend(notes);
     let mut outputs = RebuiltOutputs {

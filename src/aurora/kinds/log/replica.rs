@@ -261,7 +261,7 @@ fn describe_finding(finding: &logs::replog::LogFinding) -> String {
         FindingSeverity::Warning => "warning",
         FindingSeverity::Info => "info",
     };
-    clean::line(format!("{severity} {}", finding.describe()))
+    format!("{severity} {}", finding.describe())
 }
 
 /// Returns which requirements are not met or cannot be checked.

@@ -177,7 +177,7 @@ impl Probe for Verdict {
             .iter()
             .find(|replica| self.stopped && replica.is_running)
         {
-            let host = clean::line(&live.host);
+            let host = &live.host;
             return Ok(Report::fails(format!(
                 "a process had the replica on {host} open while it was read: stop that process, and check again"
             )));

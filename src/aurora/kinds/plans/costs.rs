@@ -14,7 +14,6 @@ use crate::{
         },
     },
 };
-use actions::prelude::*;
 use aurora::{
     impact::{BackupSide, LiveSide, TaskFate, predict},
     replay::Setback,
@@ -103,7 +102,7 @@ impl Costs {
             .setbacks
             .iter()
             .take(NAMED_MAX)
-            .map(|setback| clean::line(format!("- loses {setback}")));
+            .map(|setback| format!("- loses {setback}"));
         let more = self.offer.setbacks.len().saturating_sub(NAMED_MAX);
         [self.offer.describe()]
             .into_iter()
@@ -115,7 +114,7 @@ impl Costs {
                     .iter()
                     .flat_map(|undo| &undo.stay_dead)
                     .take(NAMED_MAX)
-                    .map(|job| clean::line(format!("- {job} stays dead"))),
+                    .map(|job| format!("- {job} stays dead")),
             )
     }
 
@@ -139,7 +138,7 @@ impl Costs {
                 .filter(|more| *more > 0)
                 .map(|more| format!("and {more} more")),
         );
-        (!parts.is_empty()).then(|| clean::line(parts.join(", ")))
+        (!parts.is_empty()).then(|| parts.join(", "))
     }
 }
 

@@ -58,7 +58,7 @@ impl PlanFile {
         }
         let lines = lines
             .into_iter()
-            .map(|(label, text)| clean::line(format!("{label}: {text}")));
+            .map(|(label, text)| format!("{label}: {text}"));
         self.problems.iter().cloned().chain(lines).collect()
     }
 
@@ -83,14 +83,14 @@ impl PlanFile {
         ];
         let mut jobs = Table::new("running tasks that no log knows", columns)?;
         for job in self.report.unknown_jobs.iter().filter(|job| job.can_adopt) {
-            let name = clean::line(&job.job);
+            let name = &job.job;
             let doubt = if job.is_in_doubt {
                 "in doubt: may be updated"
             } else {
                 "no sign of an update"
             };
             jobs.push(
-                &name,
+                name,
                 [name.as_str(), &job.tasks.to_string(), doubt],
                 [ADOPT_WARNING],
             )?;
@@ -170,7 +170,7 @@ impl PlanFile {
                     .undo
                     .as_ref()
                     .and_then(|undo| super::moments::correction(undo, path, logs)),
-                deploy_again: offer.adopts.iter().map(clean::line).collect(),
+                deploy_again: offer.adopts.clone(),
                 log_has_gap: offer.holes_from_ms.is_some(),
             }),
             impact: Some(impact.clone()),

@@ -121,7 +121,7 @@ fn sentence(
     label: &str,
     mut names: impl Iterator<Item = impl std::fmt::Display>,
 ) -> Option<String> {
-    let first = clean::line(names.by_ref().take(NAMED_MAX).joined(", "));
+    let first = names.by_ref().take(NAMED_MAX).joined(", ");
     let more = phrase(
         " and ",
         Some(names.count()).filter(|more| *more > 0),

@@ -308,7 +308,7 @@ impl Offer {
     }
 
     fn describe_doubts(&self) -> Option<String> {
-        let names = self.doubts.iter().map(clean::line).first_few(DOUBTS_MAX);
+        let names = self.doubts.iter().first_few(DOUBTS_MAX);
         (!names.is_empty()).then(|| format!("config in doubt: {names}"))
     }
 
@@ -406,9 +406,7 @@ impl Offer {
             (self.paused_by_repair > 0)
                 .then(|| format!("pauses {}", count(self.paused_by_repair, "rolling update"))),
             (self.way == Way::Adopt).then(|| super::file::ADOPT_WARNING.to_owned()),
-            self.base
-                .as_ref()
-                .map(|base| clean::line(format!("from {}", base.file))),
+            self.base.as_ref().map(|base| format!("from {}", base.file)),
         ];
         let mut adopts = Vec::from_iter(&self.adopts);
         adopts.sort_by_key(|job| !self.doubts.contains(job));
@@ -419,8 +417,7 @@ impl Offer {
             )
         });
         adopts
-            .map(clean::line)
-            .chain(losses.take(DETAILS_MAX).map(clean::line))
+            .chain(losses.take(DETAILS_MAX))
             .chain(remarks.into_iter().flatten())
             .joined("\n")
     }

@@ -255,7 +255,7 @@ impl Probe for RecoveryPlans {
         ]
         .into_iter()
         .flatten();
-        let warning = clean::line(texts.chain(&built.warnings).joined(" "));
+        let warning = texts.chain(&built.warnings).joined(" ");
         outputs.warning = (!warning.is_empty()).then_some(warning);
         details.extend(page);
         let summary = way
@@ -678,10 +678,7 @@ impl RecoveryPlans {
                 Some(file.costs.offer.way),
                 file.costs.offer.setbacks.clone(),
             );
-            let mut entry = file
-                .save(context, base, plain, &logs, details)
-                .await
-                .map_err(clean::line)?;
+            let mut entry = file.save(context, base, plain, &logs, details).await?;
             entry.advised = Some(own == advised);
             outputs.file = Some(entry.path.clone());
             if own == way {

@@ -245,9 +245,7 @@ impl Sources {
                         "does not answer",
                         |_| "shows no task of it that can be adopted",
                     );
-                    problems.push(clean::line(format!(
-                        "{job} is NOT adopted: the master {why}"
-                    )));
+                    problems.push(format!("{job} is NOT adopted: the master {why}"));
                 }
                 result => break result?,
             }

@@ -246,7 +246,7 @@ impl LineFinder {
         }
         self.lines += 1;
         if let Some((_, date)) = text.split_once(SNAPSHOT_APPLIED) {
-            self.snapshot = Some(clean::line(date.trim()));
+            self.snapshot = Some(date.trim().to_owned());
         }
         if self
             .contains
@@ -257,7 +257,7 @@ impl LineFinder {
             if self.matches.len() == MATCHES_MAX {
                 self.matches.remove(0);
             }
-            self.matches.push(clean::line(&*text));
+            self.matches.push(text.to_string());
         }
     }
 }
@@ -270,7 +270,7 @@ fn with_notes(message: String, notes: &[String]) -> String {
     if notes.is_empty() {
         message
     } else {
-        clean::line(format!("{message}; {}", notes.join("; ")))
+        format!("{message}; {}", notes.join("; "))
     }
 }
 
@@ -344,7 +344,7 @@ fn detail_lines(scan: &LogScan) -> Vec<String> {
         .counts
         .iter()
         .map(|(kind, item)| format!("{} {kind}: {}", item.count, item.meaning));
-    diagnoses.chain(counts).map(clean::line).collect()
+    diagnoses.chain(counts).collect()
 }
 
 fn last_items<T>(items: &[T], count: usize) -> &[T] {
@@ -390,7 +390,7 @@ fn page_lines(scan: &LogScan) -> Vec<String> {
             words::count(scan.lines, "line")
         ));
     }
-    lines.iter().map(clean::line).collect()
+    lines
 }
 
 fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> LogLinesOutputs {
@@ -401,7 +401,7 @@ fn build_outputs(scan: &LogScan, from_ms: Option<i64>) -> LogLinesOutputs {
             let lines = last_items(&count.samples, SAMPLES_MAX).iter();
             (
                 kind.clone(),
-                lines.map(|sample| clean::line(&sample.text)).collect(),
+                lines.map(|sample| sample.text.clone()).collect(),
             )
         })
         .collect();

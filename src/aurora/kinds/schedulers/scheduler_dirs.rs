@@ -247,9 +247,7 @@ async fn report_missing(context: &Context<'_>, dirs: &Dirs, paths: String) -> Ch
         never_ran: never_ran.then_some(true),
         no_log_file: (is_none || wrong_log_file.is_some()).then_some(true),
         wrong_log_file: wrong_log_file.map(|why| {
-            clean::line(format!(
-                "{why}, so Firstlight does not read it. Correct `log_file` in the inventory."
-            ))
+            format!("{why}, so Firstlight does not read it. Correct `log_file` in the inventory.")
         }),
     };
     Ok(Report::passes(seen).with_outputs(outputs.into()))

@@ -65,7 +65,7 @@ impl StagedIds {
         let others: Vec<&str> = others.into_iter().map(|task| task.id).collect();
         for (ids, what) in [(lost, "staged, but missing"), (others, "not staged")] {
             if !ids.is_empty() {
-                let first = clean::line(ids.iter().take(SHOWN_MAX).joined(", "));
+                let first = ids.iter().take(SHOWN_MAX).joined(", ");
                 return Err(format!(
                     "tasks that were {what}: {}, such as {first}",
                     ids.len()

@@ -36,7 +36,7 @@ pub(crate) fn new() -> Result<Table, String> {
 
 pub(crate) fn add(table: &mut Table, task: &ScheduledTask) -> Result<(), String> {
     let [job_key, role, environment, name] = task.job_key().map_or_else(Default::default, |key| {
-        [key.to_string(), key.role, key.environment, key.name].map(clean::line)
+        [key.to_string(), key.role, key.environment, key.name]
     });
     let (cpus, ram, _) = resources(task);
     let cells = [
@@ -49,18 +49,18 @@ pub(crate) fn add(table: &mut Table, task: &ScheduledTask) -> Result<(), String>
         task.assigned_task
             .slave_host
             .as_deref()
-            .map_or_else(String::new, clean::line),
+            .map_or_else(String::new, String::from),
         phrase("", task.last_event_ms(), ""),
         phrase("", cpus, ""),
         phrase("", ram, ""),
     ];
-    let key = clean::line(task.id());
+    let key = task.id();
     let details = if table.len() < DETAILED_MAX {
         detail_lines(task)
     } else {
         vec![DELETE_WARNING.to_owned()]
     };
-    table.push(&key, &cells, details).map_err(error_text)?;
+    table.push(key, &cells, details).map_err(error_text)?;
     Ok(())
 }
 
@@ -136,5 +136,5 @@ fn detail_lines(task: &ScheduledTask) -> Vec<String> {
             event.message.as_deref().unwrap_or_default()
         )
     }));
-    lines.iter().map(clean::line).collect()
+    lines
 }

@@ -115,7 +115,6 @@ impl Probe for Vars {
         if !self.any.is_empty() {
             worst = worse_finding(worst, any);
         }
-        let lines: Vec<String> = lines.iter().map(clean::line).collect();
         let names = self.has.keys().chain(self.at_least.keys());
         let outputs: serde_json::Map<String, Value> = names
             .filter_map(|name| Some((name.clone(), value(name)?.into())))

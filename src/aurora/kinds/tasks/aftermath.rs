@@ -20,7 +20,7 @@ pub(crate) fn resumed(section: &RevertedSection) -> Vec<String> {
         .items
         .iter()
         .filter(|item| item.change == RevertedChange::Resumes);
-    items.map(|item| clean::line(&item.name)).collect()
+    items.map(|item| item.name.clone()).collect()
 }
 
 /// Its owner has reasons for that, so nobody is told to resume it.
@@ -42,8 +42,8 @@ pub(crate) fn describe_paused(
         .filter_map(|item| item.name.split(' ').next())
         .collect();
     let more = jobs.len().saturating_sub(PAUSED_MAX);
-    let names = clean::line(jobs.iter().take(PAUSED_MAX).joined(", "))
-        + &text_if(more > 0, format!(" and {more} more"));
+    let names =
+        jobs.iter().take(PAUSED_MAX).joined(", ") + &text_if(more > 0, format!(" and {more} more"));
     text_if(
         !jobs.is_empty(),
         format!(

@@ -41,7 +41,7 @@ pub(super) fn cost_rows(
     CostRows {
         restores: plan.state,
         guesses: plan.guesses,
-        kills: clean::line(kills(impact)),
+        kills: kills(impact),
         loses: parts([
             jobs.first_few(NAMED_MAX),
             changes.first_few(NAMED_MAX),
@@ -52,13 +52,13 @@ pub(super) fn cost_rows(
             format!("{} of another framework", count(orphans, "task")),
         ),
         resumes: parts([resumes, doubt]),
-        pauses: clean::line(updates(impact, RevertedChange::Stays)),
-        tell: clean::line(owners.iter().first_few(NAMED_MAX)),
+        pauses: updates(impact, RevertedChange::Stays),
+        tell: owners.iter().first_few(NAMED_MAX),
     }
 }
 
 fn parts<const N: usize>(all: [String; N]) -> String {
-    clean::line(all.iter().filter(|part| !part.is_empty()).joined("; "))
+    all.iter().filter(|part| !part.is_empty()).joined("; ")
 }
 
 fn kills(impact: &RestoreImpact) -> String {

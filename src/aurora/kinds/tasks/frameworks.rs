@@ -106,7 +106,7 @@ impl Orphans {
             .orphaned_by(current)
             .into_iter()
             .map(|one| OrphanedFramework {
-                id: clean::line(&one.id),
+                id: one.id.clone(),
                 tasks: one.alive_tasks(),
                 timeout_ms: one
                     .failover_timeout_secs

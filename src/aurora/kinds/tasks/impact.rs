@@ -268,7 +268,7 @@ impl Probe for Impact {
             }
         }
         let text = impact.to_text(TEXT_WIDTH);
-        details.extend(text.lines().take(LINES_MAX).map(clean::line));
+        details.extend(text.lines().take(LINES_MAX).map(String::from));
         Ok(report.with_details(details).with_outputs(outputs.into()))
     }
 }
@@ -372,10 +372,7 @@ fn summary_report(impact: &Assessment, kills: KillCount, confirmed: Option<KillC
     if let Some(why) = refusal(impact) {
         return Report::fails(format!("STOP: {why}"));
     }
-    let reason = impact
-        .unknowns
-        .first()
-        .map(|note| clean::line(&note.message));
+    let reason = impact.unknowns.first().map(|note| note.message.clone());
     let reason = phrase(" Reason: ", reason, ".");
     match (confirmed, kills) {
         (Some(KillCount::Exact(limit)), _) if impact.kills() > limit => Report::fails(format!(
@@ -388,13 +385,13 @@ fn summary_report(impact: &Assessment, kills: KillCount, confirmed: Option<KillC
                  and confirm without a number"
             ))
         }
-        _ => Report::passes(clean::line(impact.headline()) + &reason),
+        _ => Report::passes(impact.headline() + &reason),
     }
 }
 
 /// Returns why the backup must not be restored.
 pub(crate) fn refusal(impact: &Assessment) -> Option<String> {
-    Some(clean::line(&impact.stops.first()?.message))
+    Some(impact.stops.first()?.message.clone())
 }
 
 /// Returns why the master's frameworks forbid restoring a backup of this framework. It reads no file.
@@ -439,11 +436,11 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
             });
     let (later, going_on) = impact.describe_other_kills();
     let roles = roles.iter().take(GROUPS_MAX).map(|role| AffectedRole {
-        name: clean::line(&role.name),
+        name: role.name.clone(),
         kills: role.counts.kills(),
     });
     let jobs = jobs.iter().take(GROUPS_MAX).map(|job| AffectedJob {
-        job: clean::line(&job.job),
+        job: job.job.clone(),
         kills: job.counts.kills(),
         starts: job.counts.sum(TaskFate::starts_new_task),
         owners: job.owners.clone(),
@@ -451,11 +448,11 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
     let updates = resumed(&impact.reverted.updates);
     let paused = |which| describe_paused(impact.words(), &impact.reverted.updates, which);
     ImpactOutputs {
-        besides: clean::line(format!("{later}{going_on}").trim()),
+        besides: format!("{later}{going_on}").trim().to_owned(),
 
         killed: predicted_kills(impact),
         verdict: Some(impact.verdict),
-        headline: clean::line(impact.headline()),
+        headline: impact.headline(),
         total: super::kill_count::KillTotal(
             kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
         ),
@@ -488,7 +485,7 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
         warnings: impact
             .warnings
             .iter()
-            .map(|note| clean::line(&note.message))
+            .map(|note| note.message.clone())
             .collect(),
         reverted: truncate_sections(impact.reverted.clone()),
         ..ImpactOutputs::default()
@@ -518,7 +515,7 @@ pub(crate) fn lost_jobs(impact: &Assessment) -> Vec<String> {
     let items = sections.into_iter().flat_map(|section| &section.items);
     let gone: BTreeSet<String> = items
         .filter(|item| item.change == aurora::impact::RevertedChange::Vanishes)
-        .map(|item| clean::line(&item.name))
+        .map(|item| item.name.clone())
         .collect();
     gone.into_iter().collect()
 }
@@ -528,7 +525,7 @@ fn describe_setbacks(setbacks: &[Setback], log_has_gap: bool, doubt: &str) -> St
     let mut all = setbacks
         .iter()
         .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
-    let names = clean::line(all.by_ref().take(LOST_JOBS_SHOWN_MAX).joined(", "));
+    let names = all.by_ref().take(LOST_JOBS_SHOWN_MAX).joined(", ");
     let more = phrase(
         ", and ",
         Some(all.count()).filter(|more| *more > 0),
@@ -567,9 +564,9 @@ pub(crate) fn predicted_kills(impact: &Assessment) -> PredictedKills {
         KillCount::new(impact),
     );
     let listed = affected.iter().map(|(job, kills)| KilledJob {
-        job: clean::line(&job.job),
+        job: job.job.clone(),
         after: gone
-            .binary_search(&clean::line(&job.job))
+            .binary_search(&job.job)
             .is_ok()
             .then_some(JobFate::Gone),
         kills: *kills,
@@ -613,9 +610,9 @@ fn group_by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTree
     let mut owners: BTreeMap<String, (u64, BTreeSet<String>)> = BTreeMap::new();
     for (job, kills) in affected {
         for owner in &job.owners {
-            let (tasks, jobs) = owners.entry(clean::line(owner)).or_default();
+            let (tasks, jobs) = owners.entry(owner.clone()).or_default();
             *tasks += kills;
-            jobs.insert(clean::line(&job.job));
+            jobs.insert(job.job.clone());
         }
     }
     owners
@@ -694,7 +691,7 @@ async fn kills_and_restarts(
     live: &LiveSide,
 ) -> Result<(u64, u64, bool), String> {
     let side = backup_cache::side(context, path, sha256, Proof::Version).await;
-    let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
+    let side = side.map_err(|why| format!("unknown: {why}"))?;
     kills_of_impact(&assess(&side, live))
 }
 

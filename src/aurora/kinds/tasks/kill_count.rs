@@ -131,5 +131,5 @@ pub(crate) fn describe_unknowns(impact: &RestoreImpact) -> String {
                 .to_owned(),
         );
     }
-    clean::line(sentences.join(" "))
+    sentences.join(" ")
 }

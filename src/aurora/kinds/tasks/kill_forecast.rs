@@ -57,7 +57,7 @@ impl Probe for KillForecast {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let live = fetch_live_side(context, self.master.as_str()).await;
         if let MasterAnswer::NoAnswer(why) = &live.master {
-            let seen = format!("the Mesos master does not answer: {}", clean::line(why));
+            let seen = format!("the Mesos master does not answer: {why}");
             return Ok(Report::passes(seen).with_outputs(counted(KillCount::Unknown, 0).into()));
         }
         let name = self.backup.as_ref().map(Text::as_str);
@@ -82,7 +82,7 @@ impl Probe for KillForecast {
             counted_for_any_file(&impact)
         };
         let seen = match impact.unknowns.first() {
-            Some(note) => clean::line(&note.message),
+            Some(note) => note.message.clone(),
             None => "the Mesos master lists every running task".to_owned(),
         };
         Ok(Report::passes(seen).with_outputs(outputs.into()))

@@ -152,11 +152,11 @@ impl LostTasks {
             let owners: Vec<_> = job.iter().flat_map(|job| owners.of(job)).collect();
             let job = job.join(" or ");
             let owners = (!owners.is_empty()).then(|| owners.join(", "));
-            clean::line(format!(
+            format!(
                 "{job} ({tasks}{}{})",
                 phrase(", ended by ", author, ""),
                 phrase("; ", owners, "")
-            ))
+            )
         };
         let names: Vec<String> = lost.iter().map(line).collect();
         let so_far = describe(lost.values().sum(), &names, counted.is_some());

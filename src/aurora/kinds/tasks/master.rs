@@ -219,7 +219,7 @@ impl Probe for Master {
             (None, None) => registration,
         };
 
-        let framework = chosen.map(|framework| format!("framework {}", clean::line(&framework.id)));
+        let framework = chosen.map(|framework| format!("framework {}", framework.id));
         let jobs = by_job.iter().map(|(job, count)| format!("{count} {job}"));
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
         let (mut evidence, mut changes) = (AllIds::default(), None);
@@ -409,7 +409,7 @@ fn select_frameworks<'s>(
             if check.registered == Some(false)
                 && !known.iter().any(|framework| is_active(framework)) =>
         {
-            let (name, id) = (clean::line(&first.name), clean::line(&first.id));
+            let (name, id) = (&first.name, &first.id);
             Err(format!(
                 "framework {id} is registered as {name:?}, which may be Aurora (-framework_name)"
             ))
@@ -474,8 +474,8 @@ pub(crate) async fn fetch_shared(context: &Context<'_>, base: &str) -> Result<Ma
 fn running_tasks(framework: &MesosFramework) -> (BTreeSet<String>, BTreeMap<String, u64>) {
     let (mut ids, mut by_job) = (BTreeSet::new(), BTreeMap::new());
     for task in framework.tasks.alive() {
-        if ids.insert(clean::line(task.id)) {
-            *by_job.entry(clean::line(task.name)).or_default() += 1;
+        if ids.insert(task.id.to_owned()) {
+            *by_job.entry(task.name.to_owned()).or_default() += 1;
         }
     }
     (ids, by_job)

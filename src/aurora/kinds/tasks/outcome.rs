@@ -149,7 +149,7 @@ impl Probe for Outcome {
         };
         let registered = observed.framework == outcome::FrameworkOutcome::AsPredicted;
         let passes = registered && observed.still_alive.count == 0;
-        let mut details: Vec<String> = observed.describe().iter().map(clean::line).collect();
+        let mut details = observed.describe();
         let mut outputs = OutcomeOutputs {
             as_predicted: Some(observed.is_as_predicted()),
             counted: Some(count_tasks(&observed, &prediction, &owners)),
@@ -173,10 +173,9 @@ impl Probe for Outcome {
 
 /// Reports that nothing could be compared. `why` is a sentence.
 fn unknown_outcome(why: &str) -> Report {
-    let why = clean::line(why);
     Report::passes(format!("it is unknown what happened to the tasks. {why}")).with_outputs(
         OutcomeOutputs {
-            unknown: Some(why),
+            unknown: Some(why.to_owned()),
             ..OutcomeOutputs::default()
         }
         .into(),
@@ -202,7 +201,7 @@ fn summarize(observed: &Observed) -> String {
     let difference = observed
         .describe()
         .first()
-        .map(|sentence| clean::line(sentence.trim_end_matches('.')));
+        .map(|sentence| sentence.trim_end_matches('.').to_owned());
     format!(
         "this differs from the prediction: {}; {summary}",
         difference.unwrap_or_default()
@@ -252,16 +251,16 @@ fn count_tasks(
         .chain(&observed.killed_besides.ids)
         .chain(&observed.gone_unpredicted.ids)
         .take(IDS_MAX)
-        .map(clean::line)
+        .map(String::from)
         .collect();
     let differences: Vec<String> = if observed.is_as_predicted() {
         Vec::new()
     } else {
-        let gone = differing.iter().take(IDS_MAX).map(clean::line);
+        let gone = differing.iter().take(IDS_MAX).map(|id| (*id).to_owned());
         observed.describe().into_iter().chain(gone).collect()
     };
     let lost_jobs = observed.lost_jobs.iter().map(|lost| CountedJob {
-        job: clean::line(&lost.job),
+        job: lost.job.clone(),
         tasks: lost.tasks,
         restarts: Some(Restarts {
             again: lost.again,
@@ -274,7 +273,7 @@ fn count_tasks(
             .get(&lost.job)
             .into_iter()
             .flatten()
-            .map(clean::line)
+            .map(String::from)
             .collect(),
     });
     CountedTasks {

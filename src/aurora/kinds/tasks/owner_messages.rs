@@ -162,9 +162,9 @@ impl<'a> OwnerMessages<'a> {
                 .unwrap_or(&role)
             {
                 by_owner
-                    .entry(clean::line(owner))
+                    .entry(owner.clone())
                     .or_default()
-                    .push((clean::line(job), duty));
+                    .push((job.to_owned(), duty));
             }
         }
         Self {

@@ -38,7 +38,7 @@ impl OwnersInBackup {
                         .0
                         .entry(name.to_owned())
                         .or_default()
-                        .insert(clean::line(owner));
+                        .insert(owner.to_owned());
                 }
             }
         }

@@ -125,7 +125,7 @@ impl Probe for UnknownTasks {
                 ),
                 Err(why) => format!("It is unknown when Aurora kills unknown tasks: {why}."),
             };
-            outputs.when_text = Some(clean::line(when));
+            outputs.when_text = Some(when);
         }
         Ok(Report::passes(&outputs.killed.kills_text).with_outputs(outputs.into()))
     }
@@ -286,7 +286,6 @@ fn kills_in_own_framework(impact: &RestoreImpact, orphans: u64) -> KillsAtStart 
 }
 
 pub(crate) fn unknown_kills(why: &str) -> KillsAtStart {
-    let why = clean::line(why);
     let message = format!("It is UNKNOWN how many running tasks Aurora will kill: {why}");
     uncounted(&message, "unknown")
 }

@@ -77,7 +77,7 @@ impl ErrorReport {
 
     /// Returns the reason in one line, without secrets.
     pub fn reason(&self) -> String {
-        let reason = mask::secret_values(&clean::line(&self.reason));
+        let reason = mask::secret_values(&clean::line(&self.reason).to_string());
         text::truncate(&reason, COLUMNS_MAX, '…')
     }
 

@@ -652,12 +652,15 @@ fn clean_line(line: &str) -> Cow<'_, str> {
     if line.bytes().all(|byte| matches!(byte, b' '..=b'~')) && !line.contains("-&gt;") {
         return Cow::Borrowed(line);
     }
-    Cow::Owned(clean::line(
-        line.trim_end_matches('\0')
-            .replace(['\u{a0}', '\t'], " ")
-            .replace('\u{2192}', "->")
-            .replace("-&gt;", "->"),
-    ))
+    Cow::Owned(
+        clean::line(
+            line.trim_end_matches('\0')
+                .replace(['\u{a0}', '\t'], " ")
+                .replace('\u{2192}', "->")
+                .replace("-&gt;", "->"),
+        )
+        .to_string(),
+    )
 }
 
 /// Returns the file to which the next lines belong, as `tail` and `head` write it: `==> aurora1/scheduler.log <==`.
