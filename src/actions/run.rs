@@ -37,14 +37,62 @@ pub async fn attempt(
     stop: &StopSignal,
 ) -> Outcome {
     let started = Instant::now();
-    let outcome = match check_guards(env, request, sink, stop).await {
+    let mut outcome = match check_guards(env, request, sink, stop).await {
         Ok(host) => run_action(env, request, host, AttemptPrograms::default(), sink, stop).await,
         Err(refused) => *refused,
     };
+    if matches!(outcome, Outcome::Done(_))
+        && let Err(why) = await_gates(env, request, sink, stop).await
+    {
+        outcome = Outcome::failed(why).with_cause(Some(Cause::NotBackAfterUndo));
+    }
     let (attempt, step, host) = (request.attempt, &request.step, &request.host);
     let is_done = matches!(outcome, Outcome::Done(_));
     tracing::debug!(%attempt, %step, %host, kind = request.kind.name(), is_done, took = ?started.elapsed(), "action");
     finish_attempt(env, request, sink, outcome)
+}
+
+/// Checks each gate until it has passed for long enough, or its time is over.
+async fn await_gates(
+    env: &Environment,
+    request: &ActionRequest,
+    sink: &Sink,
+    stop: &StopSignal,
+) -> Result<(), String> {
+    for gate in &request.awaited {
+        sink.note(&format!(
+            "the next host waits for this check: {}",
+            gate.kind.describe()
+        ));
+        let [every, within, stable_for] =
+            [gate.every_ms, gate.within_ms, gate.stable_for_ms].map(Duration::from_millis);
+        let (began, mut passing_since) = (Instant::now(), None);
+        loop {
+            let host = env.host(&request.host)?;
+            let context = Context::new(
+                env,
+                &request.host,
+                host,
+                &request.earlier_outputs,
+                GUARD_MAX,
+            );
+            let report = check_until_deadline(&context, &gate.kind).await;
+            passing_since = (report.finding == Finding::Holds)
+                .then(|| passing_since.unwrap_or_else(Instant::now));
+            if passing_since.is_some_and(|since| since.elapsed() >= stable_for) {
+                break;
+            }
+            if stop.is_stopped() || passing_since.is_none() && began.elapsed() > within {
+                return Err(format!(
+                    "it ran again, but the next host waits for the check “{}”: {}",
+                    gate.kind.describe(),
+                    report.seen
+                ));
+            }
+            sleep(every).await;
+        }
+    }
+    Ok(())
 }
 
 /// Takes over an action that an earlier process may have started. Follows the same steps as [`attempt`], but

@@ -35,7 +35,8 @@ const GATE_VALID_FOR_MS: u64 = 60_000;
 /// The reason why a step without changes has no undo.
 pub const CHANGES_NOTHING: &str = "it changes nothing";
 const READS_ADVICE: &str = "write `reads: true` in the command if it changes nothing";
-const UNDO_ADVICE: &str = "write a list of actions, or `{ none: … }` with the reason";
+const UNDO_ADVICE: &str =
+    "write a list of actions, `again` for a reload, or `{ none: … }` with the reason";
 
 /// The keys that depend on the type of an input: the key, the types that can have it, and whether they need it.
 const INPUT_KEYS: [(&str, &[&str], bool); 12] = [
@@ -705,7 +706,17 @@ impl Checker<'_> {
     fn check_undo(&mut self, step: &mut Step, path: &DocPath) {
         let (undo_path, is_written) = (path.key("undo"), self.has_key(path, "undo"));
         let only_reads = !step.has_changes();
+        if step.undo_repeats_actions() {
+            step.undo = UndoPolicy::Again;
+        }
         match &step.undo {
+            UndoPolicy::Again if only_reads => {
+                self.error_with_advice(
+                    &undo_path,
+                    "the step has no change to run again",
+                    UNDO_ADVICE,
+                );
+            }
             UndoPolicy::Inverse if !is_written && step.best_effort => {
                 step.undo = UndoPolicy::Unneeded("a message stays".to_owned());
             }
@@ -749,7 +760,7 @@ impl Checker<'_> {
                     self.check_when(action.when.as_ref(), &path);
                 }
             }
-            UndoPolicy::Final => {}
+            UndoPolicy::Again | UndoPolicy::Final => {}
             UndoPolicy::None(reason) => self.require_literal(reason, &undo_path.key("none")),
             UndoPolicy::Unneeded(reason) => {
                 self.require_literal(reason, &undo_path.key("unneeded"));

@@ -754,7 +754,13 @@ impl<'a> RowContext<'a> {
             let mut kind = action.kind.clone();
             // The path of a saved original contains the number of the attempt, which is not known yet.
             kind.assign_attempt_names(ATTEMPT);
-            let undo = self.describe_kind(&kind.inverse()?);
+            let inverse = step.inverse_of(&kind)?;
+            let again = if inverse == kind {
+                " (again, once the earlier changes are undone)"
+            } else {
+                ""
+            };
+            let undo = self.describe_kind(&inverse) + again;
             Some(if self.is_on_paper && undo.contains(ATTEMPT) {
                 "put the original back".to_owned()
             } else {

@@ -62,9 +62,7 @@ impl Step {
             Danger::Reads => "read-only",
             Danger::Changes => "CHANGES",
             // Nothing is deleted if an undo restores it.
-            Danger::Destroys
-                if matches!(self.undo, UndoPolicy::Inverse | UndoPolicy::Actions(_)) =>
-            {
+            Danger::Destroys if self.undo.why_not_undone().is_none() => {
                 "REPLACES DATA, keeps the old"
             }
             Danger::Destroys => "DELETES DATA",
@@ -104,6 +102,23 @@ impl Step {
         self.actions.is_empty()
             && self.confirm != Confirm::None
             && (self.danger > Danger::Reads || !asks_or_checks)
+    }
+
+    /// True if its `undo` is a list with the same changes as its `do`.
+    pub(crate) fn undo_repeats_actions(&self) -> bool {
+        let done = self.actions.iter().map(|one| (&one.kind, &one.when));
+        let undone = self.undo.actions().iter().map(|one| (&one.kind, &one.when));
+        self.has_changes()
+            && (done.filter(|(kind, _)| !kind.is_read_only()))
+                .eq(undone.filter(|(kind, _)| !kind.is_read_only()))
+    }
+
+    /// The action that undoes one of its own, as far as that is known before it runs.
+    pub fn inverse_of(&self, action: &Kind) -> Option<Kind> {
+        match self.undo {
+            UndoPolicy::Again if !action.is_read_only() => Some(action.clone()),
+            _ => action.inverse(),
+        }
     }
 
     /// True if it undoes the changes of other steps.

@@ -12,6 +12,9 @@ pub enum UndoPolicy {
     /// The inverse of each action.
     #[default]
     Inverse,
+    /// Its actions run once more, after the earlier changes on that host are undone. This is for a restart or a reload. A
+    /// list that only repeats `do` means the same.
+    Again,
     /// It is not undone: the change stays after an abort.
     None(
         /// The reason.
@@ -25,7 +28,7 @@ pub enum UndoPolicy {
     /// A point of no return without the key `undo`. Its inverses only say where the old data is.
     #[serde(skip)]
     Final,
-    /// These actions undo it.
+    /// These actions undo it, in this order.
     // They run on the row's host, and are registered when the row's actions are done.
     #[serde(untagged)]
     Actions(Vec<UndoAction>),
@@ -38,7 +41,7 @@ impl UndoPolicy {
     pub fn actions(&self) -> &[UndoAction] {
         match self {
             Self::Actions(actions) => actions,
-            Self::Inverse | Self::None(_) | Self::Unneeded(_) | Self::Final => &[],
+            Self::Inverse | Self::Again | Self::None(_) | Self::Unneeded(_) | Self::Final => &[],
         }
     }
 
@@ -47,7 +50,7 @@ impl UndoPolicy {
         match self {
             Self::None(why) | Self::Unneeded(why) => Some(why),
             Self::Final => Some(Self::WHY_FINAL),
-            Self::Inverse | Self::Actions(_) => None,
+            Self::Inverse | Self::Again | Self::Actions(_) => None,
         }
     }
 }

@@ -49,7 +49,9 @@ pub use problems::problem::{Problem, ProblemKind};
 pub use problems::remedies::{Remedy, RemedyAction};
 pub use protocol::cause::Cause;
 pub use protocol::command::{Command, GivenAnswer};
-pub use protocol::effect::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Effect};
+pub use protocol::effect::{
+    ActionRequest, AwaitedGate, CheckPurpose, CheckRequest, EarlierOutputs, Effect,
+};
 pub use protocol::event::{Event, GateEvidence, RecordedAnswer, RenderedGate, SessionStart};
 pub use values::context::{RenderContext, is_advised, is_usable};
 pub use values::shared_outputs;

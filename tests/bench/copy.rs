@@ -55,6 +55,7 @@ pub fn run() -> Result<(), Box<dyn Error>> {
             kind: copy.into(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 600_000,
         };

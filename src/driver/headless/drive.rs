@@ -711,7 +711,13 @@ impl CurrentStep<'_> {
             )
         } else {
             let retries = answers.retries.saturating_add(1);
+            let undo = state.blocking_undo().map(|entry| &entry.host);
             let exclude_hint = match model.on {
+                _ if let Some(host) =
+                    undo.filter(|host| state.why_cannot_exclude(host).is_none()) =>
+                {
+                    &format!("; `leave_out: {{ {host}: WHY }}` undoes the rest without {host}")
+                }
                 Target::Group(_) => {
                     &format!("; if {host} is dead, `leave_out: {{ {host}: WHY }}` excludes it")
                 }
@@ -719,6 +725,7 @@ impl CurrentStep<'_> {
             };
             format!(" (`retries: {retries}` in the answers file allows another run{exclude_hint})")
         };
+        let host = state.blocking_undo().map_or(host, |entry| &entry.host);
         DriverMove::End(
             Exit::Failed,
             format!("step `{}` on {host}: {why}{hint}", model.id),

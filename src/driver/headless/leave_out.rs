@@ -37,9 +37,14 @@ impl AnswersFile {
             .runbook()
             .all_steps()
             .any(|step| step.excludes.is_some());
+        let aborts = self.abort_after.is_some() || state.end_reason().is_some();
         self.leave_out
             .iter()
-            .filter(move |(host, _)| !may_be_outside || state.inventory().host(host).is_some())
+            .filter(move |(host, _)| match state.inventory().host(host) {
+                None => !may_be_outside,
+                // Without `remain`, only an undo can go on without a host.
+                Some(_) => !aborts || state.has_quorum_rule(host) || state.holds_up_undo(host),
+            })
     }
 
     /// Finds a mistyped name, once the steps have said who is outside the inventory.

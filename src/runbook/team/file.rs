@@ -7,7 +7,7 @@ use crate::{
     checker::Checker,
     lint::lint_source,
     locate::{YamlContent, YamlEntry, YamlNode, parse_structure},
-    model::{Danger, Runbook, Step, UndoPolicy},
+    model::{Danger, Runbook, Step},
     names::steps_with_paths,
     problem::{DocPath, FilePosition, PathSegment, Problems, did_you_mean, one_of},
 };
@@ -241,9 +241,7 @@ impl Checker<'_> {
                     "use a `command` for a service of your own",
                 );
             }
-            if phase.id.as_str() == Point::AtEnd.key()
-                && matches!(step.undo, UndoPolicy::Inverse | UndoPolicy::Actions(_))
-            {
+            if phase.id.as_str() == Point::AtEnd.key() && step.undo.why_not_undone().is_none() {
                 self.error_with_advice(
                     &path.key("undo"),
                     "nothing is undone after `at_end`",

@@ -41,6 +41,9 @@ impl State {
         };
         self.block_may_end(host, kind);
         self.count_retry(step, &row_host);
+        if undoes.is_some() && self.blocking_undo().is_some() {
+            self.forget_undo_failures();
+        }
         let row = self.row_mut(step, &row_host)?;
         if !matches!(row.status, RowStatus::Waiting | RowStatus::Stopped { .. }) {
             return Err(ApplyError::step(
@@ -99,7 +102,7 @@ impl State {
         }
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         match outcome {
-            Outcome::Done(report) => self.attempt_done(attempt, report, at)?,
+            Outcome::Done(report) => return self.attempt_done(attempt, report, at),
             Outcome::Refused {
                 why,
                 unknown_guard,
@@ -118,7 +121,9 @@ impl State {
                 self.mark_acted(&attempt, &Value::Null)?;
                 // A failed action may have made a part of its change.
                 let known = self.undo.len();
-                self.register_undo(&attempt, false);
+                if *cause != Some(Cause::WasStopped) {
+                    self.register_undo(&attempt, false);
+                }
                 if let Some(entry) = Arc::make_mut(&mut self.undo).get_mut(known) {
                     entry.has_failed = true;
                 }
@@ -130,7 +135,7 @@ impl State {
                     && attempt.undoes.is_none()
                     && row.cause.as_ref().is_some_and(Cause::leaves_unknown)
                 {
-                    row.stopped_by = Some(UnknownCheck::Read(attempt.kind));
+                    row.stopped_by = Some(UnknownCheck::Read(attempt.kind.clone()));
                 }
             }
             Outcome::Cancelled { why } => {
@@ -138,7 +143,7 @@ impl State {
             }
             Outcome::InDoubt { .. } => {}
         }
-        Ok(())
+        self.note_failed_undo(&attempt)
     }
 
     /// An action that is repeated without a question keeps its time limit.
@@ -237,10 +242,13 @@ impl State {
                 Finding::Fails | Finding::Unknown => UndoStatus::LeftAsFound { at, message: seen },
             };
         } else if !changed_nothing {
-            attempt.inverse = attempt
+            let keeps_inverse =
+                attempt.inverse.as_ref() == Some(&attempt.kind) && !attempt.kind.starts_service();
+            let exact = attempt
                 .kind
                 .inverse_after(&report.outputs)
-                .or(attempt.inverse);
+                .filter(|_| !keeps_inverse);
+            attempt.inverse = exact.or(attempt.inverse);
             self.register_undo(&attempt, false);
         }
         let row = self.row_mut(&attempt.step, &attempt.row_host)?;
@@ -249,7 +257,7 @@ impl State {
         if attempt.undoes.is_none() {
             row.pass_action(attempt.action);
         }
-        Ok(())
+        self.follow_undo_failures()
     }
 
     pub(crate) fn set_outputs(&mut self, register: &Register, host: &HostName, outputs: &Value) {

@@ -25,7 +25,11 @@ impl State {
         }
         let was_stopped =
             (self.current_step()).is_some_and(|step| self.can_leave_behind(&step.id, host));
-        let has_stayed = was_stopped || self.cannot_start_on(host);
+        let has_failed_undo = self.blocking_undo().is_some_and(|entry| {
+            let cause = entry.failure.as_ref().and_then(|(_, cause)| cause.as_ref());
+            entry.host == *host && cause.and_then(crate::Cause::silent_host).is_none()
+        });
+        let has_stayed = was_stopped || has_failed_undo || self.cannot_start_on(host);
         let on_host = self
             .attempts
             .extract_if(.., |_, attempt| &attempt.host == host);
@@ -60,7 +64,8 @@ impl State {
             .collect();
         open_steps
             .iter()
-            .try_for_each(|step| self.mark_excluded_rows(step))
+            .try_for_each(|step| self.mark_excluded_rows(step))?;
+        self.follow_undo_failures()
     }
 
     /// Marks the rows of excluded hosts in a started step.

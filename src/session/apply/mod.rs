@@ -321,6 +321,7 @@ impl State {
                 self.undo_mut(*entry)?.status = UndoStatus::ByHand {
                     reason: reason.clone(),
                 };
+                self.follow_undo_failures()?;
             }
             Event::Abandoned { reason } => {
                 if self.problem_at_abort.is_none() {

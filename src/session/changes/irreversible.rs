@@ -157,7 +157,7 @@ impl State {
                     is_done_by_person(model) && !self.has_undo(&model.id, &row.host)
                 }
                 // Firstlight has recorded only the actions that it has begun itself.
-                UndoPolicy::Inverse | UndoPolicy::Final => {
+                UndoPolicy::Inverse | UndoPolicy::Again | UndoPolicy::Final => {
                     let entries = self.undo.iter().filter(|entry| {
                         entry.step == model.id
                             && entry.host == row.host

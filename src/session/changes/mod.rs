@@ -11,4 +11,6 @@ pub mod on_pause;
 pub mod service_changes;
 pub mod side_action;
 pub mod undo;
+mod undo_again;
+mod undo_failures;
 pub mod watch_stops;

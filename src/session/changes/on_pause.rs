@@ -289,6 +289,7 @@ impl DecisionDraft<'_> {
             kind: kind.clone(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: self.earlier_outputs_on(&what.host, &kind),
             timeout_ms,
         }));

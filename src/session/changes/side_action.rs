@@ -193,6 +193,7 @@ impl DecisionDraft<'_> {
             kind,
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         }));

@@ -61,12 +61,6 @@ impl State {
         stays.then_some(model)
     }
 
-    /// The newest change that this step undoes. Those of a team's steps wait for the end point.
-    pub(crate) fn next_to_undo(&self, by: &Step) -> Option<&UndoEntry> {
-        self.open_changes()
-            .find(|entry| entry.step.is_of_team() == by.id.is_of_team())
-    }
-
     /// True for a failed try of a change that a later entry names, too. Both are undone, but people see only one.
     pub fn was_tried_again(&self, entry: &UndoEntry) -> bool {
         let describe = runbook::plan::describe;
@@ -84,13 +78,19 @@ impl State {
     }
 
     pub(crate) fn register_undo(&mut self, attempt: &Attempt, is_partial: bool) {
-        let uses_inverse = self
-            .runbook_step(&attempt.step)
-            .is_some_and(|step| matches!(step.undo, UndoPolicy::Inverse | UndoPolicy::Final));
-        let Some(kind) = attempt.inverse.clone().filter(|_| uses_inverse) else {
+        let uses_inverse = self.runbook_step(&attempt.step).is_some_and(|step| {
+            matches!(
+                step.undo,
+                UndoPolicy::Inverse | UndoPolicy::Again | UndoPolicy::Final
+            )
+        });
+        let inverse = attempt.inverse.clone().filter(|_| uses_inverse);
+        let Some(kind) = inverse.and_then(|kind| self.keeping_stopped(attempt, kind)) else {
             return;
         };
+        let is_again = kind == attempt.kind;
         if let Some(entry) = self.push_undo(&attempt.step, &attempt.host, kind) {
+            entry.is_again = is_again;
             entry.is_partial = is_partial;
             entry.is_temporary = attempt.kind.change().is_some_and(|made| made.is_temporary);
         }
@@ -120,6 +120,8 @@ impl State {
             ends_at_start: false,
             undo_started: false,
             has_failed: false,
+            is_again: false,
+            failure: None,
             status: UndoStatus::Open,
         });
         entries.last_mut()

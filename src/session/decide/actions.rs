@@ -71,7 +71,7 @@ impl DecisionDraft<'_> {
         if action.kind.is_undo() {
             let newest = self.state.next_to_undo(model).cloned();
             return match newest {
-                Some(entry) => self.start_undo(model, next, entry),
+                Some(entry) => self.start_undo(model, next, &entry),
                 None => self.skip_action(id, host, next),
             };
         }
@@ -157,7 +157,7 @@ impl DecisionDraft<'_> {
             &request,
             action_index,
             None,
-            request.kind.inverse(),
+            model.inverse_of(&request.kind),
             action.register.clone(),
         )?;
         self.push_effect(Effect::Attempt(request));
@@ -173,6 +173,7 @@ impl DecisionDraft<'_> {
             kind,
             guards: Vec::new(),
             waived_guards: self.waived_guards(model, host),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: self.state.time_limit_ms(model, host),
         }
@@ -251,10 +252,14 @@ impl DecisionDraft<'_> {
         &mut self,
         model: &Step,
         action_index: usize,
-        entry: UndoEntry,
+        entry: &UndoEntry,
     ) -> DecideResult {
-        let mut request = self.new_request(model, &entry.host, entry.kind);
+        let mut request = self.new_request(model, &entry.host, entry.kind.clone());
         let undone = self.state.runbook_step(&entry.step);
+        if let Some(step) = undone.filter(|_| entry.is_again) {
+            request.timeout_ms = request.timeout_ms.max(step.timeout_ms);
+            request.awaited = self.state.gates_after_undo(entry);
+        }
         if undone.is_some_and(|step| !step.undo.actions().is_empty()) {
             let session = &self.state.session.opened.session;
             (request.kind).assign_attempt_names(&format!("{session}-{}", request.attempt));
@@ -311,7 +316,8 @@ impl DecisionDraft<'_> {
             return Ok(undo);
         }
         let context = RenderContext::new(&self.state, host);
-        for action in model.undo.actions() {
+        // The list of changes is undone from its end.
+        for action in model.undo.actions().iter().rev() {
             let applies = action
                 .when
                 .as_ref()

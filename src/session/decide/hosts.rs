@@ -10,6 +10,7 @@ impl DecisionDraft<'_> {
             .why_cannot_exclude(host)
             .map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
+        let polled = self.state.silent_hosts();
         self.emit(Event::HostExcluded {
             host: host.clone(),
             reason: reason.to_owned(),
@@ -19,6 +20,7 @@ impl DecisionDraft<'_> {
         self.check_all_gates();
         self.recheck();
         self.poll_excluded_host(host, 0, 0);
+        self.poll_silent_hosts(&polled);
         self.continue_after_silence(host)
     }
 

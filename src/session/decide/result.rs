@@ -71,7 +71,11 @@ impl DecisionDraft<'_> {
                 self.poll_failed_host(&step, &host, 0);
                 Ok(())
             }
-            Outcome::Done(_) | Outcome::Cancelled { .. } => Ok(()),
+            // An undo can now stop at a host that was silent before.
+            Outcome::Done(_) | Outcome::Cancelled { .. } => {
+                self.poll_silent_hosts(&polled);
+                Ok(())
+            }
         }
     }
 
@@ -264,6 +268,7 @@ impl DecisionDraft<'_> {
             kind: attempt.kind.clone(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: self.earlier_outputs_on(&attempt.host, &attempt.kind),
             timeout_ms,
         };

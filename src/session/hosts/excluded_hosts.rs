@@ -103,6 +103,12 @@ impl State {
         if self.is_over() {
             return Some("the session is over".to_owned());
         }
+        if self.holds_up_undo(host)
+            && !self.has_quorum_rule(host)
+            && self.inventory().host(host).is_some()
+        {
+            return self.why_host_is_busy(host);
+        }
         let groups = self.used_groups_of(host);
         if groups.is_empty() {
             return Some(format!("there is no host {host} in the inventory"));
@@ -114,6 +120,13 @@ impl State {
             .iter()
             .find_map(|group| self.why_too_few_without(host, group))
             .or_else(|| self.why_host_is_busy(host))
+    }
+
+    /// True if the runbook says how many hosts of one of its groups have to remain.
+    pub fn has_quorum_rule(&self, host: &HostName) -> bool {
+        let needs = &self.runbook().needs.groups;
+        let mut groups = self.used_groups_of(host).into_iter();
+        groups.any(|group| needs.get(group).is_some_and(|needs| needs.remain.is_some()))
     }
 
     /// Compares the remaining hosts of a group with the number that the runbook needs.

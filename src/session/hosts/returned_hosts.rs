@@ -179,6 +179,10 @@ impl DecisionDraft<'_> {
         {
             return;
         }
+        // A host that only the undo has left behind may keep its service running.
+        if !self.state.has_quorum_rule(host) {
+            return;
+        }
         let kind = match self.state.main_service() {
             Some(service) => (catalog().built_in.has_no_process)(service.into()),
             None => (catalog().built_in.host_answers)(),

@@ -40,7 +40,7 @@ impl DecisionDraft<'_> {
         if action.kind.is_undo() {
             let entry = self.state.next_to_undo(model).cloned();
             return entry.map_or(Ok(()), |entry| {
-                self.start_undo(model, next, UndoEntry { kind, ..entry })
+                self.start_undo(model, next, &UndoEntry { kind, ..entry })
             });
         }
         self.start_attempt(

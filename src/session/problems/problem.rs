@@ -144,6 +144,10 @@ impl State {
             }
             _ => detail,
         };
+        let detail = [detail]
+            .into_iter()
+            .chain(self.describe_what_would_stay())
+            .joined("\n");
         let advice = self.advice_after_failed_answers(step, model, &kind, now);
         let mut remedies = self.remedies(step, model, &kind, now);
         for remedy in &mut remedies {
@@ -365,6 +369,13 @@ impl State {
         let title = &model.title;
         let service = self.main_service().unwrap_or("service");
         match kind {
+            ProblemKind::Stopped(..) if let Some(entry) = self.blocking_undo() => {
+                format!(
+                    "The undo of “{}” has failed{}",
+                    self.step_title(&entry.step),
+                    on(&entry.host)
+                )
+            }
             ProblemKind::Stopped(host, Some(Cause::StartFailed { .. }))
             | ProblemKind::Gate {
                 host,
@@ -521,6 +532,8 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
         | Cause::LaterSteps { .. }
         | Cause::ChangedSinceGuard
         | Cause::StartFailed { .. }
+        | Cause::WasStopped
+        | Cause::NotBackAfterUndo
         | Cause::StillStarting
         | Cause::Interrupted => return None,
     })

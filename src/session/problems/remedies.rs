@@ -41,6 +41,8 @@ pub enum RemedyAction {
     /// Read the inventory again, after a person has edited it. No command does this.
     CorrectInventory,
     ByHand,
+    /// Take a change off the list.
+    UndoneByHand(crate::UndoId),
     Skip,
     Abort,
 }
@@ -127,6 +129,7 @@ impl RemedyAction {
                 host: None,
                 reason,
             },
+            Self::UndoneByHand(entry) => Command::UndoByHand { entry, reason },
             Self::Skip => Command::Skip { step, reason },
             Self::Abort => Command::Abandon { reason },
         }]
@@ -140,6 +143,7 @@ impl RemedyAction {
                 | Self::Override(..)
                 | Self::Waive(_)
                 | Self::ByHand
+                | Self::UndoneByHand(_)
                 | Self::Skip
                 | Self::Abort
         )
@@ -205,6 +209,16 @@ impl State {
             && model.has_changes()
         {
             more.push(run_again(host, kind.cause()));
+        }
+        if let Some(entry) = self.blocking_undo() {
+            let exclude = self.exclude(&entry.host);
+            let is_offered = remedies.iter().any(|own| own.action == exclude.action);
+            more.extend((!is_offered).then_some(exclude));
+            more.push(remedy(
+                RemedyAction::UndoneByHand(entry.id),
+                "It is undone",
+                "say how you know; the abort goes on",
+            ));
         }
         more.push(remedy(
             RemedyAction::Skip,
@@ -624,7 +638,9 @@ impl State {
         let left = left.saturating_sub(1);
         let has_only_log =
             (self.data_locations()).any(|found| found.best_on == std::slice::from_ref(host));
-        let cost = if self.step_to_repeat_without(host).is_some() && !has_only_log {
+        let cost = if self.holds_up_undo(host) {
+            "undoes the rest; its own changes stay".to_owned()
+        } else if self.step_to_repeat_without(host).is_some() && !has_only_log {
             "compares the plans again, without its log and backups".to_owned()
         } else if self.has_only_copy(host) {
             "loses the only good copy".to_owned()

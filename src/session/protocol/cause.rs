@@ -53,6 +53,10 @@ pub enum Cause {
         /// False while its supervisor may still bring it up.
         is_final: bool,
     },
+    /// A restart has failed for a service that did not run before.
+    WasStopped,
+    /// An undo has run, but a gate of its step has not passed afterwards.
+    NotBackAfterUndo,
     /// A service is not up yet, but its start makes progress.
     StillStarting,
     /// A check had no result, for another reason.

@@ -114,6 +114,17 @@ pub struct ActionRequest {
     pub earlier_outputs: EarlierOutputs,
     /// Longest time in milliseconds. After that the result is unknown.
     pub timeout_ms: u64,
+    /// The action fails unless these pass after it.
+    pub awaited: Vec<AwaitedGate>,
+}
+
+/// A gate after an undo, which has no row of its own. The times are those of the runbook's gate.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AwaitedGate {
+    pub kind: Kind,
+    pub every_ms: u64,
+    pub within_ms: u64,
+    pub stable_for_ms: u64,
 }
 
 /// A check to run.

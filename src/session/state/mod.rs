@@ -291,6 +291,10 @@ pub struct UndoEntry {
     pub undo_started: bool,
     /// True if its action has failed, so that there may be nothing to undo.
     pub has_failed: bool,
+    /// True if it is undone by running its action again.
+    pub is_again: bool,
+    /// Why its undo has failed, until the next try.
+    pub failure: Option<(String, Option<Cause>)>,
     /// Whether it is still in place.
     pub status: UndoStatus,
 }
@@ -493,12 +497,10 @@ impl State {
                 .any(|attempt| attempt.doubt.is_none())
     }
 
-    /// The changes that are still in place, newest first. Changes on excluded hosts are in [`Self::follow_ups`]
-    /// instead.
+    /// The changes that are still in place, in the order of their undo. Changes on excluded hosts are in
+    /// [`Self::follow_ups`] instead.
     pub fn open_changes(&self) -> impl Iterator<Item = &UndoEntry> {
-        self.undo
-            .iter()
-            .rev()
+        self.changes_in_undo_order()
             .filter(|entry| entry.status == UndoStatus::Open)
             .filter(|entry| {
                 self.exclusion(&entry.host).is_none() && self.replacing_step(entry).is_none()

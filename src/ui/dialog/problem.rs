@@ -300,6 +300,7 @@ impl DialogContent for ProblemPage {
             RemedyAction::Kill(host) => ReasonFor::Kill(step, host),
             RemedyAction::Resolve(attempt, happened) => ReasonFor::ResolveDoubt(attempt, happened),
             RemedyAction::EnterValue(value) => ReasonFor::EnterValue(step, value),
+            RemedyAction::UndoneByHand(entry) => ReasonFor::UndoByHand(entry),
             RemedyAction::Skip => ReasonFor::Skip(step),
             RemedyAction::Wait => {
                 return ui.show_message("waiting: this page closes when the problem is gone");

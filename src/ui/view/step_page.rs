@@ -47,11 +47,19 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         if !model::is_read_only(model) {
             doc.gap();
             match &model.undo {
-                UndoPolicy::Inverse | UndoPolicy::Actions(_) if model.is_final() => {
+                UndoPolicy::Inverse | UndoPolicy::Again | UndoPolicy::Actions(_)
+                    if model.is_final() =>
+                {
                     write_missing_undo(doc, "undo   ", &UndoPolicy::Final);
                 }
                 UndoPolicy::Inverse => {
                     doc.fact("undo   ", "Firstlight records each change and can undo it");
+                }
+                UndoPolicy::Again => {
+                    doc.fact(
+                        "undo   ",
+                        "it runs again, once the earlier changes are undone",
+                    );
                 }
                 UndoPolicy::Actions(_) => {
                     doc.fact("undo   ", "Firstlight can undo it once it is done");
@@ -164,7 +172,7 @@ fn write_missing_undo(doc: &mut Doc, label: &str, undo: &UndoPolicy) {
                 &format!("none: {}", UndoPolicy::WHY_FINAL),
             );
         }
-        UndoPolicy::Inverse | UndoPolicy::Actions(_) => {}
+        UndoPolicy::Inverse | UndoPolicy::Again | UndoPolicy::Actions(_) => {}
     }
 }
 

@@ -59,6 +59,7 @@ async fn done_on(world: &Environment, host: &str, kind: Kind) -> Report {
         kind,
         guards: Vec::new(),
         waived_guards: Vec::new(),
+        awaited: Vec::new(),
         earlier_outputs: known,
         timeout_ms: 20_000,
     };
@@ -312,6 +313,7 @@ impl UndoFixture {
             kind: serde_json::from_value(kind).unwrap(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 20_000,
         };

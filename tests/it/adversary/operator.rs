@@ -425,6 +425,7 @@ impl Simulation<'_> {
             kind,
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: known,
             timeout_ms: 0,
         };

@@ -239,6 +239,7 @@ impl Site {
             kind: serde_json::from_value(kind).unwrap(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: self.known.clone(),
             timeout_ms: 60_000,
         };

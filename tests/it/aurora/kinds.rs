@@ -244,6 +244,7 @@ pub async fn run_knowing(
         kind: kind(value),
         guards: Vec::new(),
         waived_guards: Vec::new(),
+        awaited: Vec::new(),
         earlier_outputs,
         timeout_ms: 10_000,
     };

@@ -54,6 +54,7 @@ async fn outputs_of(world: &Environment, host: &str, kind: Value, known: &Earlie
         kind: serde_json::from_value::<Kind>(kind).unwrap(),
         guards: Vec::new(),
         waived_guards: Vec::new(),
+        awaited: Vec::new(),
         earlier_outputs: known.clone(),
         timeout_ms: 30_000,
     };

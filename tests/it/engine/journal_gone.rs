@@ -132,6 +132,7 @@ async fn no_action_starts_after_the_journal_was_removed() {
         }),
         guards: Vec::new(),
         waived_guards: Vec::new(),
+        awaited: Vec::new(),
         earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 20_000,
     };

@@ -239,6 +239,7 @@ async fn a_change_is_refused_if_its_guard_fails_at_the_last_moment() {
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: vec![serde_json::from_value(guard).unwrap()],
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };

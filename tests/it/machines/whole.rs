@@ -219,6 +219,7 @@ fn flags_edited_in_a_unit_apply_at_the_next_start() {
                 kind: serde_json::from_value(kind.clone()).unwrap(),
                 guards: Vec::new(),
                 waived_guards: Vec::new(),
+                awaited: Vec::new(),
                 earlier_outputs: none.clone(),
                 timeout_ms: 60_000,
             };

@@ -22,6 +22,7 @@ mod resume;
 mod serves;
 pub mod sim;
 mod starts;
+mod undo_again;
 mod unknown;
 mod walk;
 mod watches;

@@ -52,7 +52,8 @@ fields! {
         /// Stop it, and wait only until it is down. Use this if the next action starts it, or if a gate with
         /// `stable_for` watches it.
         StopUnwatched(Text),
-        /// Stop it, then start it.
+        /// Stop it, then start it. An abort restarts it again once the earlier changes on its host are undone, or stops it
+        /// if it did not run before.
         Restart(Text),
         /// End its processes with SIGKILL, because they ignore the stop command. Files that they are writing may be
         /// incomplete.
@@ -164,7 +165,7 @@ outputs! {
 impl Spec for Service {
     fn outputs(&self) -> OutputType {
         match self {
-            Self::Start(_) | Self::Stop(_) | Self::StopUnwatched(_) => {
+            Self::Start(_) | Self::Stop(_) | Self::StopUnwatched(_) | Self::Restart(_) => {
                 OutputType::lenient::<Changed>()
             }
             _ => OutputType::ANY,
@@ -187,7 +188,7 @@ impl Spec for Service {
             Self::StartHeld { service, .. } => {
                 ("starts a service", Some(Self::Stop(service)), None)
             }
-            Self::Restart(_) => ("restarts a service", None, None),
+            Self::Restart(name) => ("restarts a service", Some(Self::Restart(name)), None),
             Self::Kill { service, start } => (
                 "ends a service with SIGKILL",
                 (!start).then_some(Self::Start(service)),
@@ -248,6 +249,12 @@ impl Spec for Service {
             }
             _ => false,
         }
+    }
+
+    fn inverse_after(&self, outputs: &Value) -> Option<Kind> {
+        let was_stopped = Changed::read(outputs).was == Some(Was::Stopped);
+        (matches!(self, Self::Restart(_)) && was_stopped)
+            .then(|| Self::Stop(self.service().clone()).into())
     }
 
     fn describe(&self) -> String {
@@ -490,16 +497,7 @@ impl ActionImpl for Service {
             Service::StopUnwatched(_) => {
                 change_state(context, StartOrStop::StopUnwatched, name).await
             }
-            Service::Restart(_) => {
-                let stopped = change_state(context, StartOrStop::Stop, name).await?;
-                match change_state(context, StartOrStop::Start, name).await {
-                    Err(ActionError::Failed(why)) => failed(format!("stopped it, but {why}")),
-                    started => Ok(Report::passes(format!(
-                        "{}; {}",
-                        stopped.seen, started?.seen
-                    ))),
-                }
-            }
+            Service::Restart(_) => restart(context, name).await,
             Service::Kill { start, .. } => {
                 let killed = stopping::kill(context, name).await?;
                 // The manager was told to stop it, but may restart it anyway.
@@ -683,6 +681,22 @@ async fn change_state(context: &Context<'_>, verb: StartOrStop, name: &Text) -> 
         StartOrStop::StopUnwatched => stop(context, templates, name, Duration::ZERO).await?,
     };
     Ok(report.with_outputs(was.map_or(Value::Null, |_| Changed { was }.into())))
+}
+
+async fn restart(context: &Context<'_>, name: &Text) -> ActionResult {
+    let stopped = change_state(context, StartOrStop::Stop, name).await?;
+    let was_stopped = Changed::read(&stopped.outputs).was == Some(Was::Stopped);
+    match change_state(context, StartOrStop::Start, name).await {
+        Err(ActionError::Failed(why)) if was_stopped => {
+            Err(ActionError::Failed(format!("it did not run, and {why}"))
+                .with_cause(Cause::WasStopped))
+        }
+        Err(ActionError::Failed(why)) => failed(format!("stopped it, but {why}")),
+        started => {
+            let seen = format!("{}; {}", stopped.seen, started?.seen);
+            Ok(Report::passes(seen).with_outputs(stopped.outputs))
+        }
+    }
 }
 
 /// Returns whether the service ran before, because only real changes are undone. `None` if unknown.

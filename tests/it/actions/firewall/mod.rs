@@ -103,6 +103,7 @@ impl Bench {
             kind: Kind::from(firewall),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 120_000,
         };

@@ -67,6 +67,7 @@ impl Bench {
             kind,
             guards,
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };

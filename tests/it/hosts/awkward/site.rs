@@ -168,6 +168,7 @@ impl Site {
             kind: kind.clone(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: self.registers.borrow().clone(),
             timeout_ms: 120_000,
         };

@@ -144,6 +144,7 @@ async fn check_cuts_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
             kind: kind.clone(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
@@ -605,6 +606,7 @@ async fn renames_complete_after_the_connection_is_lost() {
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };

@@ -47,6 +47,7 @@ fn order(kind: Kind, timeout_ms: u64) -> ActionRequest {
         kind,
         guards: Vec::new(),
         waived_guards: Vec::new(),
+        awaited: Vec::new(),
         earlier_outputs: EarlierOutputs::new(),
         timeout_ms,
     }

@@ -144,6 +144,7 @@ fn order(line: &str) -> ActionRequest {
         kind,
         guards: Vec::new(),
         waived_guards: Vec::new(),
+        awaited: Vec::new(),
         earlier_outputs: EarlierOutputs::new(),
         timeout_ms: 60_000,
     }

@@ -89,6 +89,7 @@ async fn each_action_needs_the_expected_number_of_round_trips() {
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
             waived_guards: Vec::new(),
+            awaited: Vec::new(),
             earlier_outputs: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
