@@ -12,9 +12,10 @@ use crate::{
     problem::{DocPath, FilePosition, Problem, Problems, did_you_mean, one_of},
 };
 
-const KEYS: [&str; 8] = [
+const KEYS: [&str; 9] = [
     "on",
     "order",
+    "last",
     "route",
     "when",
     "unless",
@@ -113,6 +114,9 @@ impl Groups<'_> {
             }
         }
         self.put_on_hosts(&mut steps, entry.take("on"), entry.take("order"));
+        if let Some((first, last)) = steps.first_mut().zip(entry.take("last")) {
+            first.add("last", last);
+        }
         steps
     }
 

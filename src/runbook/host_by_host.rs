@@ -58,6 +58,12 @@ impl StepId {
         self.0.split(MARK).next().unwrap_or_default()
     }
 
+    /// The id of this written step in a host's turn.
+    #[must_use]
+    pub fn in_turn_of(&self, host: &HostName) -> Self {
+        Self(format!("{self}{MARK}{host}"))
+    }
+
     /// The host whose turn this step belongs to.
     pub fn host_of_turn(&self) -> Option<HostName> {
         Some(self.0.split_once(MARK)?.1.into())
@@ -88,7 +94,21 @@ impl Runbook {
     /// `source` is the text that it was loaded from.
     #[must_use]
     pub fn unrolled(self, source: &[u8], inventory: &Inventory) -> Self {
-        let groups = Groups::of(&self, inventory);
+        self.unrolled_with(source, inventory, &BTreeMap::new())
+    }
+
+    /// `last_hosts` has the host that goes last, for some of the groups.
+    #[must_use]
+    pub fn unrolled_with(
+        self,
+        source: &[u8],
+        inventory: &Inventory,
+        last_hosts: &BTreeMap<u64, HostName>,
+    ) -> Self {
+        let mut groups = Groups::of(&self, inventory);
+        for (group, hosts) in &mut groups.hosts {
+            hosts.sort_by_key(|host| last_hosts.get(group) == Some(host));
+        }
         if groups.hosts.is_empty() {
             return self;
         }
@@ -118,7 +138,7 @@ struct Turn<'a> {
 
 impl Turn<'_> {
     fn id(self, written: &str) -> String {
-        format!("{written}{MARK}{}", self.host)
+        StepId::from(written).in_turn_of(self.host).0
     }
 
     fn heading(self) -> String {
@@ -383,6 +403,15 @@ impl Checker<'_> {
             let neighbour = before
                 .replace(step)
                 .filter(|other| other.host_by_host == step.host_by_host);
+            if step.last.is_some() && (step.host_by_host.is_none() || neighbour.is_some()) {
+                let advice =
+                    "write it next to the `steps` of a group with `on` and `order: one_at_a_time`";
+                self.error_with_advice(
+                    &path.key("last"),
+                    "only a group that goes host by host has a last host",
+                    advice,
+                );
+            }
             let Some(number) = step.host_by_host else {
                 continue;
             };

@@ -200,7 +200,8 @@ pub struct Phase {
     pub serves: bool,
     /// Its steps, in order. An entry `include: FILE` stands for the steps in that file, and an entry with `steps` for
     /// those. Both can have `on`, a `route`, a `when` and an `unless` for all their steps. With `on` and
-    /// `order: one_at_a_time`, all of their steps finish on one host before the next host begins.
+    /// `order: one_at_a_time`, all of their steps finish on one host before the next host begins, and `last` can name
+    /// the last host.
     pub steps: Vec<Step>,
 }
 
@@ -267,6 +268,9 @@ pub struct Step {
     pub order: RowOrder,
     /// Firstlight writes this for the steps of a group with `order: one_at_a_time`: the number of that group.
     pub host_by_host: Option<u64>,
+    /// Next to the `steps` of a group that goes host by host: the name of the host whose turn comes last, such as that of
+    /// the leader. It can come from an output or an input, and is read when the group begins.
+    pub last: Option<Text>,
     /// The id of the route that has this step, or a list of them. Without it, every route has it.
     #[serde(default, deserialize_with = "raw::routes")]
     #[schemars(with = "raw::OnRoutes")]

@@ -663,13 +663,18 @@ impl<'a> RowContext<'a> {
             RowOrder::Parallel => "at once",
             RowOrder::OneAtATime => "one at a time",
         };
+        let last = step.last.as_ref().map(|host| self.display(host));
+        let last = text::compose::phrase("; the turn of ", last, " comes last");
         match &step.on {
             Target::Local => "this machine".to_owned(),
-            _ if let Some(host) = step.id.host_of_turn() => format!("host {host}"),
+            _ if let Some(host) = step.id.host_of_turn() => format!("host {host}{last}"),
             Target::Group(group) => {
                 let names: Vec<&str> = self.hosts_of(group).map(HostName::as_str).collect();
                 let colon = if names.is_empty() { "" } else { ": " };
-                format!("every host of {group}, {order}{colon}{}", names.join(", "))
+                format!(
+                    "every host of {group}, {order}{colon}{}{last}",
+                    names.join(", ")
+                )
             }
             Target::Host(host) => format!("host {}", self.display(host)),
         }

@@ -90,6 +90,9 @@ pub enum DriverMove {
 /// Reads the next move from an answers file. It has no clock, and does no I/O.
 pub struct AnswersDriver<'a> {
     answers: Cow<'a, AnswersFile>,
+    written: &'a AnswersFile,
+    /// The order of turns that `answers` fits.
+    last_hosts: std::collections::BTreeMap<u64, HostName>,
     tried: RetryState,
     blocked_since: Option<Stamp>,
 }
@@ -105,6 +108,8 @@ impl<'a> AnswersDriver<'a> {
         };
         Self {
             answers: answers.for_session(state),
+            written: answers,
+            last_hosts: state.last_hosts.clone(),
             blocked_since: None,
             tried: RetryState {
                 interrupted: rows_where(state, is_open),
@@ -114,6 +119,10 @@ impl<'a> AnswersDriver<'a> {
     }
 
     pub fn next_move(&mut self, state: &State, now: Stamp) -> DriverMove {
+        if self.last_hosts != state.last_hosts {
+            self.last_hosts.clone_from(&state.last_hosts);
+            self.answers = self.written.for_session(state);
+        }
         let answers = &*self.answers;
         if let SessionLifecycle::Ended { outcome, .. } = &state.lifecycle {
             DriverMove::End(final_exit(state), outcome.clone())

@@ -21,6 +21,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         Event::StepDone { .. } => "== ",
         Event::StepNotNeeded { .. }
         | Event::StepSkipped { .. }
+        | Event::TurnsOrdered { .. }
         | Event::WentBack { .. }
         | Event::EndedEarly { .. } => "-- ",
         Event::StepReopened { .. }

@@ -72,21 +72,26 @@ pub fn run(
     }
     let mut changes = Changes::default();
     let (mut rows, mut exit) = (vec![("abort after", "result".to_owned())], Exit::Done);
+    let mut trials = Vec::new();
     for (number, step) in (1..).zip(&steps) {
         tell!(
             "firstlight: abort {number} of {}, after “{}” …",
             steps.len(),
             step.title
         );
-        let trial = try_abort(system, dir, damage, &step.id, hooks)?;
-        let row = changes.judge(&trial, step).unwrap_or_else(|(code, why)| {
+        trials.push((step, try_abort(system, dir, damage, &step.id, hooks)?));
+    }
+    // Only the session knows which host goes last.
+    trials.sort_by_key(|(step, trial)| trial.session.position(&step.id));
+    for (step, trial) in &trials {
+        let row = changes.judge(trial, step).unwrap_or_else(|(code, why)| {
             exit = code;
             format!(
                 "{why}. See `firstlight report {}`",
                 trial.session.session.opened.session
             )
         });
-        rows.push((&step.title, row));
+        rows.push((trial.session.step_title(&step.id), row));
     }
     let mut page = TextPage::default();
     let width = rows

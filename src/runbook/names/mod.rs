@@ -303,6 +303,7 @@ impl<'a> NameChecker<'a, '_> {
             step: Some(position),
             ..Scope::default()
         };
+        self.check_texts(&step.last, &path.key("last"), &scope);
         if let (Some(_), Target::Group(group)) = (step.host_by_host, &step.on) {
             self.check_group(&group.0, &path.key("on"));
             scope.row = HostScope::Group(group);

@@ -13,6 +13,8 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
+pub(crate) use open::stored_runbook;
+
 use crate::{
     AttemptId, Event, RecordedAnswer, Stamp, UndoId,
     state::{CloseReason, EndReason, OperatorNote, RowStatus, SessionLifecycle, State, UndoStatus},
@@ -91,6 +93,7 @@ impl State {
         if self.is_over() && !event.is_allowed_after_end() {
             return Err(ApplyError::Over);
         }
+        self.pass_over_look(at, event)?;
         self.follow_interruption(event);
         self.follow_resumption(at, event)?;
         self.dispatch(at, event)?;
@@ -379,6 +382,7 @@ impl State {
             } => self.block_started(*attempt, (step, *block), host, text)?,
             Event::BlockLeft(left) => self.block_left(left),
             Event::BlockFinished { end, seen } => self.block_finished(*end, seen),
+            Event::TurnsOrdered { group, last } => self.order_turns(*group, last)?,
             Event::HaltPlanned { step } => self.halts_after = Some(step.clone()),
             Event::Paused => self.is_paused = true,
             Event::Continued => {

@@ -9,24 +9,34 @@ use super::ApplyError;
 use crate::{
     SessionStart, Stamp,
     changes::undo,
+    hosts::other_hosts::add_looks,
     state::{SessionDefinition, SessionLifecycle, State, StepState},
 };
-use runbook::model::Runbook;
+use runbook::model::{HostName, Runbook};
 
 /// Practice clusters run checks more often, but not more often than this.
 const CHECK_INTERVAL_MS_MIN: u64 = 250;
 
+pub(crate) fn stored_runbook(opened: &SessionStart) -> Result<Runbook, ApplyError> {
+    runbook::load_stored(&opened.runbook_name, opened.runbook.as_bytes())
+        .map_err(|problems| ApplyError::Runbook(problems.to_string()))
+}
+
 impl State {
     /// The state after the first event.
     pub fn open(opened: SessionStart, at: Stamp) -> Result<Self, ApplyError> {
-        let runbook = runbook::load_stored(&opened.runbook_name, opened.runbook.as_bytes())
-            .map_err(|problems| ApplyError::Runbook(problems.to_string()))?;
+        let runbook = stored_runbook(&opened)?;
         Ok(Self::with_runbook(opened, runbook, at))
     }
 
     /// As [`Self::open`], for a caller who has loaded the event's runbook.
     pub fn with_runbook(opened: SessionStart, runbook: Runbook, at: Stamp) -> Self {
-        Self::initial(SessionDefinition::new(opened, runbook, at))
+        Self::initial(SessionDefinition::new(
+            opened,
+            runbook,
+            at,
+            &BTreeMap::new(),
+        ))
     }
 
     /// This session right after its first event, without loading its runbook again.
@@ -80,6 +90,7 @@ impl State {
 
             is_paused: false,
             halts_after: None,
+            last_hosts: BTreeMap::new(),
             block_runs: Vec::new(),
             resumed_outputs: Arc::default(),
             block_terminals: BTreeMap::new(),
@@ -116,8 +127,17 @@ impl State {
 }
 
 impl SessionDefinition {
-    fn new(opened: SessionStart, runbook: Runbook, at: Stamp) -> Self {
-        let runbook = runbook.unrolled(opened.runbook.as_bytes(), &opened.inventory);
+    pub(crate) fn new(
+        opened: SessionStart,
+        runbook: Runbook,
+        at: Stamp,
+        last_hosts: &BTreeMap<u64, HostName>,
+    ) -> Self {
+        let has_group = runbook.all_steps().any(|step| step.host_by_host.is_some());
+        let written = has_group.then(|| runbook.clone());
+        let mut runbook =
+            runbook.unrolled_with(opened.runbook.as_bytes(), &opened.inventory, last_hosts);
+        let looks = written.map_or_else(BTreeMap::new, |written| add_looks(&written, &mut runbook));
         let mut runbook = undo::with_undo_phase(runbook);
         let pace = u64::from(opened.inventory.speedup());
         for gate in runbook
@@ -145,6 +165,7 @@ impl SessionDefinition {
             runbook: Arc::new(runbook),
             step_positions: index,
             phase_positions,
+            looks,
         }
     }
 }

@@ -211,7 +211,7 @@ impl State {
         self.begin_recheck();
     }
 
-    pub(super) fn close_step(
+    pub(crate) fn close_step(
         &mut self,
         id: &StepId,
         at: Stamp,

@@ -221,7 +221,7 @@ pub(crate) fn is_added_undo_step(step: &Step) -> bool {
     step.runs_undo() && [UNDO_STEP_ID, SPARE_UNDO_STEP_ID].contains(&step.id.as_str())
 }
 
-fn undo_step(id: &str) -> Step {
+pub(crate) fn undo_step(id: &str) -> Step {
     Step {
         id: StepId::from(id),
         title: "Undo the changes of this session".to_owned(),
@@ -244,6 +244,7 @@ fn undo_step(id: &str) -> Step {
         on: Target::Local,
         order: RowOrder::Parallel,
         host_by_host: None,
+        last: None,
         when: Some(Condition::Is {
             text: Text::from("{{ session.ending }}"),
             values: vec![Text::from("abandoned")],

@@ -75,6 +75,9 @@ impl DecisionDraft<'_> {
                 None => self.skip_action(id, host, next),
             };
         }
+        if !action.kind.is_read_only() && self.look_again(model, host)? {
+            return Ok(());
+        }
         self.start_attempt(model, host, next, action)
     }
 

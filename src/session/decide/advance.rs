@@ -66,6 +66,9 @@ impl DecisionDraft<'_> {
                 why,
             });
         }
+        if let Some((group, last)) = self.state.new_last_host(model) {
+            return self.emit(Event::TurnsOrdered { group, last });
+        }
         if let Some(why) = self.state.why_turn_is_left_out(model) {
             let step = model.id.clone();
             return self.emit(Event::StepNotNeeded { step, why });
@@ -83,6 +86,9 @@ impl DecisionDraft<'_> {
         let step = model.id.clone();
         if step.is_of_team() && model.runs_undo() && self.state.next_to_undo(model).is_none() {
             let why = "there is nothing to undo".to_owned();
+            return self.emit(Event::StepNotNeeded { step, why });
+        }
+        if let Some(why) = self.state.why_look_is_needless(model) {
             return self.emit(Event::StepNotNeeded { step, why });
         }
         // If it will never be known, the step is shown with that reason.

@@ -21,11 +21,24 @@ impl DecisionDraft<'_> {
         model: &Step,
         host: &HostName,
     ) -> DecideResult {
-        let gates = model
-            .gates
-            .iter()
-            .map(|gate| self.render_gate(id, host, gate));
-        let gates = gates.collect::<Result<_, _>>()?;
+        let gates = match self.state.look(id) {
+            Some(look) => (self
+                .state
+                .gates_of_look(look, host)
+                .into_iter()
+                .zip(&model.gates))
+            .map(|(passed, gate)| {
+                passed.cloned().unwrap_or_else(|| RenderedGate {
+                    kind: gate.kind.clone(),
+                    say: gate.kind.describe(),
+                    not_needed: Some("it is for other hosts".to_owned()),
+                })
+            })
+            .collect(),
+            None => (model.gates.iter())
+                .map(|gate| self.render_gate(id, host, gate))
+                .collect::<Result<_, _>>()?,
+        };
         let undo = self.render_undo_actions(id, model, host)?;
         self.emit(Event::RowVerifying {
             step: id.clone(),

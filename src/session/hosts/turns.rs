@@ -7,7 +7,7 @@ impl State {
     /// The included hosts of a step that runs on this group.
     pub fn hosts_for(&self, model: &Step, group: &GroupName) -> Vec<HostName> {
         let mut hosts = self.included_hosts(group);
-        hosts.retain(|host| model.may_run_on(host));
+        hosts.retain(|host| model.may_run_on(host) && self.is_looked_at(&model.id, host));
         hosts
     }
 

@@ -321,6 +321,8 @@ pub enum Event {
     UndoByHand { entry: UndoId, reason: String },
     /// An answers file will abort once this step is over.
     HaltPlanned { step: StepId },
+    /// A group that goes host by host begins, and this host goes last.
+    TurnsOrdered { group: u64, last: HostName },
     /// The engineer aborted the session.
     Abandoned { reason: String },
     /// A step ended the procedure early.

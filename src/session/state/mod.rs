@@ -25,7 +25,7 @@ use runbook::{
 pub(crate) use step::REPEATS_MAX;
 pub use step::{CloseReason, RowStatus, StepRow, StepState, StepStatus, StoredProblem};
 
-/// The start of a session. Only the inventory can change later.
+/// The start of a session. Only the inventory, the time limits and the order of turns can change later.
 #[derive(Debug, Clone)]
 pub struct SessionDefinition {
     /// The first event.
@@ -36,6 +36,8 @@ pub struct SessionDefinition {
     pub(super) step_positions: HashMap<StepId, usize, FixedState>,
     /// The position of each step in the runbook: phase, and step in the phase.
     pub(super) phase_positions: Vec<(usize, usize)>,
+    /// The steps that the session has added to the groups that go host by host.
+    pub(super) looks: BTreeMap<StepId, crate::hosts::other_hosts::Look>,
 }
 
 /// A check of an earlier step that runs again.
@@ -92,6 +94,8 @@ pub struct State {
     /// The last action beside the steps, on each host.
     pub side_actions: Vec<SideAction>,
     pub halts_after: Option<StepId>,
+    /// The host that goes last, by the number of its group.
+    pub last_hosts: BTreeMap<u64, HostName>,
     pub block_runs: Vec<crate::BlockRun>,
     /// The outputs at the last resume. This process has no original of those that are masked.
     pub(crate) resumed_outputs: Arc<BTreeMap<Register, Arc<BTreeMap<HostName, Value>>>>,

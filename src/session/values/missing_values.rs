@@ -53,9 +53,11 @@ impl State {
         let stopped = step.rows.iter().filter(|row| row.status.is_stopped());
         let can_move = step.status == StepStatus::Ready
             || step.status == StepStatus::Active && !step.has_acted();
-        if let Target::Host(text) = &model.on
-            && can_move
-        {
+        let host = match &model.on {
+            Target::Host(text) => Some(text),
+            _ => self.open_last(model).map(|(_, last)| last),
+        };
+        if let Some(text) = host.filter(|_| can_move) {
             let names = template::names(text.as_str()).unwrap_or_default();
             needed.extend(names.into_iter().map(|name| (name, &local)));
         }

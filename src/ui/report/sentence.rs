@@ -305,6 +305,7 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             session::BlockEnd::Unknown => format!("the result of the block is unknown: {seen}"),
             _ => format!("the block has ended with {seen}"),
         },
+        Event::TurnsOrdered { last, .. } => format!("the turn of {last} comes last"),
         Event::HaltPlanned { step } => format!(
             "an abort is planned after “{}”",
             names.state().step_title(step)

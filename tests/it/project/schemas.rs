@@ -147,7 +147,7 @@ fn with_includes(mut schema: Value) -> Value {
     let steps = json!({ "$ref": "#/$defs/Phase/properties/steps" });
     let [include, group] = [("include", file), ("steps", steps)].map(|(key, content)| {
         let mut keys = json!({ key: content });
-        for shared in ["route", "when", "unless"] {
+        for shared in ["on", "order", "last", "route", "when", "unless"] {
             keys[shared] = schema["$defs"]["Step"]["properties"][shared].clone();
         }
         for named in ["conditions", "checks"] {

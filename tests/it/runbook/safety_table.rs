@@ -103,9 +103,9 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
     facts.extend(step.may_skip.then(|| ("may", "be skipped".to_owned())));
     facts.extend(step.idempotent.then(|| ("may", "run twice".to_owned())));
     match &step.undo {
-        UndoPolicy::Again => "again".to_owned(),
         _ if !step.has_changes() => {}
         UndoPolicy::Inverse => facts.push(("undo", "the inverse".to_owned())),
+        UndoPolicy::Again => facts.push(("undo", "again".to_owned())),
         UndoPolicy::None(why) => facts.push(("undo", format!("NONE: {why}"))),
         UndoPolicy::Final => facts.push(("undo", "NONE".to_owned())),
         UndoPolicy::Unneeded(why) => facts.push(("undo", format!("unneeded: {why}"))),

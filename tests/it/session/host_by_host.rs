@@ -51,6 +51,9 @@ struct Hosts {
     changes: Vec<String>,
     new: &'static str,
     fails: &'static str,
+    /// The host whose checks fail.
+    down: &'static str,
+    leader: &'static str,
 }
 
 impl World for Hosts {
@@ -67,11 +70,18 @@ impl World for Hosts {
             return Outcome::failed("it broke");
         }
         self.changes.extend((!program.reads).then_some(line));
-        let age = if host == self.new { "new" } else { "old" };
+        let age = match host {
+            "local" => self.leader,
+            _ if host == self.new => "new",
+            _ => "old",
+        };
         Outcome::Done(Report::passes("done").with_outputs(json!({ "text": age })))
     }
 
-    fn check(&mut self, _: &CheckRequest) -> Report {
+    fn check(&mut self, request: &CheckRequest) -> Report {
+        if request.host.as_str() == self.down {
+            return Report::fails("it is down");
+        }
         Report::passes("fine")
     }
 }
@@ -211,4 +221,126 @@ fn an_excluded_host_is_no_answer_if_a_step_has_to_run_on_it() {
     assert_eq!(ui::offers(&sim.state, input)[2].label, "s3 (excluded)");
     sim.answer_input("first", "s1").unwrap();
     sim.run().unwrap();
+}
+
+/// With a check of all hosts before the group, and the leader last.
+fn careful_session(leader: &'static str) -> Sim<Hosts> {
+    let before = "      - { title: Up, on: schedulers, gates: [{ command: { argv: [up], reads: true }, within: 2s }] }
+      - { title: Find, do: [{ command: { argv: [leader], reads: true, capture: text }, register: leader }] }
+      - on: schedulers
+        last: '{{ outputs.leader.text }}'
+";
+    let runbook = RUNBOOK.replace("      - on: schedulers\n", before);
+    assert!(!lint_source("roll.yaml", runbook.as_bytes()).has_errors());
+    Sim::new(
+        &runbook,
+        Mode::Recovery,
+        Hosts {
+            leader,
+            ..Hosts::default()
+        },
+    )
+}
+
+#[test]
+fn a_value_of_the_run_names_the_last_host() {
+    let mut sim = careful_session("s1.example.com");
+    assert_eq!(
+        drive(&mut sim, "abort_after: back"),
+        "s2 drain, s2 back full, s3 drain, s3 back half, s1 drain, s1 back full"
+    );
+    assert_eq!(
+        sim.replay().step_title(&"back@s1".into()),
+        "Put it back (s1, 3 of 3)"
+    );
+
+    let mut sim = careful_session("nobody");
+    assert_eq!(drive(&mut sim, ""), "");
+    let step = &sim.state.current_step().unwrap().id;
+    let reasons = session::block_reasons(&sim.state, step, sim.now);
+    assert!(
+        reasons[0].1.contains("“nobody” is not one of s1, s2, s3"),
+        "{reasons:?}"
+    );
+}
+
+/// Confirms the steps as a person, after a pause, up to this one.
+fn confirm_until(sim: &mut Sim<Hosts>, step: &str) {
+    for _ in 0..20 {
+        sim.settle(50);
+        let current = sim.current().unwrap();
+        if current == step {
+            return;
+        }
+        if let Some(host) = current.strip_prefix("ask@") {
+            sim.answer_input(&format!("load@{host}"), "full").unwrap();
+        }
+        sim.now.mono_ms += 1;
+        sim.now.utc_ms += 1;
+        sim.run().unwrap();
+    }
+    panic!("it never comes to {step}");
+}
+
+#[test]
+fn a_turn_waits_while_another_host_fails_its_last_checks() {
+    for (down, check) in [("s1", "serves"), ("s3", "up")] {
+        let mut sim = careful_session("s3");
+        sim.begin();
+        confirm_until(&mut sim, "drain@s2");
+        // The host fails while the confirmation waits.
+        sim.world.down = down;
+        sim.now.mono_ms += 1;
+        sim.now.utc_ms += 1;
+        sim.run().unwrap();
+        sim.settle(200);
+        assert_eq!(sim.world.changes, ["s1 drain", "s1 back full"]);
+        let problem = sim.state.problem(sim.now).unwrap();
+        assert!(
+            problem.headline.contains(check) && problem.headline.ends_with(&format!("on {down}")),
+            "{problem:?}"
+        );
+        let mut actions = problem.remedies.iter().map(|remedy| &remedy.action);
+        let anyway = actions
+            .find(|action| matches!(action, session::RemedyAction::Override(..)))
+            .unwrap();
+        let phrase = anyway.phrase(&sim.state, &problem.step).unwrap();
+        sim.send(&anyway.commands(&problem.step, "it is known", &phrase)[0])
+            .unwrap();
+        sim.settle(50);
+        assert_eq!(sim.world.changes.last().unwrap(), "s2 drain");
+    }
+}
+
+#[test]
+fn a_roll_is_not_complete_while_a_finished_host_is_down() {
+    let mut sim = careful_session("s3");
+    sim.begin();
+    confirm_until(&mut sim, "back@s3");
+    sim.world.down = "s1";
+    sim.run().unwrap();
+    sim.settle(200);
+    assert!(
+        sim.state
+            .problem(sim.now)
+            .unwrap()
+            .headline
+            .ends_with("on s1")
+    );
+    let (host, reason) = ("s1".into(), "it is dead".to_owned());
+    sim.send(&Command::ExcludeHost { host, reason }).unwrap();
+    sim.settle(50);
+    assert!(sim.state.is_over());
+}
+
+#[test]
+fn the_record_of_a_roll_without_looks_still_opens() {
+    let mut sim = session(Hosts::default());
+    drive(&mut sim, "");
+    let events = sim
+        .events
+        .iter()
+        .filter(|(_, event)| !json!(event).to_string().contains("_others"));
+    let state = session::State::from_events(events.cloned()).unwrap();
+    assert!(state.is_over() && state.current_step().is_none());
 }
