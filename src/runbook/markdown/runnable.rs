@@ -10,17 +10,20 @@ use crate::shell;
 
 const SHELLS: [&str; 3] = ["sh", "bash", "shell"];
 /// These have commands only behind a prompt.
-const SESSIONS: [&str; 5] = [
+const SESSIONS: [&str; 6] = [
     "console",
+    "screen",
     "shell-session",
     "shellsession",
     "sh-session",
     "terminal",
 ];
 
-/// `$ `, or a prompt with a user, a host and perhaps a directory.
+/// `$ `, `HOST# `, or a prompt with a user, a host and perhaps a directory.
 static PROMPT: LazyLock<Regex> = LazyLock::new(|| {
-    regex(r"^\s*(?:\([\w.-]+\) )?(?:\$|\[?([\w.-]+)@([\w.-]+)[: ]?([^\s$#\]]*)\]? ?[$#]) +")
+    regex(
+        r"^\s*(?:\([\w.-]+\) )?(?:\$|\[?([\w.-]+)@([\w.-]+)[: ]?([^\s$#\]]*)\]? ?[$#]|([a-z][\w.-]+)#) +",
+    )
 });
 /// A line that may be a command behind an unknown prompt.
 static MAYBE_PROMPT: LazyLock<Regex> =
@@ -187,7 +190,7 @@ pub(crate) fn behind_prompts(code: &str) -> Result<Vec<Part>, String> {
                 let prompt = Prompt {
                     text: found[0].trim().to_owned(),
                     user: group(1),
-                    host: group(2),
+                    host: group(2).or_else(|| group(4)),
                     directory: group(3),
                 };
                 if part

@@ -180,6 +180,11 @@ fn opens_shell(words: &[&str]) -> bool {
                 && !rest.contains(&"-c")
                 && !rest.contains(&"--")
         }
+        "gcloud" | "az" | "aws" | "tsh" | "bosh" | "cf" | "docker-machine" => {
+            operands.any(|word| matches!(*word, "ssh" | "start-session"))
+                && !(rest.iter())
+                    .any(|word| matches!(*word, "-c" | "--") || word.starts_with("--command"))
+        }
         _ if ENTERING.contains(&program) => operands
             .next_back()
             .is_some_and(|last| SHELLS.contains(&file_name(last)) || *last == "su"),
@@ -237,9 +242,11 @@ mod tests {
             "docker exec -it db bash",
             "nsenter -t 1 -m -n",
             "exec bash",
+            "gcloud compute ssh controller-0",
         ];
         let others = [
             "ssh db1 uptime",
+            "gcloud compute ssh db1 --command=uptime",
             "ssh -fN -L 80:a:80 db1",
             "ssh db1 <<END\nuptime\nEND",
             "curl -s example | sudo bash",

@@ -26,6 +26,8 @@ outputs! {
         moved: bool,
         /// True if it has read a file of settings.
         sourced: bool,
+        /// True if its last command has read the person's keys, and is no known login.
+        dialogue: bool,
         /// The variables that it has set or unset.
         set: Vec<String>,
         unset: Vec<String>,
@@ -43,11 +45,13 @@ pub struct BlockTerminal {
     sourced_at: Option<Position>,
     set_at: BTreeMap<String, Position>,
     unset: BTreeSet<String>,
+    dialogue_at: Option<Position>,
 }
 
 impl BlockTerminal {
     pub(crate) fn add(&mut self, left: &BlockLeft, at: Position) {
         self.directory = Some(left.directory.clone());
+        self.dialogue_at = left.dialogue.then_some(at);
         if left.moved {
             self.moved_at = Some(at);
         }
@@ -78,6 +82,8 @@ pub struct BlockStart {
     pub never_set: Vec<String>,
     /// The command of an earlier block that has opened the shell for which this one may be meant.
     pub login: Option<String>,
+    /// True if an earlier block has just ended with a program that may have been a shell.
+    pub follows_dialogue: bool,
     /// The variables that only an earlier block may set. They do not come from the environment instead.
     pub(crate) unset: Vec<String>,
 }
@@ -178,6 +184,8 @@ impl State {
                 .filter(|name| !is_known(name) && !is_always_set(name))
                 .cloned()
                 .collect(),
+            follows_dialogue: (terminal.dialogue_at)
+                .is_some_and(|at| Some(at) < self.position(&model.id).map(|step| (step, index))),
             directory: terminal.directory,
         }
     }

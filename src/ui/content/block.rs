@@ -242,9 +242,7 @@ impl BlockChoice {
         // After editing, the person has seen it.
         let is_edited = self.edit.as_ref().is_some_and(|(_, after)| *after == text);
         if let Some(gap) = gap_in(&question.commands).filter(|_| !is_edited) {
-            return Err(format!(
-                "edit it first: a shell would read {gap} as a redirection"
-            ));
+            return Err(format!("edit it first, and fill in the gap {gap}"));
         }
         if !is_deliberate && !question.doubts.is_empty() {
             return Err(format!(
@@ -301,6 +299,8 @@ impl BlockQuestion {
             .filter(|_| prompt.is_none_or(|prompt| prompt.host.is_none()))
         {
             self.doubts.push(format!("The page has opened a shell with `{login}`, so this block may be meant for that one."));
+        } else if start.follows_dialogue && prompt.is_none_or(|prompt| prompt.host.is_none()) {
+            self.doubts.push("The last block has ended with a program that read your keys. If that was a shell, this block may be meant for it.".to_owned());
         }
     }
 }
@@ -356,7 +356,10 @@ impl<'a> Place<'a> {
         has_other_user: bool,
         begins_with_cd: bool,
     ) -> Option<String> {
-        let (host, user) = prompt.host.as_ref().zip(prompt.user.as_ref())?;
+        let (host, user) = (
+            prompt.host.as_ref()?,
+            prompt.user.as_deref().unwrap_or("root"),
+        );
         let own_name = rustix::system::uname()
             .nodename()
             .to_string_lossy()

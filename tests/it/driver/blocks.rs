@@ -310,3 +310,19 @@ fn keys_that_no_program_reads_need_no_answer() {
     page.wait("has ended with exit code 0");
     assert!(dir.path().join("after").exists() && !dir.path().join("never").exists());
 }
+
+#[test]
+fn a_block_after_an_unknown_login_takes_a_deliberate_answer() {
+    let dir = tempfile::tempdir().unwrap();
+    let login = "sh -c 'echo \"$0 shell\"; read -r line' remote";
+    let mut page = Page::start(dir.path(), "local", &[login, "rm -r data"], &[]);
+    page.ask();
+    page.answer("run", "remote shell");
+    page.answer("exit", "has ended with exit code 0");
+    page.next();
+    let question = page.ask();
+    assert!(
+        question.contains("this block may be meant for it"),
+        "{question}"
+    );
+}

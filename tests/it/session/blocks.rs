@@ -262,6 +262,12 @@ fn a_block_that_may_not_do_what_its_page_means_takes_a_deliberate_answer() {
             Some("`sudo -iu postgres`"),
         ),
         (&["ssh s2\nls\nexit", "rm -r data"], 1, None),
+        (&["s2# rm -r data"], 0, Some("names the host s2")),
+        (
+            &["s1# cd /srv/spool", "rm -rf ./*"],
+            1,
+            Some("It needs the directory"),
+        ),
         (&["root@s2:~# rm -r data"], 0, Some("names the host s2")),
         (&[at_home.as_str()], 0, None),
         (

@@ -72,7 +72,11 @@ pub async fn run(context: &Context<'_>, text: &str, setup: &BlockSetup) -> Actio
         return refused(seen);
     };
     (context.env.block_shells).set(context.host_name, shells.last.remembered(&shells.login));
-    Ok(Report::new(finding, seen).with_outputs(shells.left(&progress.completed).into()))
+    Ok(Report::new(finding, seen).with_outputs(
+        shells
+            .left(&progress.completed, progress.ends_with_dialogue)
+            .into(),
+    ))
 }
 
 /// Pages are usually written for bash. This machine has the person's login already.
@@ -110,6 +114,7 @@ struct Progress {
     completed: String,
     /// The line in which the running command ends, if others follow.
     line: Option<usize>,
+    ends_with_dialogue: bool,
 }
 
 /// The shell at three moments.
@@ -155,11 +160,12 @@ impl Block {
             }
             shells.last = shell.run(piece.text.as_bytes())?;
             progress.completed += piece.text;
-            let asks = has_rest && !piece.only_asks && shell.has_taken_keys()?;
+            let is_dialogue = !piece.only_asks && shell.has_taken_keys()?;
+            progress.ends_with_dialogue = is_dialogue && !has_rest && piece.opens_shell.is_none();
             if piece.cuts_pipe {
                 shell.run(b"[[ $firstlight_before != *pipefail* ]] || set -o pipefail")?;
             }
-            if asks {
+            if is_dialogue && has_rest {
                 self.ask_about_rest(&shell, done.lines().count(), rest)?;
             }
         }
@@ -226,7 +232,7 @@ impl Block {
 }
 
 impl Shells {
-    fn left(&self, completed: &str) -> BlockLeft {
+    fn left(&self, completed: &str, dialogue: bool) -> BlockLeft {
         let written = Variables::of(completed);
         let mut set = self.last.variables_since(&self.first);
         set.extend(written.sets);
@@ -234,6 +240,7 @@ impl Shells {
             directory: clean::line(self.last.directory()).to_string(),
             moved: written.moves.is_some() || self.last.directory() != self.first.directory(),
             sourced: written.sources,
+            dialogue,
             unset: set
                 .iter()
                 .filter(|name| !self.last.has_variable(name))
