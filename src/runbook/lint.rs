@@ -22,6 +22,7 @@ use super::{
     template::{self, PlaceholderName},
     text::{Text, TextSlot},
 };
+use ::text::compose::JoinExt as _;
 
 /// The shortest phrase, in characters, that nobody types by habit.
 const PHRASE_CHARS_MIN: usize = 5;
@@ -430,7 +431,7 @@ fn lint_command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command,
     }
 }
 
-/// Warns if a shell line can succeed although one of its commands fails.
+/// Objects if a shell line can succeed although one of its commands fails.
 fn lint_hidden_failure(checker: &mut Checker<'_>, kind: &Kind, path: &DocPath) {
     let Some(command) = kind
         .get::<Command>()
@@ -442,22 +443,28 @@ fn lint_hidden_failure(checker: &mut Checker<'_>, kind: &Kind, path: &DocPath) {
         (Some(line), _) => (
             "shell",
             line.as_str(),
-            "add `strict: true`, or `strict: false` if that is intended",
+            "add `strict: true` next to `shell`, or `strict: false` to let it go on after a failure",
         ),
         (None, [shell, option, line, ..])
             if command.script.is_none()
                 && SHELLS.contains(&file_name(&shell.0))
                 && option.0 == "-c" =>
         {
-            ("argv", line.as_str(), "use `shell` with `strict: true`")
+            (
+                "argv",
+                line.as_str(),
+                "write the line as `shell` with `strict: true`, or with `strict: false` to let it go on after a failure",
+            )
         }
         _ => return,
     };
     let (message, advice) = match find_hidden_failure(line, command.is_strict()) {
-        Some(HiddenFailure::InPipe(program)) => (
-            format!("a failure of `{program}` is not seen: only the last command of a pipe counts"),
-            advice,
-        ),
+        Some(HiddenFailure::InPipe(program)) => {
+            let message = format!(
+                "a failure of `{program}` is not seen: only the last command of a pipe counts"
+            );
+            return checker.error_with_advice(&path.key(key), message, advice);
+        }
         Some(HiddenFailure::BeforeNext(program)) => (
             format!(
                 "a failure of `{program}` is not seen: the next command runs anyway, and only the last one counts"
@@ -526,12 +533,42 @@ fn lint_unless(checker: &mut Checker<'_>, runbook: &Runbook, step: &Step, path: 
     if step.danger > Danger::Reads
         && let Some(name) = doubtful_value(runbook, unless)
     {
-        checker.warn(
-            path,
-            format!("`unless` lets this change run if its command gives no usable `{name}`"),
-            Some("write `when: { not: … }`, which runs no step on an unknown value"),
+        let condition = flow_yaml(unless);
+        let advice = format!(
+            "write `when: {{ not: {condition} }}`, which runs no step on an unknown value. To run it then, write \
+             `unless: {{ all: [{{ text: \"{{{{ {name} }}}}\", known: true }}, {condition}] }}`"
         );
+        let message =
+            format!("`unless` lets this change run if its command gives no usable `{name}`");
+        checker.error_with_advice(path, message, &advice);
     }
+}
+
+/// Writes a condition as YAML in one line.
+fn flow_yaml(condition: &Condition) -> String {
+    let quoted = |text: &Text| serde_json::Value::from(text.as_str());
+    let list = |parts: &[Condition]| parts.iter().map(flow_yaml).joined(", ");
+    let keys = match condition {
+        Condition::Mode(mode) => format!("mode: {}", serde_json::json!(mode)),
+        Condition::Is { text, values } => format!(
+            "text: {}, is: [{}]",
+            quoted(text),
+            values.iter().map(quoted).joined(", ")
+        ),
+        Condition::Compare { text, how, than } => {
+            format!(
+                "text: {}, {}: {}",
+                quoted(text),
+                how.as_str().replace(' ', "_"),
+                quoted(than)
+            )
+        }
+        Condition::Known(text) => format!("text: {}, known: true", quoted(text)),
+        Condition::All(parts) => format!("all: [{}]", list(parts)),
+        Condition::Any(parts) => format!("any: [{}]", list(parts)),
+        Condition::Not(part) => format!("not: {}", flow_yaml(part)),
+    };
+    format!("{{ {keys} }}")
 }
 
 /// Finds a value in a condition that its command may not give, or not in a form that can be compared.
@@ -539,6 +576,8 @@ fn doubtful_value(runbook: &Runbook, condition: &Condition) -> Option<Placeholde
     let (texts, needs_order): (Vec<&Text>, _) = match condition {
         Condition::Mode(_) | Condition::Known(_) => return None,
         Condition::Not(part) => return doubtful_value(runbook, part),
+        // Its author has thought of an unknown value.
+        Condition::All(parts) if matches!(parts.first(), Some(Condition::Known(_))) => return None,
         Condition::All(parts) | Condition::Any(parts) => {
             return parts.iter().find_map(|part| doubtful_value(runbook, part));
         }

@@ -437,7 +437,7 @@ fn lint_of_command(command: &Value) -> String {
 }
 
 #[test]
-fn lint_warns_about_a_failure_that_a_shell_hides() {
+fn lint_finds_a_failure_that_a_shell_hides() {
     for (line, strict, hidden) in [
         ("dump | gzip >saved", None, Some("dump")),
         ("cp a b\ndate >saved\n", None, Some("cp")),
@@ -469,7 +469,7 @@ fn lint_warns_about_a_failure_that_a_shell_hides() {
         let found = lint_of_command(&command);
         match hidden {
             Some(program) => assert!(
-                found.contains("warning")
+                found.contains("warning") != found.contains("of a pipe")
                     && found.contains(&format!("a failure of `{program}` is not seen")),
                 "{line}: {found}"
             ),
@@ -477,7 +477,7 @@ fn lint_warns_about_a_failure_that_a_shell_hides() {
         }
     }
     let found = lint_of_command(&json!({ "argv": ["sh", "-c", "a; b"], "reads": true }));
-    assert!(found.contains("use `shell` with `strict: true`"), "{found}");
+    assert!(found.contains("as `shell` with `strict: true`"), "{found}");
     let found = lint_of_command(&json!({ "argv": ["a"], "strict": true, "reads": true }));
     assert!(found.contains("only `shell` can be strict"), "{found}");
 }

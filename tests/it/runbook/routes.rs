@@ -117,19 +117,23 @@ fn wrong_routes_are_refused() {
 }
 
 #[test]
-fn lint_warns_of_unless_only_before_a_change_and_on_a_doubtful_value() {
-    let warns = |yaml: &str| {
-        lint_source("", yaml.as_bytes())
-            .to_string()
-            .contains("`when: { not: … }`")
-    };
-    assert!(warns(TWO_ROUTES));
-    assert!(!warns(
+fn lint_refuses_unless_only_before_a_change_and_on_a_doubtful_value() {
+    let refuses = |yaml: &str| lint_source("", yaml.as_bytes()).has_errors();
+    let message = lint_source("", TWO_ROUTES.as_bytes()).to_string();
+    let lines = message
+        .split('`')
+        .filter(|part| part.starts_with("when: ") || part.starts_with("unless: "));
+    let corrected: Vec<_> = lines
+        .map(|line| refuses(&TWO_ROUTES.replace("unless: broken", line)))
+        .collect();
+    assert_eq!(corrected, [false, false], "{message}");
+    assert!(refuses(TWO_ROUTES));
+    assert!(!refuses(
         &TWO_ROUTES.replace("Unless,", "Unless, danger: reads,")
     ));
     let checked = TWO_ROUTES.replace("json", "json, prints: [broken]");
-    assert!(!warns(&checked));
-    assert!(warns(&checked.replace("is: \"yes\"", "at_least: 1")));
+    assert!(!refuses(&checked));
+    assert!(refuses(&checked.replace("is: \"yes\"", "at_least: 1")));
 }
 
 #[test]
