@@ -2,8 +2,9 @@
 //!
 //! It is next to the replicated log, because exactly those users can write there who may change the cluster,
 //! and files there survive a reboot. A home directory may be read-only or shared over NFS. If the users who
-//! restore cannot write next to the log, the inventory sets another directory as `session_dir`. In `/var/tmp`,
-//! anybody could create the name first, so the contents of another user's lock are never read there. The lock is a claim ([`hosts::LockDir`]): it is created in one atomic
+//! restore cannot write next to the log, the inventory sets another directory as `session_dir`. With neither,
+//! it is in `/var/tmp`. There, anybody could create the name first, so the contents of another user's lock are never
+//! read there. The lock is a claim ([`hosts::LockDir`]): it is created in one atomic
 //! step, and contains a description of the session and a copy of its journal.
 //!
 //! All sessions lock the hosts in the same order, and the first host alone, so that only one of two
@@ -30,8 +31,10 @@ use text::words;
 
 /// Variable with another directory for the lock.
 const DIRECTORY_VAR: &str = "session_dir";
+/// Every user can write there, and a reboot keeps it.
+const DEFAULT_PREFIX: &str = "/var/tmp/firstlight-";
 /// Why an inventory has no place for a lock.
-pub const NO_LOCK_DIRECTORY: &str = "the inventory names no `session_dir`";
+pub const NO_LOCK_DIRECTORY: &str = "no host has a `session_dir` that is an absolute path";
 /// Name of the file that describes the session.
 const OWNER_FILE: &str = "who";
 /// Name of the copy of the journal.
@@ -459,6 +462,13 @@ impl LockLocations {
         }
     }
 
+    /// True if the inventory has named none of the places.
+    pub fn are_default(&self) -> bool {
+        self.all
+            .iter()
+            .all(|place| place.path.starts_with(DEFAULT_PREFIX))
+    }
+
     pub fn count(&self) -> usize {
         self.all.len()
     }
@@ -687,7 +697,14 @@ fn lock_path(inventory: &Inventory, host: &HostName) -> Option<String> {
             directory.trim_end_matches('/'),
             inventory.cluster.replace('/', "-")
         ),
-        None => log?.trim_end_matches('/').to_owned(),
+        None if let Some(log) = log => log.trim_end_matches('/').to_owned(),
+        // Several hosts can be on one machine, and no host has an `@` in its name.
+        None => {
+            format!(
+                "{DEFAULT_PREFIX}{}@{host}",
+                inventory.cluster.replace('/', "-")
+            )
+        }
     };
     base.starts_with('/').then(|| format!("{base}.session"))
 }
@@ -755,6 +772,10 @@ mod tests {
             of("{ log_dir: /a/db, session_dir: /srv/marks }").as_deref(),
             Some("/srv/marks/a-b.session")
         );
-        assert_eq!((of("{}"), of("{ log_dir: db }")), (None, None));
+        assert_eq!(
+            of("{}").as_deref(),
+            Some("/var/tmp/firstlight-a-b@s.session")
+        );
+        assert_eq!(of("{ log_dir: db }"), None);
     }
 }

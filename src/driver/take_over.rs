@@ -33,7 +33,7 @@ use session::{Command, inventory_differences};
 use text::clean;
 
 /// Finds session locks on a host that is in no inventory.
-const FIND_LOCKS_SCRIPT: &str = "find /var/lib /srv /opt /data /mnt -xdev -maxdepth 5 -type d -name '*.session' -prune 2> /dev/null; exit 0";
+const FIND_LOCKS_SCRIPT: &str = "find /var/lib /srv /opt /data /mnt /var/tmp -xdev -maxdepth 5 -type d -name '*.session' -prune 2> /dev/null; exit 0";
 const FIND_TIMEOUT: Duration = Duration::from_secs(30);
 /// After this silence, nobody who reaches the hosts drives the session any more.
 const IDLE_AFTER: Duration = Duration::from_mins(1);
@@ -138,11 +138,12 @@ fn with_own_access(
 /// Reads the lock on the host.
 fn read_lock(host: &str, inventory: &Inventory) -> Result<FoundLock> {
     let (found, unknown) = connect::with_hosts(inventory, async |hosts| {
-        let mut places = LockLocations::from_inventory(inventory, hosts).await;
-        if places.count() == 0 {
-            places = search_host(inventory, hosts).await;
+        let places = LockLocations::from_inventory(inventory, hosts).await;
+        let (found, unknown) = places.find_locks().await;
+        if found.is_empty() && unknown.is_empty() && places.are_default() {
+            return search_host(inventory, hosts).await.find_locks().await;
         }
-        places.find_locks().await
+        (found, unknown)
     })?;
     match found.into_iter().next() {
         Some(found) => Ok(found),

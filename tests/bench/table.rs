@@ -233,7 +233,7 @@ fn report(what: &str, mut times: Vec<Duration>) {
 const INVENTORY: &str = "
 format: 1
 cluster: { name: bench }
-groups: { web: { hosts: [{ name: w1, reach: local }] } }
+groups: { web: { vars: { log_dir: none }, hosts: [{ name: w1, reach: local }] } }
 ";
 
 const RUNBOOK: &str = "

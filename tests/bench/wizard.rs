@@ -366,7 +366,7 @@ fn wide_session(place: &Path, hosts: usize) -> Result<String> {
         .map(|number| format!("{{ name: w{number}, reach: local }}"))
         .collect();
     let inventory = format!(
-        "format: 1\ncluster: {{ name: bench }}\ngroups: {{ web: {{ hosts: [{}] }} }}\n",
+        "format: 1\ncluster: {{ name: bench }}\ngroups: {{ web: {{ vars: {{ log_dir: none }}, hosts: [{}] }} }}\n",
         names.join(", ")
     );
     let id = format!("2026-03-01-bench-wide-{hosts}");
@@ -426,7 +426,7 @@ impl std::fmt::Display for Figures {
 const INVENTORY: &str = "
 format: 1
 cluster: { name: bench }
-groups: { web: { hosts: [{ name: w1, reach: local }, { name: w2, reach: local }, { name: w3, reach: local }] } }
+groups: { web: { vars: { log_dir: none }, hosts: [{ name: w1, reach: local }, { name: w2, reach: local }, { name: w3, reach: local }] } }
 ";
 
 const HOSTS: [&str; 3] = ["w1", "w2", "w3"];

@@ -9,7 +9,7 @@ use crate::{
 use runbook::inventory::{inventory_yaml, load_inventory};
 
 const SHARED: &str = "format: 1
-cluster: { name: shop }
+cluster: { name: shop, vars: { log_dir: none } }
 groups:
   all: { vars: { zone: west }, hosts: [a, b, { name: c, reach: local }] }
   db:

@@ -261,7 +261,7 @@ const ONE: &str = "{ name: s1, reach: local }";
 
 fn inventory(rig: &Rig, name: &str, hosts: &str, seen: &str, made: &str) -> String {
     let text = format!(
-        "format: 1\ncluster: {{ name: west, practice: true }}\ngroups:\n  all:\n    vars: {{ seen: {seen}, made: {} }}\n    \
+        "format: 1\ncluster: {{ name: west, practice: true }}\ngroups:\n  all:\n    vars: {{ log_dir: none, seen: {seen}, made: {} }}\n    \
          hosts: [{hosts}]\n",
         rig.path(made).display()
     );

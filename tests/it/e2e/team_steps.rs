@@ -211,7 +211,7 @@ fn values_arrive_as_they_are() {
     let rig = Rig::bare();
     let services = Services::start();
     let inventory = r#"{ format: 1, cluster: { name: shop, practice: true, vars: { why: 'a "b" & c' } },
-        groups: { all: { hosts: [{ name: s1, reach: local }, { name: s2, reach: local }] } } }"#;
+        groups: { all: { vars: { log_dir: none }, hosts: [{ name: s1, reach: local }, { name: s2, reach: local }] } } }"#;
     let runbook = r#"{ format: 1, id: own, title: T, phases: [{ title: P, steps: [{ title: S, best_effort: true, do: [http: {
         method: POST, url: "URL", query: { q: "{{ cluster.why }}" },
         json: { a: ["{{ cluster.why }}", 1, "1", true], b: { $json: "{{ remaining.all.name }}" } } }] }] }] }"#;
@@ -242,7 +242,7 @@ fn request(rig: &Rig, keys: &str) -> super::rig::Ran {
         "run",
         &rig.file("own.yaml", &runbook),
         "--cluster",
-        &rig.file("shop.yaml", "{ format: 1, cluster: { name: shop, practice: true }, groups: { all: { hosts: [{ name: s1, reach: local }] } } }"),
+        &rig.file("shop.yaml", "{ format: 1, cluster: { name: shop, practice: true }, groups: { all: { vars: { log_dir: none }, hosts: [{ name: s1, reach: local }] } } }"),
         "--answers",
         &rig.file("answers.yaml", answers),
     ])
@@ -276,7 +276,7 @@ fn a_run_that_gives_up_lifts_the_silence_and_tells_the_chat() {
         "run",
         &rig.file("own.yaml", runbook),
         "--cluster",
-        &rig.file("shop.yaml", "{ format: 1, cluster: { name: practice, practice: true }, groups: { all: { hosts: [{ name: s1, reach: local }] } } }"),
+        &rig.file("shop.yaml", "{ format: 1, cluster: { name: practice, practice: true }, groups: { all: { vars: { log_dir: none }, hosts: [{ name: s1, reach: local }] } } }"),
         "--answers",
         &rig.file("answers.yaml", answers),
         "--team-steps",

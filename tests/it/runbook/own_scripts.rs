@@ -45,7 +45,7 @@ fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
         ));
     }
     let inventory = format!(
-        "format: 1\ncluster: {{ name: shop }}\ngroups: {{ servers: {{ hosts: [{}] }} }}\n",
+        "format: 1\ncluster: {{ name: shop }}\ngroups: {{ servers: {{ vars: {{ log_dir: none }}, hosts: [{}] }} }}\n",
         hosts.join(", ")
     );
     fs::write(home.path().join("shop.yaml"), inventory).unwrap();

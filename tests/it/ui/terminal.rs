@@ -74,7 +74,7 @@ phases:
 const INVENTORY: &str = "
 format: 1
 cluster: { name: attic }
-groups: { hosts: { hosts: [{ name: here, reach: local }] } }
+groups: { hosts: { vars: { log_dir: none }, hosts: [{ name: here, reach: local }] } }
 ";
 
 pub struct WorkDir(tempfile::TempDir);

@@ -16,7 +16,7 @@ const SESSION: &str = "2026-03-01-west-1";
 const INVENTORY: &str = "
 format: 1
 cluster: { name: west }
-groups: { web: { hosts: [{ name: w1, reach: local }] } }
+groups: { web: { vars: { log_dir: none }, hosts: [{ name: w1, reach: local }] } }
 ";
 
 const RUNBOOK: &str = "

@@ -142,7 +142,7 @@ impl Rig {
             })
             .collect();
         format!(
-            "format: 1\ncluster: {{ name: west }}\nssh: {{ config: {} }}\ngroups:\n  schedulers:\n    hosts:\n{hosts}",
+            "format: 1\ncluster: {{ name: west, vars: {{ log_dir: none }} }}\nssh: {{ config: {} }}\ngroups:\n  schedulers:\n    hosts:\n{hosts}",
             self.config.display()
         )
     }
