@@ -82,6 +82,7 @@
 //! | waive | continue without a check whose result is unknown, with a phrase and a reason |
 //! | problem, remedy | what blocks the current step, and an answer to it |
 //! | side action | an action that a person chooses beside the steps. It has no undo |
+//! | look | a step that the session adds to a roll, to check the other hosts |
 //! | recheck | running the gates of earlier steps again, to find results that are outdated |
 //! | precondition | the part of a guard that the host checks itself, in the command that makes the change |
 //! | register | the name of a step's results. Later steps use them as `outputs.NAME` |
@@ -138,7 +139,7 @@
 //! |---|---|
 //! | [`cli`] | from arguments to exit code |
 //! | `system.rs`, `systems.rs` | what a system adds to `cli`, and the lists of systems. Only `cli` uses the lists, and passes them on as arguments |
-//! | `practice_clusters` | the life cycle of every practice cluster, and those that consist of scripts |
+//! | `practice_clusters` | the life cycle of every practice cluster, those that consist of scripts, and the isolation of a team's |
 //! | [`discover`], [`doctor`] | the general parts of these commands. Each declares the trait that it needs from a system |
 //! | [`drills`] | observes sessions through `driver::Hooks`; the driver does not know it |
 //! | `aurora/commands` ([`aurora_commands`]), [`etcd`] | each system's commands, practice cluster and drills, and its implementations of those traits |

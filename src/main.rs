@@ -11,6 +11,10 @@ fn main() -> ExitCode {
         Some(first) if first == hosts::helper::HELPER_COMMAND => {
             firstlight::cli::run_remote_helper()
         }
-        _ => firstlight::cli::main(),
+        first => {
+            let name = first.unwrap_or_default();
+            firstlight::cli::run_isolation_command(&name.to_string_lossy(), args)
+                .unwrap_or_else(firstlight::cli::main)
+        }
     }
 }

@@ -32,5 +32,6 @@ mod help;
 mod help_notes;
 mod remote_helper;
 
+pub use crate::practice_clusters::isolation::run_command as run_isolation_command;
 pub use args::main;
 pub use remote_helper::run_remote_helper;

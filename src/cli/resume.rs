@@ -87,6 +87,10 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
     };
     ensure_same_plan(&answers, &session.state)?;
     ensure_complete(&session.state, &answers)?;
+    let mut options = vec!["--answers".into()];
+    options.extend(args.answers.clone().map(PathBuf::into_os_string));
+    options.extend(args.json.then(|| "--json".into()));
+    drills::enter_isolation(&session, options, &DRILLS)?;
     print_notices(late_answers(&session.state, &answers));
     drills::resume(session, &DRILLS, |session| {
         run_with_answers(

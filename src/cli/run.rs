@@ -46,6 +46,10 @@ pub struct RunArgs {
 pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let answers = read_answers(&args.answers)?;
     let mut setup = SessionSetup::find(&args.runbook, args.cluster.as_deref(), answers.mode)?;
+    crate::practice_clusters::scripted::RunningSystem::enter_for(
+        &setup.inventory_name,
+        &setup.inventory,
+    )?;
     args.backups.add_to(&mut setup)?;
     if args.dry_run {
         // A script gives the same options to the dry run and to the run.

@@ -126,6 +126,10 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
         inventory,
         mode: args.mode,
     };
+    crate::practice_clusters::scripted::RunningSystem::enter_for(
+        &setup.inventory_name,
+        &setup.inventory,
+    )?;
     args.backups.add_to(&mut setup)?;
     let session = setup.open_over(
         &sessions,

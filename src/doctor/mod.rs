@@ -146,6 +146,7 @@ pub fn doctor(
     systems: &[&dyn DoctorRules],
 ) -> anyhow::Result<Exit> {
     let (file, inventory) = locate::inventory(cluster)?;
+    crate::practice_clusters::scripted::RunningSystem::enter_for(&file, &inventory)?;
     let shipped = runbook_checks::shipped(&inventory)?;
     let mut values = runbook_checks::unreadable_values(&shipped, &file, &inventory);
     values.extend(runbook_checks::broken_team_steps(

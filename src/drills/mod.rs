@@ -20,6 +20,7 @@ mod tests;
 mod watch;
 
 use std::{
+    ffi::OsString,
     fs,
     io::{Write as _, stderr},
     path::{Path, PathBuf},
@@ -31,6 +32,7 @@ use anyhow::Context as _;
 use crate::practice_clusters::life_cycle::{
     confirm_resume, print_resume_hint, resumable_in, run_again, run_new, with_practice_cluster,
 };
+use crate::practice_clusters::scripted::RunningSystem;
 use driver::{
     exit::{Exit, bad_input},
     headless::{AnswersFile, EventFormat, run as headless},
@@ -63,6 +65,10 @@ const HEADLESS_WAIT_MAX: Duration = Duration::from_secs(100);
 
 /// Options of `drill`.
 #[derive(clap::Args)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is an option of its own"
+)]
 pub struct DrillArgs {
     /// `aurora`, `etcd`, or the directory of your own practice system.
     #[arg(default_value = fault::DEFAULT_SYSTEM)]
@@ -92,6 +98,9 @@ pub struct DrillArgs {
     /// Start a new drill, even if the last one is unfinished.
     #[arg(long)]
     fresh: bool,
+    /// Let your own scripts and steps reach the network, Docker and all your files. Without it, they are isolated.
+    #[arg(long)]
+    no_isolation: bool,
 }
 
 /// Runs `drill`.
@@ -134,6 +143,9 @@ pub fn run_drill(
                 drive_session(&sessions, session, None, setup)
             });
         }
+    }
+    if let (DrillSystem::Own(own), false) = (system, args.no_isolation) {
+        RunningSystem::isolate(own, &dir)?;
     }
     record.names = welcome(args, &record.fault(setup)?, has_person)?;
     let answers = (!has_person)
@@ -288,6 +300,34 @@ fn start_drill(
     Ok(exit)
 }
 
+/// Replaces this process with `firstlight resume ID OPTIONS` inside the isolation of the session's practice, if it has one.
+pub fn enter_isolation(
+    session: &OpenSession,
+    options: Vec<OsString>,
+    setup: &DrillSetup,
+) -> anyhow::Result<()> {
+    let cluster = setup.practice.cluster_of(&session.state.session.opened);
+    let Some(cluster) = cluster.filter(|_| session.is_driver() && !session.state.is_over()) else {
+        return Ok(());
+    };
+    let sessions = locate::sessions()?;
+    let origin = sessions.dir(&sessions.origin(&session.id))?;
+    // A damaged record is reported where it is needed.
+    let record = DrillRecord::read(origin.path())
+        .ok()
+        .flatten()
+        .unwrap_or_default();
+    let mut own = vec![session.dir.path().to_owned(), origin.path().to_owned()];
+    own.extend(record.earlier_dirs);
+    let mut arguments = vec!["resume".into(), session.id.clone().into()];
+    arguments.extend(
+        plain::is_enabled()
+            .then(|| "--plain".into())
+            .filter(|_| options.is_empty()),
+    );
+    RunningSystem::enter(cluster.dir(), [arguments, options].concat(), &own)
+}
+
 /// Runs any resumed session, with its practice cluster if it has one. A drill continues with its surprises, and ends with
 /// its debrief.
 pub fn resume(
@@ -295,6 +335,7 @@ pub fn resume(
     setup: &DrillSetup,
     drive: impl FnOnce(OpenSession) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
+    enter_isolation(&session, Vec::new(), setup)?;
     let sessions = locate::sessions()?;
     let id = session.id.clone();
     let continues = !session.state.is_over() && session.is_driver();

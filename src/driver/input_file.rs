@@ -1,12 +1,21 @@
 //! Reads the files that a user names, up to a limit. A wrong name may be a backup, a pipe or a device without an end.
 
 use std::{
+    collections::BTreeSet,
     fs::File,
     io::{self, ErrorKind, Read as _},
-    path::Path,
+    path::{Path, PathBuf},
+    sync::Mutex,
 };
 
 use runbook::locate::FILE_BYTES_MAX;
+
+static FILES_READ: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+
+/// The files that this process has read so far. An isolated practice sees only these of the user's files.
+pub fn files_read() -> Vec<PathBuf> {
+    hosts::lock(&FILES_READ).iter().cloned().collect()
+}
 
 /// Reads a runbook, an inventory, answers or surprises.
 pub fn read_yaml(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
@@ -51,6 +60,7 @@ fn read(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     if metadata.is_file() && metadata.len() > limit {
         return too_large(metadata.len().to_string());
     }
+    hosts::lock(&FILES_READ).extend(std::path::absolute(path));
     // Pipes and devices have no size, and a file can grow.
     let mut bytes = Vec::new();
     file.take(limit + 1).read_to_end(&mut bytes)?;

@@ -6,7 +6,10 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 
-use super::{PracticeCluster, PracticeSetup};
+use super::{
+    PracticeCluster, PracticeSetup,
+    isolation::{Isolation, SESSION_MARK},
+};
 use driver::{
     cluster_locks::UnfinishedPolicy,
     exit::{Exit, bad_input},
@@ -45,6 +48,9 @@ pub fn with_practice_cluster(
             Some(dir) => Err(bad_input(format!(
                 "the practice cluster of this session no longer exists in {dir}; start a new one"
             ))),
+            None if session.dir.path().join(SESSION_MARK).exists() => Err(bad_input(
+                "the practice cluster of this session no longer exists; start a new one",
+            )),
             None => drive(session),
         };
     };
@@ -136,7 +142,12 @@ pub(super) fn open_session(
         inventory,
         mode,
     };
-    setup.open(sessions, UnfinishedPolicy::AllowUnchanged)
+    let session = setup.open(sessions, UnfinishedPolicy::AllowUnchanged)?;
+    if Isolation::current()?.is_some() {
+        std::fs::write(session.dir.path().join(SESSION_MARK), "")
+            .context("marking the session as isolated")?;
+    }
+    Ok(session)
 }
 
 /// Prints how to continue a session that was left before its end.

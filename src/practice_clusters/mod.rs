@@ -1,5 +1,6 @@
 //! Practice clusters: they are created with a damage, get a session, and are stopped afterwards.
 
+pub mod isolation;
 pub mod life_cycle;
 pub mod scripted;
 mod surprise;
@@ -72,5 +73,11 @@ impl PracticeSetup {
             .chain(Path::new(&opened.inventory_name).parent());
         dirs.filter(|_| opened.inventory.practice)
             .find_map(|dir| self.open(dir))
+            .or_else(|| {
+                Some(Box::new(RunningSystem::of_inventory(
+                    &opened.inventory_name,
+                    &opened.inventory,
+                )?))
+            })
     }
 }

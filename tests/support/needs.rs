@@ -45,6 +45,13 @@ pub fn mounts() -> bool {
     that(can_mount, "needs the right to mount")
 }
 
+/// Returns false if the test has to be skipped, because this machine forbids the isolation of a practice.
+#[must_use]
+pub fn isolation() -> bool {
+    let can_isolate = succeeds(&["unshare", "-Urnpf", "--mount-proc", "true"]);
+    that(can_isolate, "needs user namespaces")
+}
+
 /// Skips the test unless the machine can do something that no package brings. Returns the condition.
 #[must_use]
 pub fn that(is_possible: bool, why_not: &str) -> bool {

@@ -2,7 +2,8 @@
 # `reach: local`, and the commands of a service are files of this directory.
 #
 # Firstlight works in a copy of the directory, whose path is `practice.dir`.
-# `practice.port.NAME` is a free port, which the scripts find in $PORT_NAME.
+# `practice.port.NAME` is a free port, which the scripts find in $PORT_NAME,
+# with NAME in the same spelling.
 # To use a runbook from elsewhere, add `vars: { runbook: NAME }` to `cluster`,
 # with its name or a path with a slash.
 #

@@ -21,6 +21,9 @@ use text::units::Stamp;
 const TRIES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// In an isolated practice: the process that the user sees.
+pub const PID_VARIABLE: &str = "FIRSTLIGHT_OUTER_PID";
+
 /// Longest text in a lock file, in bytes.
 const TEXT_BYTES_MAX: u64 = 4096;
 
@@ -37,8 +40,11 @@ pub struct JournalHolder {
 
 impl JournalHolder {
     pub fn this_process(operator: &str, machine: &str, since: Stamp) -> Self {
+        let outside = std::env::var(PID_VARIABLE)
+            .ok()
+            .and_then(|pid| pid.parse().ok());
         Self {
-            pid: std::process::id(),
+            pid: outside.unwrap_or_else(std::process::id),
             operator: operator.to_owned(),
             machine: machine.to_owned(),
             since: utc_text(since.utc_ms),

@@ -62,7 +62,7 @@ pub use disk::{FileDisk, JournalDisk};
 pub use error::{JournalError, LineDamage};
 pub use format::{FORMAT, JournalRecord, LINE_BYTES_MAX, LineHash, decode, encode, utc_text};
 pub use id::{check_id, session_id};
-pub use lock::JournalHolder;
+pub use lock::{JournalHolder, PID_VARIABLE};
 pub use lost_file::JournalFile;
 pub use memory::{DiskFault, MemoryDisk};
 pub use read::{FILE_BYTES_MAX, TornTail, VerifiedJournal, read, verify};

@@ -48,20 +48,11 @@ pub fn run(
     system: &PracticeSystem,
     dir: &Path,
     damage: &SystemDamage,
-    allows_requests: bool,
     hooks: &'static Hooks,
 ) -> Result<Exit> {
     let source = system.runbook_for(&damage.name)?;
     system.check(&source)?;
-    let (runbook, outside) = system.load(&source)?;
-    let requests = outside.changing_requests();
-    if !requests.is_empty() && !allows_requests {
-        return Err(bad_input(format!(
-            "nothing was started: every run would send real changes to {}. Use addresses of the practice system, or add \
-             --allow-requests",
-            requests.join(", ")
-        )));
-    }
+    let runbook = system.load(&source)?;
     let steps = runbook.steps_with_phases();
     let steps = steps.filter(|(phase, step)| !phase.always && step.danger > Danger::Reads);
     let steps: Vec<_> = steps.map(|(_, step)| step).collect();

@@ -11,7 +11,6 @@ use std::{
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-use super::outside::Outside;
 use driver::{
     cluster_identity,
     exit::{Exit, ExitError, bad_input},
@@ -273,23 +272,27 @@ impl PracticeSystem {
             .with_context(|| format!("{name} does not exist"))?;
         let text = super::ports::fill_template(&template, dir, ports)?;
         let inventory = load_inventory(&name, text.as_bytes())?;
-        ensure_isolated(&inventory, dir).map_err(|error| bad_input(format!("{name}: {error}")))?;
+        ensure_local(&inventory, dir).map_err(|error| bad_input(format!("{name}: {error}")))?;
         Ok((inventory, text))
+    }
+
+    pub(super) fn ensure_outside(&self, copy: &Path) -> Result<()> {
+        match self {
+            Self::Own(dir) if copy.starts_with(dir) => bail!(
+                "the copy cannot be inside of {}: choose another --dir",
+                dir.display()
+            ),
+            _ => Ok(()),
+        }
     }
 
     /// Copies all files into a new directory.
     pub fn copy_to(&self, to: &Path) -> Result<()> {
+        self.ensure_outside(to)?;
         fs::create_dir_all(to).with_context(|| format!("creating {}", to.display()))?;
         match self {
             Self::Shipped(shipped) => write_files(shipped.files, to)?,
-            Self::Own(dir) => {
-                ensure!(
-                    !to.starts_with(dir),
-                    "the copy cannot be inside of {}: choose another --dir",
-                    dir.display()
-                );
-                copy_dir(dir, to)?;
-            }
+            Self::Own(dir) => copy_dir(dir, to)?,
         }
         let optional = to.join(STATE).is_file().then_some(&STATE);
         SCRIPTS
@@ -298,22 +301,18 @@ impl PracticeSystem {
             .try_for_each(|name| make_executable(&to.join(name)))
     }
 
-    /// The runbook as a session has it, with the team's steps, and where it reaches beyond the system.
-    pub(super) fn load(&self, source: &RunbookSource) -> Result<(Runbook, Outside)> {
+    /// The runbook as a session has it, with the team's steps.
+    pub(super) fn load(&self, source: &RunbookSource) -> Result<Runbook> {
         let (dir, name) = (Path::new("/practice"), self.display_path(INVENTORY));
         let (inventory, _) = self.inventory(dir, &mut BTreeMap::new())?;
         let source = driver::team_steps::add(source.clone(), &name, &inventory)?;
         let runbook = locate::parse_runbook_for(&source, &name, &inventory)?;
-        let outside = Outside::of(&runbook, &inventory, dir);
-        Ok((runbook.unrolled(&source.bytes, &inventory), outside))
+        Ok(runbook.unrolled(&source.bytes, &inventory))
     }
 
     /// Checks the files before anything starts.
     pub fn check(&self, source: &RunbookSource) -> Result<()> {
-        let (runbook, outside) = self.load(source)?;
-        if matches!(self, Self::Own(_)) {
-            outside.notes().for_each(driver::runbook_notes::note);
-        }
+        let runbook = self.load(source)?;
         for name in SCRIPTS {
             if !self.read_file(name)?.unwrap_or_default().starts_with("#!") {
                 return Err(bad_input(format!(
@@ -400,7 +399,7 @@ fn copy_dir(from: &Path, to: &Path) -> Result<()> {
 }
 
 /// Refuses an inventory that could lead a session to something that the system has not started.
-fn ensure_isolated(inventory: &Inventory, dir: &Path) -> Result<()> {
+fn ensure_local(inventory: &Inventory, dir: &Path) -> Result<()> {
     ensure!(
         inventory.practice,
         "write `practice: true` below `cluster`, so that nobody takes it for a real cluster"
@@ -493,7 +492,7 @@ mod tests {
                  }}\ngroups: {{ all: {{ hosts: [{{ name: a, reach: {reach} }}] }} }}\n"
             );
             let inventory = load_inventory("practice.yaml", text.as_bytes()).unwrap();
-            ensure_isolated(&inventory, dir).map_err(|error| error.to_string())
+            ensure_local(&inventory, dir).map_err(|error| error.to_string())
         };
         let practice = ", practice: true";
         assert_eq!(refused(practice, "local", "/copy/s"), Ok(()));

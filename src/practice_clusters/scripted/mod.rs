@@ -2,7 +2,6 @@
 
 mod aborts;
 mod definition;
-mod outside;
 mod ports;
 mod running;
 mod scripts;
@@ -13,6 +12,7 @@ use anyhow::{Context as _, Result};
 
 use super::{
     PracticeCluster as _, PracticeSetup,
+    isolation::same_arguments,
     life_cycle::{
         close_replaced, confirm_resume, event_format, mode_for, print_resume_hint, run_new,
         unfinished_in,
@@ -70,9 +70,9 @@ pub struct SystemArgs {
     /// Abort once after each changing step, each time on a fresh copy, and compare what the script `state` prints.
     #[arg(long, conflicts_with_all = ["list", "learn", "json", "verbose", "only"])]
     abort_everywhere: bool,
-    /// With --abort-everywhere: let the runbook send changing requests to other machines, in every run.
-    #[arg(long, requires = "abort_everywhere")]
-    allow_requests: bool,
+    /// Let your own scripts and steps reach the network, Docker and all your files. Without it, they are isolated.
+    #[arg(long, alias = "allow-requests", conflicts_with = "list")]
+    no_isolation: bool,
     /// `up` only starts the cluster, `down` stops it.
     #[arg(value_enum, conflicts_with_all = ["headless", "verbose"])]
     only: Option<SystemCommand>,
@@ -106,6 +106,7 @@ pub fn run(
         None => system.run_dir("")?,
     };
     if args.only == Some(SystemCommand::Down) {
+        RunningSystem::enter(&dir, same_arguments(), &[])?;
         let cluster = setup
             .open(&dir)
             .with_context(|| format!("there is no practice cluster in {}", dir.display()))?;
@@ -133,8 +134,11 @@ pub fn run(
             });
         }
     }
+    if !args.no_isolation {
+        RunningSystem::isolate(system, &dir)?;
+    }
     if args.abort_everywhere {
-        return aborts::run(system, &dir, &damage, args.allow_requests, setup.hooks);
+        return aborts::run(system, &dir, &damage, setup.hooks);
     }
     start_and_run(system, &dir, &damage, &sessions, answers, args, setup)
 }

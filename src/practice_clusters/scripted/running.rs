@@ -5,6 +5,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ffi::OsString,
     fs,
     path::{Path, PathBuf},
 };
@@ -16,9 +17,14 @@ use super::{
     definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, PracticeSystem, STATE, UP},
     scripts::{MARKER_VAR, SystemScript, stop_leftovers},
 };
-use crate::practice_clusters::{PracticeCluster, SurpriseKind};
+use crate::practice_clusters::{
+    PracticeCluster, SurpriseKind,
+    isolation::{Isolation, same_arguments},
+    life_cycle::close_replaced,
+};
 use driver::exit::bad_input;
 use engine::system_clock;
+use runbook::inventory::Inventory;
 
 /// The file that identifies a running copy.
 const FILE: &str = "practice-system.json";
@@ -34,6 +40,8 @@ struct SystemManifest {
     #[serde(default)]
     created_ms: i64,
     ports: BTreeMap<String, u16>,
+    /// `None` if it runs on the machine itself.
+    isolation: Option<Isolation>,
 }
 
 impl RunningSystem {
@@ -44,8 +52,72 @@ impl RunningSystem {
         Some(Self { dir, manifest })
     }
 
-    /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
-    pub fn create(system: &PracticeSystem, dir: &Path, damage: &str) -> Result<Self> {
+    /// Starts this command again inside a new isolation, if the system is a team's. Removes an old copy first.
+    pub fn isolate(system: &PracticeSystem, dir: &Path) -> Result<()> {
+        let (PracticeSystem::Own(source), None) = (system, Isolation::current()?) else {
+            return Ok(());
+        };
+        system.check(&system.runbook()?)?;
+        system.ensure_outside(dir)?;
+        Self::clear(dir)?;
+        fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
+        let isolation = Isolation::new(source, dir)?;
+        close_replaced(
+            &driver::locate::sessions()?,
+            &dir.canonicalize()?.join(INVENTORY),
+        )?;
+        isolation.remove()?;
+        isolation.enter(same_arguments(), &[])
+    }
+
+    /// If the directory has an isolated copy, starts Firstlight again inside it, as [`Isolation::enter`] does.
+    pub fn enter(dir: &Path, arguments: Vec<OsString>, own_sessions: &[PathBuf]) -> Result<()> {
+        let Some(Self {
+            dir,
+            manifest:
+                SystemManifest {
+                    isolation: Some(isolation),
+                    ..
+                },
+        }) = Self::open(dir)
+        else {
+            return Ok(());
+        };
+        let (sessions, mut own) = (driver::locate::sessions()?, own_sessions.to_vec());
+        for other in sessions.unfinished(driver::sessions::RECENT_SESSIONS_MAX)? {
+            let copy = Self::of_inventory(&other.opened.inventory_name, &other.opened.inventory);
+            if copy.is_some_and(|copy| copy.dir == dir) {
+                own.push(sessions.dir(&other.id)?.path().to_owned());
+            }
+        }
+        isolation.enter(arguments, &own)
+    }
+
+    /// The same for a command on the cluster of this inventory.
+    pub fn enter_for(name: &str, inventory: &Inventory) -> Result<()> {
+        Self::of_inventory(name, inventory)
+            .map_or(Ok(()), |copy| Self::enter(&copy.dir, same_arguments(), &[]))
+    }
+
+    /// The copy that has this inventory, or into which its paths lead: a person may have saved it elsewhere.
+    pub fn of_inventory(name: &str, inventory: &Inventory) -> Option<Self> {
+        if !inventory.practice {
+            return None;
+        }
+        let file = Path::new(name)
+            .canonicalize()
+            .unwrap_or_else(|_| name.into());
+        let text = serde_json::json!(inventory).to_string();
+        let paths = text.split(['"', '\'']).filter(|word| word.starts_with('/'));
+        let mut dirs = file
+            .parent()
+            .into_iter()
+            .chain(paths.flat_map(|path| Path::new(path).ancestors()));
+        dirs.find_map(Self::open)
+    }
+
+    /// Stops and removes an old copy. The directory stays, because it is a mount within an isolation.
+    fn clear(dir: &Path) -> Result<()> {
         practice::check_dir(dir)?;
         // The path becomes part of YAML strings.
         if dir.to_string_lossy().contains(['"', '\\']) {
@@ -57,11 +129,23 @@ impl RunningSystem {
         // Only a cluster of scripts is replaced.
         match Self::open(dir) {
             Some(old) => {
-                // The script may have been corrected since it was copied.
-                if let Err(error) = old.stop() {
-                    tell!("firstlight: stopping the old practice cluster: {error:#}");
+                match &old.manifest.isolation {
+                    Some(isolation) if Isolation::current()?.is_none() => isolation.remove()?,
+                    // The script may have been corrected since it was copied.
+                    _ if let Err(error) = old.stop() => {
+                        tell!("firstlight: stopping the old practice cluster: {error:#}");
+                    }
+                    _ => {}
                 }
-                fs::remove_dir_all(dir).with_context(|| format!("removing {}", dir.display()))?;
+                for entry in fs::read_dir(dir)? {
+                    let path = entry?.path();
+                    let removed = if path.is_dir() {
+                        fs::remove_dir_all(&path)
+                    } else {
+                        fs::remove_file(&path)
+                    };
+                    removed.with_context(|| format!("removing {}", path.display()))?;
+                }
             }
             None if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) => {
                 return Err(bad_input(format!(
@@ -71,6 +155,12 @@ impl RunningSystem {
             }
             None => {}
         }
+        Ok(())
+    }
+
+    /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
+    pub fn create(system: &PracticeSystem, dir: &Path, damage: &str) -> Result<Self> {
+        Self::clear(dir)?;
         system.copy_to(dir)?;
         let dir = dir
             .canonicalize()
@@ -78,6 +168,7 @@ impl RunningSystem {
         let mut manifest = SystemManifest {
             created_ms: system_clock().utc_ms,
             ports: BTreeMap::new(),
+            isolation: Isolation::current()?,
         };
         let (_, inventory) = system.inventory(&dir, &mut manifest.ports)?;
         fs::write(dir.join(INVENTORY), inventory).context("writing the inventory")?;
@@ -124,6 +215,12 @@ impl RunningSystem {
     }
 
     fn run_script(&self, name: &str, args: &[&str]) -> Result<String> {
+        // Elsewhere, the numbers in its pid files are those of other processes.
+        anyhow::ensure!(
+            self.manifest.isolation == Isolation::current()?,
+            "{} is the copy of an isolated practice: name the directory of its practice system",
+            self.dir.display()
+        );
         SystemScript {
             name,
             args,

@@ -24,7 +24,7 @@ pub use expected_output::ExpectedOutput;
 pub use field::{Fields, KindField};
 pub use inventory_registry::submit as register;
 pub use possible::{LaterAction, LaterCheck, NeededProgram, PlannedAction, Possible, WayPast};
-pub use programs::{file_name, first_words, shell_words};
+pub use programs::{file_name, shell_words};
 pub use spec::{ChangeSpec, KindFacts, Reference, ReportRole, Role, Spec, ValueFormat};
 pub use undo::Undo;
 

@@ -126,7 +126,7 @@ fn shell_programs(line: &str) -> Vec<&str> {
 }
 
 /// Returns the first word of each command in a shell line, if it is written out.
-pub fn first_words(line: &str) -> Vec<&str> {
+fn first_words(line: &str) -> Vec<&str> {
     let commands = shell::scan(line).commands;
     let mut programs = Vec::new();
     for command in commands.iter().filter(|command| !command.is_substituted) {
