@@ -60,10 +60,7 @@ async fn await_gates(
     stop: &StopSignal,
 ) -> Result<(), String> {
     for gate in &request.awaited {
-        sink.note(&format!(
-            "the next host waits for this check: {}",
-            gate.kind.describe()
-        ));
+        sink.note(&format!("waits for this check: {}", gate.kind.describe()));
         let [every, within, stable_for] =
             [gate.every_ms, gate.within_ms, gate.stable_for_ms].map(Duration::from_millis);
         let (began, mut passing_since) = (Instant::now(), None);
@@ -84,7 +81,7 @@ async fn await_gates(
             }
             if stop.is_stopped() || passing_since.is_none() && began.elapsed() > within {
                 return Err(format!(
-                    "it ran again, but the next host waits for the check “{}”: {}",
+                    "it ran again, but the check “{}” does not pass: {}",
                     gate.kind.describe(),
                     report.seen
                 ));

@@ -41,7 +41,7 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     let mut state = setup.initial_state()?;
     ensure_same_plan(answers, &state)?;
     ensure_complete(&state, answers)?;
-    let answers = &*answers.for_session(&state);
+    let (written, answers) = (answers, &*answers.for_session(&state));
     let initial = state.clone();
     // Unlike the loaded one, it has the phase that undoes the changes.
     let runbook = state.runbook().clone();
@@ -81,7 +81,12 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
                 why,
             });
         }
-        report(&env, trial, &state, answers).await
+        // The prediction follows the trial's order of turns.
+        let mut state = state.clone();
+        for (group, last) in trial.state.last_hosts.clone() {
+            state.apply(system_clock(), &Event::TurnsOrdered { group, last })?;
+        }
+        report(&env, trial, &state, &written.for_session(&state)).await
     };
     let exit = runtime.block_on(async {
         tokio::select! {

@@ -52,24 +52,35 @@ async fn check(
     service: Option<String>,
 ) {
     let (at, built_in) = (system_clock(), catalog().built_in);
-    let report = executor
-        .check(CheckRequest {
+    let ask = |kind| {
+        executor.check(CheckRequest {
             purpose: CheckPurpose::HostAnswers { host: host.clone() },
             host: host.clone(),
-            kind: service
-                .as_deref()
-                .map_or_else(built_in.host_answers, |name| {
-                    (built_in.has_no_process)(name.into())
-                }),
+            kind,
             earlier_outputs: EarlierOutputs::new(),
             delay_ms: 0,
             timeout_ms: TIMEOUT_MS,
         })
-        .await;
+    };
+    let name = service.as_deref();
+    let mut report = ask(name.map_or_else(built_in.host_answers, |name| {
+        (built_in.has_no_process)(name.into())
+    }))
+    .await;
+    let mut finding_if_running = Finding::Fails;
+    // An inventory need not say how to find the processes of a service.
+    if let (Some(name), Finding::Unknown, None) = (
+        name,
+        report.finding,
+        report.cause.as_ref().and_then(Cause::silent_host),
+    ) {
+        report = ask((built_in.service_runs)(name.into())).await;
+        finding_if_running = Finding::Holds;
+    }
     let (answers, runs) = match (report.finding, report.cause) {
         (Finding::Unknown, Some(Cause::HostUnreachable { .. })) => (Some(false), None),
         (Finding::Unknown, _) => (None, None),
-        (finding, _) => (Some(true), service.map(|_| finding == Finding::Fails)),
+        (finding, _) => (Some(true), service.map(|_| finding == finding_if_running)),
     };
     board.set_host(host, HostSight { answers, runs, at });
 }

@@ -442,6 +442,11 @@ impl Checker<'_> {
             .unwrap_or_default();
         for (key, types, needed) in INPUT_KEYS {
             let belongs = types.iter().any(|name| written == *name);
+            // A line is its own value.
+            let has_members = self
+                .value_at(&path.key("list"))
+                .is_none_or(|list| list != "lines");
+            let needed = needed && (key != "value" || has_members);
             match (self.has_key(path, key), belongs) {
                 (true, false) => self.error(
                     &path.key(key),

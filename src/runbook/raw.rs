@@ -151,7 +151,7 @@ pub(crate) struct InputKeys {
     also_from: Option<Register>,
     /// For `pick`: the output that is the list.
     list: Option<String>,
-    /// For `pick`: the member that identifies an entry.
+    /// For `pick`: the member that identifies an entry. With `list: lines`, leave it out: each line is an entry.
     value: Option<String>,
     /// For `pick`: the members to show.
     show: Option<Vec<String>>,
@@ -183,7 +183,7 @@ enum ChoiceForm {
 impl From<InputKeys> for InputKind {
     fn from(keys: InputKeys) -> Self {
         let deserializer = keys.from.unwrap_or_default();
-        let value = keys.value.unwrap_or_default();
+        let value = keys.value.unwrap_or_else(|| "line".to_owned());
         match keys.r#type {
             InputType::Text => Self::Text(keys.pattern.map(AnswerPattern)),
             InputType::Choice => {

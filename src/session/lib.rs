@@ -31,7 +31,7 @@ mod values;
 pub use apply::ApplyError;
 pub use asking::answer::normalize_answer;
 pub use asking::confirmations::{
-    Confirmations, begin_commands, last_answered_step, steps_confirmed_with,
+    Confirmations, begin_commands, last_answered_step, steps_allowed_by, steps_confirmed_with,
 };
 pub use asking::plans;
 pub use asking::prepared::PreparedAnswers;

@@ -123,5 +123,6 @@ runbook::kind::register! {
         host_answers: || Files::Exists { path: "/".into() }.into(),
         stop_service: |service| Service::Stop(service).into(),
         has_no_process: |service| Process::Absent(service).into(),
+        service_runs: |service| Service::Running(service).into(),
     }
 }

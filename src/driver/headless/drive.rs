@@ -727,7 +727,7 @@ impl CurrentStep<'_> {
                 {
                     &format!("; `leave_out: {{ {host}: WHY }}` undoes the rest without {host}")
                 }
-                Target::Group(_) => {
+                Target::Group(_) if state.has_quorum_rule(host) => {
                     &format!("; if {host} is dead, `leave_out: {{ {host}: WHY }}` excludes it")
                 }
                 _ => "",

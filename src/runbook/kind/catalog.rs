@@ -30,6 +30,8 @@ pub struct BuiltInChecks {
     pub host_answers: fn() -> Kind,
     /// Creates a check that passes if no process of this service runs.
     pub has_no_process: fn(Text) -> Kind,
+    /// Creates a check that passes if the status command of this service says that it runs.
+    pub service_runs: fn(Text) -> Kind,
     /// Creates an action that stops this service.
     pub stop_service: fn(Text) -> Kind,
 }

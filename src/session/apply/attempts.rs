@@ -384,7 +384,11 @@ impl State {
             .filter_map(|action| ServiceChange::from_action(&action.kind, step, host, at, at));
         let service_changes: Vec<ServiceChange> = service_changes.collect();
         Arc::make_mut(&mut self.service_changes).extend(service_changes);
+        let undone = (self.complete_changes(step, host))
+            .filter(|entry| entry.status.is_taken_back())
+            .count();
         let row = self.row_mut(step, host)?;
+        row.undone_before_hand = undone;
         let in_doubt = match &row.status {
             RowStatus::InDoubt { attempt, .. } => Some(*attempt),
             _ => None,

@@ -55,6 +55,7 @@ impl StepRow {
             rechecked_at: None,
             by_hand: None,
             reads_left: Vec::new(),
+            undone_before_hand: 0,
             stopped_by: None,
             cause: None,
             waived_guards: Vec::new(),

@@ -93,7 +93,6 @@ impl State {
         if self.is_over() && !event.is_allowed_after_end() {
             return Err(ApplyError::Over);
         }
-        self.pass_over_look(at, event)?;
         self.follow_interruption(event);
         self.follow_resumption(at, event)?;
         self.dispatch(at, event)?;

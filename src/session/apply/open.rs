@@ -134,7 +134,7 @@ impl SessionDefinition {
         last_hosts: &BTreeMap<u64, HostName>,
     ) -> Self {
         let has_group = runbook.all_steps().any(|step| step.host_by_host.is_some());
-        let written = has_group.then(|| runbook.clone());
+        let written = (has_group && crate::stored::has_looks(&opened)).then(|| runbook.clone());
         let mut runbook =
             runbook.unrolled_with(opened.runbook.as_bytes(), &opened.inventory, last_hosts);
         let looks = written.map_or_else(BTreeMap::new, |written| add_looks(&written, &mut runbook));

@@ -211,7 +211,7 @@ impl State {
         self.begin_recheck();
     }
 
-    pub(crate) fn close_step(
+    pub(super) fn close_step(
         &mut self,
         id: &StepId,
         at: Stamp,

@@ -171,6 +171,34 @@ impl State {
     }
 }
 
+/// The later steps that may run without a question after this confirmation.
+pub fn steps_allowed_by(state: &State, confirmation: ConfirmedWith) -> Vec<&Step> {
+    let own = match &confirmation {
+        ConfirmedWith::Step(id) => state.runbook_step(id),
+        ConfirmedWith::Begin | ConfirmedWith::Abandon => None,
+    };
+    let shared = own.into_iter().flat_map(|step| &step.with);
+    let mut given: Vec<_> = shared
+        .filter(|with| is_complete(state, with))
+        .cloned()
+        .collect();
+    given.push(confirmation);
+    let first = own
+        .and_then(|step| state.position(&step.id))
+        .map_or(0, |at| at + 1);
+    let mut allowed = Vec::new();
+    for (step, model) in state.steps_with_models().skip(first) {
+        if model.with.iter().any(|with| given.contains(with))
+            && !step.is_closed()
+            && state.will_run(model) != Some(false)
+        {
+            given.push(ConfirmedWith::Step(model.id.clone()));
+            allowed.push(model);
+        }
+    }
+    allowed
+}
+
 /// Titles of later steps that will run without a question after this one.
 pub fn steps_confirmed_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
     let shared: Vec<&ConfirmedWith> = step

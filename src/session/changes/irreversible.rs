@@ -158,15 +158,22 @@ impl State {
                 }
                 // Firstlight has recorded only the actions that it has begun itself.
                 UndoPolicy::Inverse | UndoPolicy::Again | UndoPolicy::Final => {
-                    let entries = self.undo.iter().filter(|entry| {
-                        entry.step == model.id
-                            && entry.host == row.host
-                            && !entry.is_partial
-                            && !entry.has_failed
-                    });
-                    row.by_hand.is_some() && entries.count() < model.changes().count()
+                    let recorded = self.complete_changes(&model.id, &row.host).count();
+                    row.by_hand.is_some()
+                        && recorded < model.changes().count() + row.undone_before_hand
                 }
             }
+    }
+
+    /// The entries of the actions that have succeeded.
+    pub(crate) fn complete_changes(
+        &self,
+        step: &runbook::model::StepId,
+        host: &HostName,
+    ) -> impl Iterator<Item = &crate::UndoEntry> {
+        self.undo.iter().filter(move |entry| {
+            entry.step == *step && entry.host == *host && !entry.is_partial && !entry.has_failed
+        })
     }
 
     fn advice_without_undo(&self, model: &Step, rows: &[&StepRow]) -> String {

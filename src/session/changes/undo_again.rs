@@ -4,9 +4,14 @@ use std::cmp::Reverse;
 
 use crate::{AwaitedGate, RenderContext, State, UndoEntry, UndoStatus, state::Attempt};
 use runbook::{
-    kind::{Kind, Role},
+    kind::{Kind, Role, catalog},
     model::{RowOrder, Step},
 };
+
+/// A service that rejects its settings usually ends right after its start.
+const SERVICE_STABLE_FOR_MS: u64 = 1_000;
+const SERVICE_EVERY_MS: u64 = 500;
+const SERVICE_WITHIN_MS: u64 = 30_000;
 
 impl State {
     /// Newest first, except for the actions that run again.
@@ -77,8 +82,18 @@ impl State {
         })
     }
 
-    /// The gates that have to pass after this undo, before another host has its turn.
+    /// The checks that have to pass after this undo. Those of its step can be about the new settings, so only another
+    /// host's turn waits for them.
     pub(crate) fn gates_after_undo(&self, entry: &UndoEntry) -> Vec<AwaitedGate> {
+        let runs = match entry.kind.role() {
+            Some(Role::Starts(service)) => Some(AwaitedGate {
+                kind: (catalog().built_in.service_runs)(service.clone()),
+                every_ms: SERVICE_EVERY_MS,
+                within_ms: SERVICE_WITHIN_MS,
+                stable_for_ms: SERVICE_STABLE_FOR_MS,
+            }),
+            _ => None,
+        };
         let mut others = self.open_changes().filter(|other| {
             other.is_again && other.id != entry.id && other.step.written() == entry.step.written()
         });
@@ -97,6 +112,6 @@ impl State {
                 stable_for_ms: gate.stable_for_ms,
             })
         });
-        awaited.collect()
+        runs.into_iter().chain(awaited).collect()
     }
 }

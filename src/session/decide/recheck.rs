@@ -45,7 +45,12 @@ impl DecisionDraft<'_> {
         Ok(has_any)
     }
 
-    fn reopen(&mut self, step: &StepId, why: String, hosts: Vec<HostName>) -> DecideResult {
+    pub(crate) fn reopen(
+        &mut self,
+        step: &StepId,
+        why: String,
+        hosts: Vec<HostName>,
+    ) -> DecideResult {
         let step = step.clone();
         self.emit(Event::StepReopened { step, why, hosts })
     }

@@ -353,6 +353,42 @@ impl State {
         self.exclusion(&HostName(name))
     }
 
+    /// Refuses the session's first change if a later step would have to run on an excluded host.
+    pub(crate) fn why_later_step_cannot_run(&self, model: &Step) -> Option<String> {
+        if self.excluded_hosts.is_empty()
+            || model.danger == Danger::Reads
+            || self.end_reason().is_some()
+            || self.has_changed_anything()
+        {
+            return None;
+        }
+        let open = || {
+            self.steps_with_phases()
+                .filter(|(step, ..)| !step.is_closed())
+        };
+        let may_change = |name: &runbook::template::PlaceholderName| {
+            open().any(|(_, _, step)| match *name.parts() {
+                ["outputs", register, ..] => step.has_register(register),
+                ["inputs", id, ..] => step.inputs.iter().any(|input| input.id.as_str() == id),
+                _ => false,
+            })
+        };
+        open().find_map(|(_, phase, later)| {
+            let (Target::Host(text), excluded) = (&later.on, self.excluded_target(later)?) else {
+                return None;
+            };
+            let is_needed = later.id != model.id && !phase.always && !later.may_skip && self.will_run(later) == Some(true);
+            let is_final = !runbook::template::names(text.as_str()).ok()?.iter().any(may_change);
+            (is_needed && is_final).then(|| {
+                format!(
+                    "{}, and “{}” would have to run there. Nothing is changed yet: include it again, go back to the step that names it, or abort",
+                    excluded.describe(),
+                    later.title
+                )
+            })
+        })
+    }
+
     /// The excluded hosts, as lines for the state of the cluster.
     pub(crate) fn excluded_host_checks(&self) -> impl Iterator<Item = HealthCheck> {
         self.excluded_hosts.iter().map(|excluded| HealthCheck {

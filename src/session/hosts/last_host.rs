@@ -56,7 +56,7 @@ impl State {
     pub(crate) fn why_last_host_is_unknown(&self, model: &Step) -> Option<String> {
         let why = self.named_last_host(model)?.err()?;
         Some(format!(
-            "it is unknown which host goes last: {why}. Go back (b) to find it again, or abort"
+            "it is unknown which host goes last: {why}. Go back to the step that finds it, or abort"
         ))
     }
 

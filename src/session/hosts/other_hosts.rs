@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    CloseReason, Event, RenderedGate, Stamp, State, StepStatus,
+    RenderedGate, State,
     changes::undo::undo_step,
     decide::{DecisionDraft, Refusal},
 };
@@ -111,7 +111,10 @@ fn steps_before(written: &Runbook, group: u64) -> Vec<&Step> {
     let checks_hosts = |step: &Step| {
         !step.gates.is_empty() && step.on != Target::Local && step.host_by_host.is_none()
     };
-    let mut reading = earlier.iter().rev().take_while(|step| !is_change(step));
+    // A step with only gates counts as the work of a person, unless it has `danger: reads`.
+    let only_checks =
+        |step: &Step| !is_change(step) || step.actions.is_empty() && checks_hosts(step);
+    let mut reading = earlier.iter().rev().take_while(|step| only_checks(step));
     let nearest = reading.find(|step| checks_hosts(step)).map(|step| &step.id);
     let holds = |step: &Step| {
         (step.holds_until.as_ref())
@@ -170,6 +173,11 @@ fn look_step(group: u64, before: Option<&HostName>, on: &Target, gates: Vec<Gate
 }
 
 impl State {
+    /// True for a step that looks at the other hosts of a roll.
+    pub fn is_look(&self, id: &StepId) -> bool {
+        self.look(id).is_some()
+    }
+
     pub(crate) fn look(&self, id: &StepId) -> Option<&Look> {
         self.session.looks.get(id)
     }
@@ -227,29 +235,6 @@ impl State {
         (self.hosts_for(model, group).is_empty())
             .then(|| "no other host has passed a check".to_owned())
     }
-
-    /// Releases before 0.10.0 had no looks, so their events pass over them.
-    pub(crate) fn pass_over_look(
-        &mut self,
-        at: Stamp,
-        event: &Event,
-    ) -> Result<(), crate::ApplyError> {
-        let next = match event {
-            _ if self.session.looks.is_empty() => return Ok(()),
-            Event::StepReady { step } | Event::StepNotNeeded { step, .. } => Some(step),
-            Event::Ended { .. } => None,
-            _ => return Ok(()),
-        };
-        while let Some(look) = self.current_step().filter(|step| {
-            step.status == StepStatus::Locked
-                && self.look(&step.id).is_some()
-                && Some(&step.id) != next
-        }) {
-            let why = "an earlier release ran this turn".to_owned();
-            self.close_step(&look.id.clone(), at, CloseReason::NotNeeded { why })?;
-        }
-        Ok(())
-    }
 }
 
 impl DecisionDraft<'_> {
@@ -285,8 +270,11 @@ impl DecisionDraft<'_> {
         {
             return Ok(false);
         }
-        let (step, why) = (look.id.clone(), format!("the turn of {host} begins now"));
-        self.emit(Event::StepReopened { step, why, hosts })?;
+        let (step, why) = (
+            look.id.clone(),
+            format!("the turn of {host} is confirmed, and begins as soon as these checks pass"),
+        );
+        self.reopen(&step, why, hosts)?;
         Ok(true)
     }
 }

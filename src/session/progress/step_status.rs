@@ -253,6 +253,7 @@ pub(crate) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -
             excluded.describe()
         )
     }));
+    missing.extend(state.why_later_step_cannot_run(model));
     missing.extend(state.why_last_host_is_unknown(model));
     let unticked = state
         .checklist(model)

@@ -88,6 +88,8 @@ pub struct StepRow {
     pub rechecked_at: Option<Stamp>,
     /// How a person did its actions, if nobody let Firstlight do them.
     pub by_hand: Option<String>,
+    /// How many of its changes were undone before that. The person has made them again.
+    pub undone_before_hand: usize,
     /// After work by hand: the actions that still run, because they only read, and later steps use their outputs.
     pub reads_left: Vec<usize>,
     /// The check without a result, if one has stopped it.

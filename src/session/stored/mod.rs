@@ -29,6 +29,12 @@ const TYPED_FACTS: (u16, u16) = (0, 5);
 /// The first release that marked a result with stars in place of a secret.
 const MARKED_STARS: (u16, u16) = (0, 10);
 
+/// False for a session that one of the releases 0.1.0 to 0.9.0 has opened. Its rolls have no steps that look at the other hosts.
+pub(crate) fn has_looks(opened: &SessionStart) -> bool {
+    !release::parse(&opened.version)
+        .is_some_and(|release| matches!((release.major, release.minor), (0, 1..=9)))
+}
+
 /// Reads the events of one journal, in order.
 #[derive(Default)]
 pub struct Upgrader {

@@ -410,6 +410,7 @@ impl<'a> RenderContext<'a> {
     pub(crate) fn pick_entries_in(&self, input: &Input, from: &Register) -> Vec<Value> {
         let InputKind::Pick {
             list,
+            value,
             drop_excluded,
             ..
         } = &input.kind
@@ -417,6 +418,10 @@ impl<'a> RenderContext<'a> {
             return Vec::new();
         };
         let mut entries = self.list_entries(from, list);
+        entries.retain(|entry| entry.as_str().is_none_or(|line| !line.trim().is_empty()));
+        for entry in entries.iter_mut().filter(|entry| !entry.is_object()) {
+            *entry = serde_json::json!({ value: entry.take() });
+        }
         if *drop_excluded || self.is_written_by(from.as_str(), |facts| facts.lists_files_of_hosts) {
             entries.retain(|entry| self.excluded_host_of(entry).is_none());
         }

@@ -343,6 +343,11 @@ pub fn grouped_commands(
     )
 }
 
+/// True if the first page has a line that starts the session. Enter on a question only answers it.
+pub fn has_start_item(state: &State) -> bool {
+    !state.runbook().consequences.is_empty() || !state.runbook().inputs.is_empty()
+}
+
 /// The commands to do a step by hand, each with its hosts. `only_host` limits them to one host; otherwise completed
 /// hosts are omitted.
 pub fn manual_commands(

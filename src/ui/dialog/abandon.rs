@@ -59,6 +59,13 @@ impl DialogContent for Abandon {
         let account = scene.account();
         show_consequences(state, &account, doc);
         doc.gap();
+        // The text of a shipped runbook says what its cleanup does.
+        if runbook::shipped::by_file(&state.session.opened.runbook_name).is_none() {
+            let mut allowed =
+                session::steps_allowed_by(state, runbook::model::ConfirmedWith::Abandon);
+            allowed.retain(|step| !step.runs_undo());
+            crate::view::write_allowed_steps(state, doc, &allowed);
+        }
         doc.text(
             TextRole::Plain,
             &format!(
@@ -127,6 +134,10 @@ fn describe_next_steps(state: &State, account: &StatusReport) -> String {
         && account.remains.half_done.is_empty()
     {
         return "The session then ends. There is nothing to undo.".to_owned();
+    }
+    if state.open_changes().any(|entry| entry.is_again) {
+        return "The undo repeats each restart or reload, after the earlier changes on its host."
+            .to_owned();
     }
     if account.remains.open().any(|entry| entry.starts_service) {
         return "The undo starts the services that this session has stopped.".to_owned();

@@ -68,8 +68,12 @@ impl ReasonFor {
     }
 
     /// The title of the dialog, and its question.
-    fn title_and_question(&self) -> (&'static str, &'static str) {
+    fn title_and_question(&self, state: &session::State) -> (&'static str, &'static str) {
         match self {
+            Self::ExcludeHost(host) if state.holds_up_undo(host) => (
+                "Go on without this host",
+                "Why? Firstlight then undoes the earlier steps on the other hosts, so make sure that this one cannot harm them. The last page says what stays there.",
+            ),
             Self::Note => (
                 "Note",
                 "It is saved in the session record, with the time and the current step.",
@@ -156,7 +160,7 @@ impl DialogContent for TypeReason {
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let (title, mut question) = self.purpose.title_and_question();
+        let (title, mut question) = self.purpose.title_and_question(state);
         if let ReasonFor::ExcludeHost(host) = &self.purpose
             && state
                 .current_step()

@@ -81,7 +81,7 @@ pub fn is_available(
         // Not on the first page: Enter does the same there.
         Intent::Run => is_current && (step.status == StepStatus::Ready || can_run_again),
         Intent::Acknowledge => match selected {
-            Some(PageItem::Consequences) => true,
+            Some(PageItem::Consequences) => !state.runbook().consequences.is_empty(),
             Some(PageItem::ChecklistItem(_)) => is_current,
             _ => false,
         },

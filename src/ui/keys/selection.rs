@@ -16,11 +16,8 @@ fn selectable_items(situation: Situation<'_>, ui: &UiState) -> Vec<PageItem> {
     let state = situation.state;
     if state.lifecycle == SessionLifecycle::Opening {
         let runbook = state.runbook();
-        let consequences = runbook
-            .consequences
-            .first()
-            .map(|_| PageItem::Consequences)
-            .into_iter();
+        let consequences =
+            (model::has_start_item(state).then_some(PageItem::Consequences)).into_iter();
         let inputs = runbook.inputs.iter().filter(|input| state.is_asked(input));
         return consequences
             .chain(inputs.map(|input| PageItem::Question(input.id.clone())))

@@ -42,6 +42,6 @@ pub use proof::proof_text;
 pub use resume::resume_text;
 pub use screen::{PageKind, Scene, StaticInfo, draw};
 pub use step_page::{
-    answer_text, instructions_text, page_text, row_text, write_commands, write_confirmation,
-    write_manual_commands,
+    answer_text, instructions_text, page_text, row_text, write_allowed_steps, write_commands,
+    write_confirmation, write_manual_commands,
 };

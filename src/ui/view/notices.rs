@@ -83,7 +83,11 @@ fn how_to_start(scene: Scene<'_>) -> String {
         .saturating_sub(scene.state().acknowledged.len());
     match runbook.inputs.len() {
         _ if matches!(scene.selected(), Some(PageItem::Question(_))) => {
-            "Enter changes this answer; to start, go up to the consequences, then Enter"
+            if runbook.consequences.is_empty() {
+                "Enter changes this answer; to start, go up to “Start”, then Enter"
+            } else {
+                "Enter changes this answer; to start, go up to the consequences, then Enter"
+            }
         }
         _ if unaccepted > 0 => {
             return format!(
@@ -92,6 +96,9 @@ fn how_to_start(scene: Scene<'_>) -> String {
             );
         }
         0 => "Enter starts the session",
+        _ if !scene.state().answers.is_empty() => {
+            "Enter starts the session, with the answers below"
+        }
         1 => "Enter starts the session; the question below keeps its default",
         _ => "Enter starts the session; the questions below keep their defaults",
     }
@@ -214,6 +221,7 @@ fn write_blockers(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Ste
             false => "",
             true if step.is_unconfirmed(model) => &format!("; {NOT_BY_HAND}"),
             true if model.is_manual() => "; is your work complete?",
+            true if state.is_look(&model.id) => "; repair a host that stays down",
             true => "; nothing to do for you",
         };
         doc.labelled(

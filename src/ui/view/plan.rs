@@ -64,13 +64,22 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
             RenderContext::local(state).display(&item.text).trim_end(),
         );
     }
-    if !runbook.consequences.is_empty() {
+    let mut allowed = session::steps_allowed_by(state, runbook::model::ConfirmedWith::Begin);
+    // A cleanup only undoes what other confirmations allow.
+    allowed.retain(|step| !step.runs_undo());
+    step_page::write_allowed_steps(state, doc, &allowed);
+    if crate::content::model::has_start_item(state) {
+        let label = if runbook.consequences.is_empty() {
+            "Start"
+        } else {
+            "Accept these consequences, and start"
+        };
         doc.item(
             PageItem::Consequences,
             TextRole::Strong,
             "",
             TextRole::Strong,
-            "Accept these consequences, and start",
+            label,
         );
     }
     doc.required_lines = doc.len();

@@ -10,7 +10,8 @@ use crate::{
     flows::{exclusion, go_back::failed_choice},
 };
 use runbook::model::{
-    Confirm, Danger, HostName, Input, LOCAL, SUBSECTION_MARK, Step, StepId, UndoPolicy,
+    Confirm, ConfirmedWith, Danger, HostName, Input, LOCAL, SUBSECTION_MARK, Step, StepId,
+    UndoPolicy,
 };
 use session::{
     CloseReason, Finding, RecordedAnswer, RenderContext, RowStatus, State, StepDisplayStatus,
@@ -147,6 +148,23 @@ pub fn write_confirmation(state: &State, id: &StepId, doc: &mut Doc) {
         doc.fact("limit   ", &model::time_limit_text(state, step, model));
     }
     write_commands(state, doc, step, model);
+    let allowed = session::steps_allowed_by(state, ConfirmedWith::Step(id.clone()));
+    write_allowed_steps(state, doc, &allowed);
+}
+
+/// Lists the actions of the steps that a confirmation includes.
+pub fn write_allowed_steps(state: &State, doc: &mut Doc, allowed: &[&Step]) {
+    for model in allowed.iter().filter(|model| model.has_changes()) {
+        let Some(step) = state.step(&model.id) else {
+            continue;
+        };
+        let if_needed = only_if(state.will_run(model).is_none(), " if it is needed");
+        doc.text(
+            danger_role(model.danger),
+            &format!("Then{if_needed}, without another question: {}", model.title),
+        );
+        write_commands(state, doc, step, model);
+    }
 }
 
 /// Adds what has happened earlier in the session, and makes this step more dangerous.

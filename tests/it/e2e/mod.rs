@@ -26,6 +26,7 @@ mod plain;
 mod record;
 mod restarts;
 pub mod rig;
+mod roll;
 mod rolling;
 mod same_name;
 pub mod scenarios;

@@ -25,6 +25,8 @@ pub enum Work {
     Rename,
     Command,
     ByPerson,
+    /// A server reads the files of the other steps.
+    Reload,
     Stop,
     Start,
 }
@@ -37,6 +39,7 @@ pub enum Undo {
     None,
     Unneeded,
     Actions,
+    Again,
 }
 
 #[derive(Debug, Clone)]
@@ -73,7 +76,7 @@ impl GeneratedStep {
     /// The number of files that it changes on each host.
     pub fn parts(&self) -> usize {
         match self.work {
-            Work::Check | Work::Stop | Work::Start => 0,
+            Work::Check | Work::Reload | Work::Stop | Work::Start => 0,
             Work::WriteTwoFiles => 2,
             Work::WriteOneFile | Work::Rename | Work::Command | Work::ByPerson => 1,
         }
@@ -104,6 +107,7 @@ impl GeneratedStep {
         ];
         let undos: &[Undo] = match work {
             Work::Check => &[Undo::Missing],
+            Work::Reload => &[Undo::Again],
             Work::Stop | Work::Start => &[Undo::Missing, Undo::Inverse, Undo::None],
             Work::Command => &[Undo::None, Undo::Unneeded, Undo::Actions, Undo::Actions],
             Work::ByPerson => &[Undo::Missing, Undo::None, Undo::Actions],
@@ -122,6 +126,7 @@ impl GeneratedStep {
             work,
             danger: match work {
                 Work::Check => Danger::Reads,
+                Work::Reload => Danger::Changes,
                 _ if is_best_effort => Danger::Changes,
                 _ => dangers[rng.usize(..dangers.len())],
             },
@@ -150,6 +155,10 @@ impl GeneratedStep {
             ),
             Work::Command => (json!([{ "command": { "argv": ["set", path(0)] } }]), has),
             Work::ByPerson => (json!([]), has),
+            Work::Reload => (
+                json!([{ "command": { "argv": ["reload", path(0)] } }]),
+                reads("passes"),
+            ),
             Work::Stop => (json!([service("stop")]), service("stopped")),
             Work::Start => (json!([service("start")]), service("running")),
         };
@@ -165,6 +174,7 @@ impl GeneratedStep {
         });
         match self.undo {
             Undo::Missing => {}
+            Undo::Again => step["undo"] = json!("again"),
             Undo::Inverse => step["undo"] = json!("inverse"),
             Undo::None => step["undo"] = json!({ "none": format!("Reason{number}") }),
             Undo::Unneeded => step["undo"] = json!({ "unneeded": "it does no harm" }),
@@ -246,6 +256,9 @@ impl Generated {
         let mut works: Vec<Work> = (0..rng.usize(1..5))
             .map(|_| kinds[rng.usize(..kinds.len())])
             .collect();
+        if rng.u8(..3) == 0 {
+            works.insert(rng.usize(1..=works.len()), Work::Reload);
+        }
         if rng.bool() {
             works.insert(0, Work::Stop);
             works.insert(rng.usize(1..=works.len()), Work::Start);

@@ -127,6 +127,7 @@ impl Site {
                 match command.argv[0].as_str() {
                     "set" => self.change(file_at(host, argument), ""),
                     "unset" => self.undo_by_hand(file_at(host, argument).0, host),
+                    "reload" => {}
                     _ => self.messages.push(argument.to_string()),
                 }
                 done

@@ -232,7 +232,7 @@ fn happened(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
     let has_begun_on = |host: &&str| walk.sim.world.parts_made(step, host) > 0;
     for host in step.hosts().iter().copied().filter(has_begun_on) {
         let denial = format!("{host}: refused, nothing was done");
-        let mut lines = said.lines();
+        let mut lines = said.lines().filter(|line| !line.contains("The undo of"));
         let line = lines.find(|line| line.contains(&title) && line.contains(&denial));
         ensure(line.is_none(), || format!("{title} has begun: {line:?}"))?;
     }

@@ -46,6 +46,10 @@ pub struct Walk<'a> {
     pub has_gone_back: bool,
     /// The number of events before the last command, as long as none of its effects has started.
     safe_events: Option<usize>,
+    /// True from the moment when the first host has failed its checks, after its own turn.
+    is_first_host_down: bool,
+    /// Every undo fails there.
+    broken_host: Option<&'static str>,
     wrong: Option<String>,
     pub trace: Vec<String>,
 }
@@ -58,6 +62,8 @@ impl<'a> Walk<'a> {
             opened: &start.state,
             surprises: rng.usize(..7),
             crashes_late: rng.bool(),
+            is_first_host_down: false,
+            broken_host: (rng.u8(..6) == 0).then(|| HOSTS[rng.usize(..2)]),
             rng,
             acted: BTreeSet::new(),
             misreported: BTreeSet::new(),
@@ -171,6 +177,11 @@ impl<'a> Walk<'a> {
                 self.pass_time(check.delay_ms);
                 let report = if self.is_surprised(30) {
                     Report::unknown("no answer came")
+                } else if self.is_first_host_down
+                    && check.host.as_str() == HOSTS[0]
+                    && matches!(&check.purpose, session::CheckPurpose::Gate { step, .. } if self.sim.state.is_look(step))
+                {
+                    Report::fails("it is down")
                 } else {
                     self.sim.world.check(&check)
                 };
@@ -189,6 +200,12 @@ impl<'a> Walk<'a> {
     }
 
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
+        self.check_order(order);
+        let is_undo =
+            (self.sim.state.attempts.get(&order.attempt)).is_some_and(|open| open.undoes.is_some());
+        if is_undo && self.broken_host == Some(order.host.as_str()) {
+            return Outcome::failed("its disk is read-only");
+        }
         if !self.is_surprised(5) {
             return self.act(order);
         }
@@ -205,6 +222,68 @@ impl<'a> Walk<'a> {
         }
         let why = "the line broke".to_owned();
         Outcome::InDoubt { why }
+    }
+
+    /// Checks that an action does not come too early.
+    fn check_order(&mut self, order: &ActionRequest) {
+        let state = &self.sim.state;
+        let undoes = state
+            .attempts
+            .get(&order.attempt)
+            .and_then(|open| open.undoes);
+        let mut wrong = None;
+        if let Some(entry) = state.undo.iter().find(|entry| Some(entry.id) == undoes) {
+            let mut reloads = state.undo.iter().filter(|other| {
+                other.is_again
+                    && other.host == entry.host
+                    && other.id > entry.id
+                    && matches!(other.status, UndoStatus::Undone { .. })
+            });
+            if !entry.is_again
+                && !entry.step.is_of_team()
+                && !self.has_gone_back
+                && reloads.next().is_some()
+            {
+                wrong = Some("a reload has run again before an earlier change was undone");
+            }
+        } else if self.is_first_host_down
+            && order.step.host_of_turn().is_some()
+            && !order.kind.is_read_only()
+        {
+            let look = (state.steps.iter()).find(|step| state.is_look(&step.id) && step.is_done());
+            let gates = look
+                .and_then(|look| look.row(&HOSTS[0].into()))
+                .map_or(&[][..], |row| &row.gates);
+            let has_passed = |gate: &session::GateState| {
+                gate.override_reason.is_none() && gate.rendered.not_needed.is_none()
+            };
+            if order.host.as_str() == HOSTS[1] && gates.iter().any(has_passed) {
+                wrong = Some("the second turn has begun while the first host was down");
+            }
+        }
+        if let Some(wrong) = wrong {
+            self.wrong.get_or_insert(wrong.to_owned());
+        }
+    }
+
+    /// The undo waits only once it has tried the other host of its step. Then a person goes on without the broken one.
+    fn pass_failed_undo(&mut self) -> bool {
+        let state = &self.sim.state;
+        let Some(failed) = state
+            .blocking_undo()
+            .filter(|entry| self.broken_host == Some(entry.host.as_str()))
+        else {
+            return false;
+        };
+        let is_untried =
+            |entry: &session::UndoEntry| entry.step == failed.step && entry.failure.is_none();
+        let on_other_host = state.open_changes().find(|entry| entry.host != failed.host);
+        if !failed.is_again && on_other_host.is_some_and(is_untried) {
+            self.wrong
+                .get_or_insert("one host holds up the undo of another".to_owned());
+        }
+        let (host, reason) = (failed.host.clone(), WHY.to_owned());
+        self.send(&Command::ExcludeHost { host, reason })
     }
 
     fn act(&mut self, order: &ActionRequest) -> Outcome {
@@ -243,7 +322,7 @@ impl<'a> Walk<'a> {
             self.send(&Command::Continue);
         } else if step.status == StepStatus::Ready {
             self.confirm(&step);
-        } else if !self.resolve_doubt(true) {
+        } else if !self.resolve_doubt(true) && !self.pass_failed_undo() {
             match self.rng.u8(..8) {
                 0 => self.abort(),
                 1 => self.work_by_hand(&step, true),
@@ -258,6 +337,30 @@ impl<'a> Walk<'a> {
 
     fn confirm(&mut self, step: &StepState) {
         let generated = self.generated(&step.id);
+        // It fails while the first confirmation of the other host's turn waits.
+        let mut earlier = self
+            .sim
+            .state
+            .steps
+            .iter()
+            .take_while(|other| other.id != step.id);
+        if step.status == StepStatus::Ready
+            && generated.is_some_and(|step| {
+                step.turn == Some(1) && step.work != Work::ByPerson && step.work != Work::Check
+            })
+            && earlier.all(|other| {
+                other
+                    .id
+                    .host_of_turn()
+                    .is_none_or(|host| host.as_str() == HOSTS[0])
+            })
+            && step.reopen_reason.is_none()
+            && self.rng.u8(..4) == 0
+        {
+            self.is_first_host_down = true;
+            self.trace.push("the first host goes down".to_owned());
+            self.pass_time(10);
+        }
         let is_accepted = self.sim.run_step(&step.id).is_ok();
         if !is_accepted {
             return;
@@ -296,14 +399,16 @@ impl<'a> Walk<'a> {
 
     fn override_gates(&mut self, step: &StepState) {
         for row in &step.rows {
-            let typed = self.sim.state.override_phrase(&step.id, &row.host, 0);
-            self.send(&Command::Override {
-                step: step.id.clone(),
-                host: row.host.clone(),
-                gate: 0,
-                typed,
-                reason: WHY.to_owned(),
-            });
+            for gate in 0..row.gates.len() {
+                let typed = self.sim.state.override_phrase(&step.id, &row.host, gate);
+                self.send(&Command::Override {
+                    step: step.id.clone(),
+                    host: row.host.clone(),
+                    gate,
+                    typed,
+                    reason: WHY.to_owned(),
+                });
+            }
         }
     }
 

@@ -35,6 +35,21 @@ fn the_first_runbook_has_ten_lines_and_grows() {
 }
 
 #[test]
+fn the_rolling_restart_is_short_and_good_for_lint_and_for_editors() {
+    let (_, text) = blocks(section(GUIDE, "Host by host"))[0];
+    assert!(text.lines().count() <= 40);
+    assert_eq!(
+        runbook::lint::lint_source("roll", text.as_bytes()).to_string(),
+        ""
+    );
+    let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/assets/runbook.schema.json");
+    let schema = compiler.compile(file, &mut schemas).unwrap();
+    let document: serde_json::Value = serde_yaml::from_str(text).unwrap();
+    schemas.validate(&document, schema).unwrap();
+}
+
+#[test]
 fn the_example_runs_as_the_page_prints_it() {
     let rig = Rig::bare();
     let mut runbook = String::new();

@@ -225,7 +225,7 @@ fn an_excluded_host_is_no_answer_if_a_step_has_to_run_on_it() {
 
 /// With a check of all hosts before the group, and the leader last.
 fn careful_session(leader: &'static str) -> Sim<Hosts> {
-    let before = "      - { title: Up, on: schedulers, gates: [{ command: { argv: [up], reads: true }, within: 2s }] }
+    let before = "      - { title: Up, on: schedulers, danger: reads, gates: [{ command: { argv: [up], reads: true }, within: 2s }] }
       - { title: Find, do: [{ command: { argv: [leader], reads: true, capture: text }, register: leader }] }
       - on: schedulers
         last: '{{ outputs.leader.text }}'
@@ -255,7 +255,8 @@ fn a_value_of_the_run_names_the_last_host() {
     );
 
     let mut sim = careful_session("nobody");
-    assert_eq!(drive(&mut sim, ""), "");
+    sim.begin();
+    sim.settle(50);
     let step = &sim.state.current_step().unwrap().id;
     let reasons = session::block_reasons(&sim.state, step, sim.now);
     assert!(
@@ -334,13 +335,29 @@ fn a_roll_is_not_complete_while_a_finished_host_is_down() {
 }
 
 #[test]
-fn the_record_of_a_roll_without_looks_still_opens() {
-    let mut sim = session(Hosts::default());
-    drive(&mut sim, "");
-    let events = sim
-        .events
-        .iter()
-        .filter(|(_, event)| !json!(event).to_string().contains("_others"));
-    let state = session::State::from_events(events.cloned()).unwrap();
-    assert!(state.is_over() && state.current_step().is_none());
+fn no_change_begins_if_a_result_names_an_excluded_host_for_a_later_step() {
+    let later = "      - { title: Promote, on: { host: '{{ outputs.leader.text }}' }, do: [command: { argv: [look], reads: true }] }\n";
+    let before = "      - { title: Find, do: [{ command: { argv: [leader], reads: true, capture: text }, register: leader }] }\n      - on: schedulers\n";
+    let runbook = RUNBOOK.replace("      - on: schedulers\n", before) + later;
+    let mut sim = Sim::new(
+        &runbook,
+        Mode::Recovery,
+        Hosts {
+            leader: "s3",
+            ..Hosts::default()
+        },
+    );
+    let (host, reason) = ("s3".into(), "it is dead".to_owned());
+    sim.send(&Command::ExcludeHost { host, reason }).unwrap();
+    sim.begin();
+    sim.settle(50);
+    let refusal = sim.run().unwrap_err().to_string();
+    assert!(
+        refusal.contains("“Promote” would have to run there"),
+        "{refusal}"
+    );
+    let (host, reason) = ("s3".into(), "it is back".to_owned());
+    sim.send(&Command::IncludeHost { host, reason }).unwrap();
+    sim.settle(50);
+    sim.run().unwrap();
 }

@@ -27,10 +27,14 @@ impl World for Hosts {
         let line = format!("{} {words}", request.host);
         let was_stopped = request.host.as_str() == self.stopped;
         if request.step.as_str() == runbook::model::UNDO_STEP_ID {
-            let waits = if request.awaited.is_empty() {
-                ""
-            } else {
+            let waits = if request
+                .awaited
+                .iter()
+                .any(|gate| gate.kind.get::<Program>().is_some())
+            {
                 " and wait"
+            } else {
+                ""
             };
             self.undone.push(format!("{line}{waits}"));
         }
@@ -95,7 +99,7 @@ fn abort(sim: &mut Sim<Hosts>, more: &str) -> String {
     for _ in 0..500 {
         match driver.next_move(&sim.state, sim.now) {
             DriverMove::Send(command) | DriverMove::SendAfter(_, command) => {
-                sim.send(&command).unwrap()
+                sim.send(&command).unwrap();
             }
             DriverMove::End(..) => return std::mem::take(&mut sim.world.undone).join(", "),
             _ => drop(sim.run_one_effect()),
