@@ -23,8 +23,8 @@ pub(crate) struct Look {
     pub group: u64,
     /// `None` after the last turn.
     before: Option<HostName>,
-    /// One for each gate of its step.
-    sources: Vec<Source>,
+    /// For each gate of its step, the places where the runbook has it.
+    sources: Vec<Vec<Source>>,
 }
 
 /// A gate of the runbook as it was written.
@@ -58,7 +58,7 @@ pub(crate) fn add_looks(written: &Runbook, unrolled: &mut Runbook) -> BTreeMap<S
         let (has_earlier, has_later) = (is_in_group(at.checked_sub(1)), is_in_group(Some(at + 1)));
         let (finished, waiting) = (last_steps(written, *group), steps_before(written, *group));
         let mut look = |before: Option<&HostName>, steps: Vec<&Step>| {
-            let (sources, gates): (Vec<_>, Vec<_>) = steps.into_iter().flat_map(gates_of).unzip();
+            let (sources, gates) = distinct_gates(steps);
             let step = look_step(*group, before, on, gates);
             let look = Look {
                 group: *group,
@@ -124,6 +124,17 @@ fn steps_before(written: &Runbook, group: u64) -> Vec<&Step> {
     steps
         .filter(|step| checks_hosts(step) && (Some(&step.id) == nearest || holds(step)))
         .collect()
+}
+
+fn distinct_gates(steps: Vec<&Step>) -> (Vec<Vec<Source>>, Vec<Gate>) {
+    let mut all: Vec<(Vec<Source>, Gate)> = Vec::new();
+    for (source, gate) in steps.into_iter().flat_map(gates_of) {
+        match all.iter_mut().find(|(_, known)| *known == gate) {
+            Some((sources, _)) => sources.push(source),
+            None => all.push((vec![source], gate)),
+        }
+    }
+    all.into_iter().unzip()
 }
 
 fn gates_of(step: &Step) -> impl Iterator<Item = (Source, Gate)> {
@@ -209,7 +220,8 @@ impl State {
             let counts = source.is_in_group || self.is_in_place(step, row);
             (counts && gate.is_required()).then_some(&*gate.rendered)
         };
-        look.sources.iter().map(passed).collect()
+        let gates = look.sources.iter();
+        gates.map(|places| places.iter().find_map(passed)).collect()
     }
 
     /// False for the host whose turn comes next. Once the look has its moment, also for one that has passed none of its gates.
