@@ -24,6 +24,7 @@ pub mod inventory_values;
 pub mod journal_copies;
 mod json_body;
 pub mod kinds;
+pub mod listeners;
 pub mod needs;
 pub mod predicted_host;
 pub mod prediction_copies;

@@ -1,21 +1,19 @@
 //! The two ports of a scheduler: for HTTP, and for its replica of the log.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 
 use super::{Findings, Scheduler};
 use crate::flags::{next_start::NextStart, running::PORT_FLAG};
 use actions::{
     kinds::{process::find_processes, service::signs::is_descendant},
+    listeners::{Listener, on_ports},
     prelude::*,
-    program::sh,
 };
 use aurora::vars::SchedulerLifecycle;
-use hosts::{DiscardOutput, ProcessInfo, ProgramEnd, Run};
+use hosts::ProcessInfo;
 
-const SCRIPT: &str = include_str!("ports.sh");
 const ADDRESS_FLAG: &str = "ip";
 const REPLICA_PORT: &str = "LIBPROCESS_PORT";
-const LISTENERS_MAX: usize = 20;
 
 /// A port that the next start opens.
 struct Needed {
@@ -26,14 +24,6 @@ struct Needed {
     address: Option<IpAddr>,
     /// False if the port may be that inside a container.
     is_on_host: bool,
-}
-
-#[derive(Debug, PartialEq)]
-struct Listener {
-    port: u16,
-    address: IpAddr,
-    /// `None` if this login cannot see the process.
-    pid: Option<i32>,
 }
 
 pub(super) async fn check(
@@ -131,50 +121,19 @@ impl Needed {
     }
 
     fn conflicts_with(&self, listener: &Listener) -> bool {
-        let overlaps = |own: IpAddr| {
-            own.is_unspecified() || listener.address.is_unspecified() || own == listener.address
-        };
-        self.port == listener.port && self.address.is_none_or(overlaps)
+        listener.takes(self.port, self.address)
     }
 }
 
 async fn listeners(scheduler: &Scheduler<'_>, needed: &[Needed]) -> Option<Vec<Listener>> {
-    let pids = scheduler
+    let pids: Vec<_> = scheduler
         .processes
         .as_ref()?
         .iter()
-        .map(|process| process.pid);
-    let mut argv = sh(SCRIPT, &["sh", &pids.joined(" ")]);
-    argv.extend(needed.iter().map(|needed| format!("{:04X}", needed.port)));
-    let run = Run::new(argv, scheduler.context.time_left());
-    let ran = scheduler.context.exec(&run, &DiscardOutput).await.ok()?;
-    if ran.end != ProgramEnd::Exited(0) {
-        return None;
-    }
-    let lines = clean::exact_lines(&ran.stdout);
-    lines
-        .iter()
-        .take(LISTENERS_MAX)
-        .map(|line| Listener::parse(line))
-        .collect()
-}
-
-impl Listener {
-    /// The kernel prints an address in words of four bytes, each with its lowest byte first.
-    fn parse(line: &str) -> Option<Self> {
-        let mut words = line.split_whitespace();
-        let port = u16::from_str_radix(words.next()?, 16).ok()?;
-        let hex = words.next()?;
-        let number = u128::from_str_radix(hex, 16).ok()?;
-        let mut bytes = number.to_be_bytes();
-        bytes.chunks_mut(4).for_each(<[u8]>::reverse);
-        let address = match bytes {
-            [.., a, b, c, d] if hex.len() == 8 => IpAddr::from(Ipv4Addr::new(a, b, c, d)),
-            _ => Ipv6Addr::from(bytes).to_canonical(),
-        };
-        let pid = words.next().and_then(|pid| pid.parse().ok());
-        Some(Self { port, address, pid })
-    }
+        .map(|process| process.pid)
+        .collect();
+    let ports: Vec<_> = needed.iter().map(|needed| needed.port).collect();
+    on_ports(scheduler.context, &pids, &ports).await
 }
 
 enum Owner {

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # "PID..." PORT...: prints "PORT ADDRESS [PID]" for each socket that listens on one of these ports. Both are in hex.
 net=/proc/net
-# A scheduler in a container has ports of its own.
+# A service in a container has ports of its own.
 for pid in $1; do
     if [ -r "/proc/$pid/net/tcp" ] && [ "$(readlink "/proc/$pid/ns/net")" != "$(readlink /proc/self/ns/net)" ]; then
         net=/proc/$pid/net
