@@ -8,6 +8,7 @@ use std::{
     pin::Pin,
     sync::atomic::{AtomicU64, Ordering},
     task::{self, Poll},
+    time::Duration,
 };
 
 use tokio::io::{AsyncRead, ReadBuf};
@@ -22,6 +23,23 @@ use hosts::{
     Attributes, DiscardOutput, Host, HostDir, PathKind, Run, Stat, StopSignal, parent_dir,
     stat_target,
 };
+
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Notes the progress while the work goes on.
+pub(super) async fn with_progress<T>(
+    context: &Context<'_>,
+    work: impl Future<Output = T>,
+    progress: impl Fn() -> String,
+) -> T {
+    let mut work = std::pin::pin!(work);
+    loop {
+        match tokio::time::timeout(PROGRESS_INTERVAL, &mut work).await {
+            Ok(result) => return result,
+            Err(_) => context.sink.note(&progress()),
+        }
+    }
+}
 
 /// A copy from a host to the host of the context.
 pub struct Transfer<'a> {
@@ -149,17 +167,27 @@ impl<'a> Transfer<'a> {
                 .unwrap_or(attributes.uid);
         }
         let inner = source.reader(from).await.map_err(nothing_changed)?;
+        let bytes_read = &AtomicU64::new(0);
         let mut reader = StoppableReader {
             inner,
             stop: context.stop.clone(),
-            bytes_read: &AtomicU64::new(0),
+            bytes_read,
         };
         if let Some(aside) = &aside {
             context.host.rename(to, aside).await?;
         }
-        let written = context
+        let writing = context
             .host
-            .write_atomic(to, &mut reader, &attributes, Some(&digest))
+            .write_atomic(to, &mut reader, &attributes, Some(&digest));
+        let progress = || {
+            let percent =
+                bytes_read.load(Ordering::Relaxed).saturating_mul(100) / original.len.max(1);
+            format!(
+                "copying {from}: {percent}% of {}",
+                text::words::bytes(original.len)
+            )
+        };
+        let written = with_progress(context, writing, progress)
             .await
             .map_err(ActionError::from);
         if matches!(written, Err(ActionError::Failed(_))) {

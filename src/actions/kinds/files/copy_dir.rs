@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{sleep, sleep_until};
+use tokio::time::sleep_until;
 
 use super::{
     ENTRIES_MAX, check_path,
@@ -31,7 +31,6 @@ use hosts::{
 };
 use text::words::bytes;
 
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// The size of a header in a tar stream. Contents are padded to it.
 const TAR_BLOCK_BYTES: u64 = 512;
 
@@ -270,17 +269,13 @@ impl<'a> DirectoryCopy<'a> {
         time_limit: Duration,
     ) -> Result<(), ActionError> {
         let context = self.transfer.context;
-        let mut work = std::pin::pin!(work);
-        loop {
-            tokio::select! {
-                biased;
-                () = context.stop.stopped() => return Err(ActionError::Cancelled(format!("the copy was stopped at {}", self.progress()))),
-                result = &mut work => return result,
-                () = sleep_until(context.deadline) => {
-                    let ms = time_limit.as_secs_f64().round() as u64 * 1_000;
-                    return Err(ActionError::Failed(format!("the time ran out at {}", self.progress())).with_cause(Cause::TimeLimit { ms }));
-                }
-                () = sleep(PROGRESS_INTERVAL) => context.sink.note(&self.progress()),
+        tokio::select! {
+            biased;
+            () = context.stop.stopped() => Err(ActionError::Cancelled(format!("the copy was stopped at {}", self.progress()))),
+            result = super::copy::with_progress(context, work, || self.progress()) => result,
+            () = sleep_until(context.deadline) => {
+                let ms = time_limit.as_secs_f64().round() as u64 * 1_000;
+                Err(ActionError::Failed(format!("the time ran out at {}", self.progress())).with_cause(Cause::TimeLimit { ms }))
             }
         }
     }

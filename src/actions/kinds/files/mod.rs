@@ -124,7 +124,7 @@ fields! {
 }
 
 outputs! {
-    struct MovedAside {
+    pub struct MovedAside {
         to: Option<String>,
         manifest: String,
         /// The inode of the directory that was left in its place.
