@@ -52,7 +52,7 @@ pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> 
     let Some(mut inventory) = inventory.filter(|_| problems.0.is_empty()) else {
         return Err(problems);
     };
-    let is_filled_in = |_: &String, value: &mut Value| value != UNSEEN;
+    let is_filled_in = |_: &String, value: &mut Value| !value.as_str().is_some_and(has_unseen);
     inventory.vars.retain(is_filled_in);
     for group in inventory.groups.values_mut() {
         group.vars.retain(is_filled_in);
@@ -70,6 +70,19 @@ pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> 
                 .all(|command| command.contains(&UNSEEN.into()))
     });
     Ok(inventory)
+}
+
+fn has_unseen(text: &str) -> bool {
+    text.split(|char: char| !char.is_alphanumeric() && char != '_')
+        .any(|word| word == UNSEEN)
+}
+
+fn is_placeholder(text: &str) -> bool {
+    let is_usual = |word: &&str| text.trim().eq_ignore_ascii_case(word);
+    has_unseen(text)
+        || ["TODO", "TBD", "FIXME", "CHANGEME", "XXX", "..."]
+            .iter()
+            .any(is_usual)
 }
 
 fn load_with_problems(name: &str, bytes: &[u8]) -> Result<(Option<Inventory>, Problems), Problems> {
@@ -175,7 +188,7 @@ impl Checker<'_> {
         for (name, value) in vars {
             let path = path.key("vars").key(name);
             self.check_var_name(name, &path);
-            if value == UNSEEN {
+            if value.as_str().is_some_and(has_unseen) {
                 self.error(
                     &path,
                     format!(
@@ -384,7 +397,7 @@ impl Checker<'_> {
         ] {
             if let Some(command) = command {
                 self.require_program(command, &path.key(key));
-                if command.contains(&UNSEEN.into()) {
+                if command.iter().any(|word| has_unseen(word.as_str())) {
                     self.error(
                         &path.key(key),
                         format!("this command could not be seen: {UNSEEN_ADVICE}"),
@@ -392,6 +405,7 @@ impl Checker<'_> {
                 }
             }
         }
+        let dir = raw.dir.clone();
         let mut service = if let Some(manager) = raw.manager {
             self.reject_keys(
                 &OWN_COMMANDS,
@@ -456,6 +470,21 @@ impl Checker<'_> {
                 "this describes your own `hold`, but none is used",
                 "add `hold` and `release`. With systemd, Upstart or runit, remove this key",
             );
+        }
+        for (key, text) in [
+            ("matches", &raw.matches),
+            ("pid_file", &raw.pid_file),
+            ("dir", &dir),
+        ] {
+            if let Some(text) = text.as_ref().filter(|text| is_placeholder(text.as_str())) {
+                self.error(
+                    &path.key(key),
+                    format!(
+                        "no process would ever be found with this placeholder: {}",
+                        UNSEEN_ADVICE.replace(UNSEEN, text.as_str())
+                    ),
+                );
+            }
         }
         ServiceTemplates {
             hold_keeps_running: raw.hold_keeps_running,
