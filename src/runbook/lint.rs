@@ -231,6 +231,13 @@ fn lint_unsettled_changes(checker: &mut Checker<'_>, runbook: &Runbook) {
             })
             .map(|((path, _), _)| path)
             .last();
+        let is_temporary = |step: &Step| {
+            let mut changes = step
+                .action_kinds()
+                .filter_map(|kind| kind.change())
+                .peekable();
+            changes.peek().is_some() && changes.all(|change| change.is_temporary)
+        };
         for (path, step, always) in undoable {
             let (effect, result) = if step
                 .action_kinds()
@@ -240,7 +247,10 @@ fn lint_unsettled_changes(checker: &mut Checker<'_>, runbook: &Runbook) {
                     "the renamed file replaces the new one at the end",
                     "the new file",
                 )
-            } else if !always && last_lasting.as_ref().is_none_or(|last| *last < path) {
+            } else if !always
+                && !is_temporary(step)
+                && last_lasting.as_ref().is_none_or(|last| *last < path)
+            {
                 (
                     "even a successful run does not keep this change",
                     "the change",
