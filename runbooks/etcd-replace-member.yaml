@@ -202,6 +202,8 @@ phases:
           - process: { absent: etcd }
             say: no etcd process is running
             stable_for: 2s
+          - etcd_member: { stopped: { calls: true } }
+            say: the member no longer answers
 
       - id: aside
         title: Rename its data
@@ -215,6 +217,8 @@ phases:
         guard:
           - process: { absent: etcd }
             say: etcd does not run
+          - etcd_member: { stopped: {} }
+            say: no process uses its data
         do:
           - files: { move_aside: { path: "{{ outputs.lost.old }}" } }
             when: { text: "{{ outputs.lost.there }}", is: "yes" }

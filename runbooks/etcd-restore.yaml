@@ -43,27 +43,20 @@ conditions:
   has-api-servers:
     say: the hosts have API servers of Kubernetes
     all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }]
-  goes-back: { say: you chose the old data, text: "{{ inputs.not_ready }}", is: put the old data back }
+  goes-back:
+    say: you chose the old data
+    any:
+      - { text: "{{ inputs.not_ready }}", is: put the old data back }
+      - { text: "{{ inputs.loses_more }}", is: put the old data back }
+  is-not-served: { say: etcd does not serve every key, text: "{{ outputs.verified.is_same }}", is: "no" }
+  takes-another-plan: { say: you chose another plan, text: "{{ inputs.not_served }}", is: choose another plan }
   keeps-restored-data: { say: the restore is final, text: "{{ outputs.now.serving }}", known: true }
   a-host-is-excluded: { say: a host is excluded, not: { text: "{{ session.left_out }}", is: none } }
   a-host-is-back: { not: { text: "{{ session.back }}", is: none } }
   newer-is-back: { say: it is back with newer data, not: { text: "{{ outputs.returned.newer }}", is: "" } }
   replaces: { say: you replace one member, text: "{{ inputs.course }}", is: replace }
   adds-members: { say: you add members to the inventory, text: "{{ inputs.course }}", is: add }
-  hands-over: { say: another session follows, any: [replaces, adds-members, { text: "{{ inputs.newer_data }}", is: start again }] }
-  lacks-revisions:
-    any:
-      - { not: { text: "{{ inputs.source.what }}", is: surviving data } }
-      - { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }
-  may-lack-revisions:
-    say: a log was not replayed to its end
-    all: [{ not: lacks-revisions }, { text: "{{ outputs.found.without_logs }}", known: true }]
-  # An excluded host has restored nothing, and does not count.
-  revision-stays-low:
-    say: etcd cannot tell its clients so
-    any:
-      - { text: "{{ outputs.marks.marked }}", less_than: "{{ outputs.now.serving }}" }
-      - { text: "{{ outputs.marks.marked }}", is: "0" }
+  hands-over: { say: another session follows, any: [replaces, adds-members, takes-another-plan, { text: "{{ inputs.newer_data }}", is: start again }] }
   lacks-members: { say: the inventory lacks members, text: "{{ outputs.unlisted.names }}", known: true }
   unlisted-member-runs: { say: a member outside the inventory runs, text: "{{ outputs.unlisted.serving }}", is: "yes" }
   unlisted-could-serve:
@@ -99,6 +92,7 @@ conditions:
     any:
       - { text: "{{ outputs.member.data }}", is: ["yes", unknown] }
       - all: [can-replay, { any: [has-the-log, { text: "{{ outputs.early.replay.cut }}", known: true }] }]
+  has-the-unread-data: { say: this member has the newest old data, text: "{{ outputs.survivor.later }}", is: "yes" }
   can-choose: { say: the files can be compared before the stop, text: "{{ outputs.early.can_choose }}", is: "yes" }
 
 # A team's own steps run before these.
@@ -149,14 +143,12 @@ outline:
         from: start
         why: The members elect a leader once most of them run. From then on, clients write to the restored data.
         without: The cluster would stay down.
+      - title: Read every key
+        from: verify
+        why: Only etcd's own answers prove that it can use the restored data.
+        without: You could delete the old data, and find the damage later.
   - title: Clean up
     items:
-      - title: Restart the clients
-        from: watchers
-        when: { text: "{{ inputs.source.what }}", is: snapshot }
-        main: [watchers]
-        why: Clients remember data from after the snapshot.
-        without: They would act on objects that no longer exist.
       - title: Undo temporary changes
         from: put-back
         why: The session has left copies of your data on the hosts.
@@ -169,10 +161,8 @@ outline:
 
 # The conditions in words, for `firstlight plan`.
 branches:
-  - { when: { text: "{{ inputs.source.what }}", is: [snapshot] }, say: you restore a snapshot }
   - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
-  - { when: { text: "{{ inputs.source.revision }}", less_than: "{{ outputs.found.highest }}" }, say: the revision goes back }
-  - { when: { text: "{{ inputs.source.lacks }}", is: ["0"] }, say: no revision is lost }
+  - { when: { text: "{{ outputs.account.lacks }}", is: ["0"] }, say: no revision is lost }
   - { when: { text: "{{ outputs.api.ready }}", is: ["no"] }, say: Kubernetes is not ready }
   - { when: { text: "{{ outputs.survivor.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }
 
@@ -195,8 +185,8 @@ phases:
       - id: members
         title: Check every member
         why: >-
-          A member that answers without a leader is running, but the cluster has no quorum. If a member does not answer, Firstlight
-          reads its database and its write-ahead log.
+          A member that answers without a leader is running, but the cluster has no quorum. If a member has no leader, Firstlight
+          reads its database, and compares it with its write-ahead log.
         expect: For each member, whether it has a leader, and whether it can start with its data.
         by_hand: etcdctl --endpoints {{ host.client }} endpoint status -w table; ls -l {{ host.data_dir }}/member/snap/db
         on: members
@@ -400,7 +390,7 @@ phases:
 
       - id: plan
         title: Choose what to restore
-        why: Every member gets the same file. After the stop, Firstlight asks again if your file loses more or is no longer the best.
+        why: Every member gets the same file. Before the restore is final, Firstlight asks again if your file loses more.
         expect: The data of a member has every write in its log. A snapshot lacks every change that was made after it.
         by_hand: use the newest file that has what you need
         when: can-choose
@@ -408,6 +398,7 @@ phases:
           headline: What do you want to restore to {{ cluster.name }}?
           means: The numbers are objects or keys that differ from the newest data. Nothing is changed yet.
           costs: |-
+            {{ outputs.early.doubt }}
             {{ outputs.early.without_logs }}
             {{ outputs.early.unsearched }}
         danger: reads
@@ -531,6 +522,9 @@ phases:
             say: no etcd process is running
             stable_for: 2s
             within: 2min
+          - etcd_member: { stopped: { calls: true } }
+            say: the member no longer answers
+            within: 2min
 
       - id: hold
         title: Forbid starts
@@ -568,8 +562,8 @@ phases:
           If a member was killed, its last writes are only in its write-ahead log, not in its database. Firstlight starts etcd on a copy
           of the data, isolated from the other members, so that etcd replays the log. The original data is not changed.
         expect: >-
-          One file for each member that has data; with a chosen snapshot, only for the most up-to-date one. If etcd cannot read the log, Firstlight uses the database alone. It is complete only
-          after a clean shutdown.
+          One file for each member that has data, which agrees with its log. If etcd cannot read the log, Firstlight uses the database
+          alone, which is complete only after a clean shutdown. With a chosen snapshot, the data is read after the start.
         by_hand: >-
           cp -a {{ host.data_dir }} COPY; etcd --data-dir COPY --force-new-cluster until it answers; then use COPY/member/snap/db
         on: members
@@ -591,6 +585,7 @@ phases:
                 to: "{{ host.data_dir }}.survived-{{ session.id }}.db"
                 chosen: plan
                 members: seen
+                later_if: "{{ host.data_dir }}.restore-{{ session.id }}.db"
             register: survivor
         gates:
           - process: { absent: etcd }
@@ -669,6 +664,7 @@ phases:
           means: The numbers are objects or keys that differ from the newest data. The old data will be renamed and kept.
           costs: |-
             {{ outputs.found.differs }}
+            {{ outputs.found.doubt }}
             {{ outputs.found.without_logs }}
             {{ outputs.found.unsearched }}
         danger: reads
@@ -738,6 +734,8 @@ phases:
         guard:
           - process: { absent_everywhere: { service: etcd, group: members } }
             say: etcd runs on no member
+          - etcd_member: { stopped: {} }
+            say: no process uses its data
         do:
           - files: { move_aside: { path: "{{ outputs.survivor.old }}" } }
             register: aside
@@ -762,7 +760,7 @@ phases:
         title: Restore the data of every member
         leaves: Every member has the restored data, and is stopped. The old data is kept.
         why: >-
-          The members form a new cluster, so that no old member can join it. If the tool supports it, the revision is raised far above the
+          The members form a new cluster, so that no old member can join it. The revision is raised far above the
           old ones. Clients that watch for changes, such as Kubernetes, then read everything again instead of missing changes.
         expect: A database and a write-ahead log in the directory of the member.
         by_hand: >-
@@ -770,7 +768,7 @@ phases:
           --bump-revision {{ inputs.source.restore.bump }} --mark-compacted
           --initial-cluster-token {{ cluster.name }}-{{ session.id }} --data-dir {{ host.data_dir }}.new --name and
           --initial-advertise-peer-urls by {{ host.member }}, and --wal-dir as etcd has it; with etcd 3.4 it is etcdctl snapshot
-          restore. Unpack a compressed file first
+          restore, which cannot raise the revision: restart every client that watches. Unpack a compressed file first
         on: members
         danger: changes
         confirm: key
@@ -790,7 +788,9 @@ phases:
                 cluster: "{{ outputs.founders.cluster }}"
                 token: "{{ cluster.name }}-{{ session.id }}"
                 bump: "{{ inputs.source.restore.bump }}"
+                revision: "{{ inputs.source.restore.revision }}"
                 user: "{{ outputs.member.user }}"
+                others: "{{ inputs.source.restore.others }}"
             register: made
         gates:
           - files: { exists: { path: "{{ host.data_dir }}/member/snap/db" } }
@@ -865,13 +865,13 @@ phases:
         why: >-
           A member is ready only when more than half of them are running, so Firstlight starts all at once. Clients then write to the
           restored data.
-        expect: One leader, the new cluster id, and revision {{ inputs.source.revision }} or later on every member.
+        expect: One leader, the new cluster id, and revision {{ inputs.source.restore.revision }} or later on every member.
         by_hand: "{{ service.etcd.start }}"
         on: members
         decision:
           headline: Start {{ cluster.name }} from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}
           means: >-
-            Once the members are healthy, there is no undo. Until then, an abort loses only new writes.
+            Once the members have served every key, there is no undo. Until then, an abort loses only new writes.
           facts:
             - { as: Loses, text: "{{ inputs.source.loss }}" }
             - { as: Note, text: "{{ inputs.source.restore.note }}" }
@@ -885,7 +885,7 @@ phases:
         timeout: 10min
         abandon: >-
           Firstlight puts the old data back, and starts the members that were running before. You lose every write to
-          {{ cluster.name }} since the restore.
+          {{ cluster.name }} since the restore. The revision goes back, so restart the clients that watch for changes.
         on_return: >-
           The new cluster has {{ outputs.founders.members }} of the members. On {{ host.name }}, etcd must not start as it is. Add the member:
 
@@ -903,7 +903,7 @@ phases:
           - service: { start: etcd }
         gates:
           - etcd_member:
-              up: { revision: "{{ inputs.source.revision }}", cluster_id: "{{ outputs.founded.cluster_id }}", with_alarm: true }
+              up: { revision: "{{ inputs.source.restore.revision }}", cluster_id: "{{ outputs.founded.cluster_id }}", with_alarm: true }
             register: after
             say: it is up, with the restored data
             stable_for: 2s
@@ -927,12 +927,129 @@ phases:
           - etcd_member: { up: { revision: "{{ inputs.source.revision }}" } }
             say: it is up, and has no alarm
 
+      - id: verify
+        title: Read every key
+        why: etcd can start with data that it cannot read. The cluster serves its clients meanwhile.
+        expect: Every member has the keys and the values of the restored file.
+        by_hand: etcdctl --endpoints ADDRESS get '' --prefix --rev {{ inputs.source.restore.revision }}, for each member
+        danger: reads
+        may_skip: true
+        timeout: 1h
+        do:
+          - etcd_restore:
+              verify: { among: members, sha256: "{{ inputs.source.sha256 }}", revision: "{{ inputs.source.restore.revision }}" }
+            register: verified
+
+      - id: not-served
+        title: Keep the restored data, although etcd does not serve all of it?
+        why: "{{ outputs.verified.seen }}. The restore is not final yet."
+        expect: Another plan may lose some writes, but has data that etcd can read.
+        by_hand: read the log of the member, and decide
+        when: is-not-served
+        decision:
+          headline: etcd does not serve the restored data
+          warns: true
+          means: "{{ outputs.verified.seen }}."
+          facts: [{ as: Other plans, text: "{{ inputs.source.restore.others }}" }]
+        danger: reads
+        confirm: key
+        inputs:
+          - id: not_served
+            title: Which plan now?
+            type: choice
+            choices:
+              - { choice: choose another plan, means: "puts the old data back first; needs a phrase", advised: is-not-served }
+              - { choice: keep the restored data, means: "makes the restore final; needs a reason" }
+            default: keep the restored data
+        gates:
+          - etcd_restore: { served: { verified: verified, others: "{{ inputs.source.restore.others }}" } }
+            say: etcd serves every key
+            when: { not: takes-another-plan }
+            within: 1s
+
+      - id: another-plan
+        title: Put the old data back, and choose again
+        why: The members stop, and get the data that they had before this session. The restored data is renamed and kept.
+        expect: Firstlight opens this procedure again.
+        by_hand: decide; the next step does it
+        when: takes-another-plan
+        decision:
+          headline: Put the old data of {{ cluster.name }} back, and choose again
+          means: "{{ outputs.verified.seen }}. {{ inputs.source.restore.others }}"
+          costs: You lose every write since the restore. The restored data is renamed and kept.
+        danger: reads
+        confirm: { type: "lose all writes to {{ cluster.name }} since the restore" }
+        reminder: Restart the clients that watch {{ cluster.name }}. They may have seen a higher revision, and would miss changes.
+        do:
+          - etcd_restore: { lost: { what: every write between the restore and the return to the old data } }
+        ends:
+          when: takes-another-plan
+          outcome: "the old data is back, because etcd did not serve {{ inputs.source.restore.title }}: {{ outputs.verified.seen }}"
+          then: etcd-restore
+
+      - id: old-data
+        title: Read the old data
+        why: Clients may have written until the stop. etcd replays the log on a copy, and the old data is not changed.
+        expect: One file with the newest old data. The cluster serves its clients meanwhile.
+        by_hand: cp -a OLD_DATA COPY; etcd --data-dir COPY --force-new-cluster on other ports until it answers; then use COPY/member/snap/db
+        on: members
+        when: { say: the old data is still unread, not: { text: "{{ outputs.found.unread_on }}", is: "" } }
+        danger: changes
+        confirm: key
+        with: start
+        idempotent: true
+        may_skip: true
+        timeout: 30min
+        do:
+          - etcd_restore:
+              save_old_data: { to: "{{ host.data_dir }}.survived-{{ session.id }}.db", saved: survivor, logs: log, aside: aside, log_aside: log_aside }
+            when: has-the-unread-data
+            register: old
+        gates:
+          - files: { exists: { path: "{{ host.data_dir }}.survived-{{ session.id }}.db" } }
+            say: the old data was read
+            when: has-the-unread-data
+            within: 5s
+
+      - id: account
+        title: Count the loss
+        why: The last page and the report say what the restore has lost.
+        expect: The loss that you have agreed to.
+        by_hand: firstlight backup diff {{ inputs.source.path }} DATA_DIR.survived-{{ session.id }}.db
+        danger: reads
+        timeout: 20min
+        do:
+          - etcd_plan: { account: { among: members, members: seen, sources: found, saved: survivor, old: old, file: "{{ inputs.source.id }}" } }
+            register: account
+
+      - id: loses-more
+        title: Keep the restored data, although it loses more?
+        why: Clients have written between the comparison and the stop. The old data still has these writes.
+        expect: You decide which writes matter more, those before the stop or those since the start.
+        by_hand: decide
+        when: { say: the restore loses more than you have agreed to, not: { text: "{{ outputs.account.more }}", is: "" } }
+        warning: "{{ outputs.account.more }}."
+        decision:
+          headline: "{{ outputs.account.more }}"
+          warns: true
+          means: With {{ inputs.source.restore.title }}, you lose {{ outputs.account.loss }}. The old data is kept either way.
+        danger: reads
+        confirm: key
+        inputs:
+          - id: loses_more
+            title: Which data does the cluster keep?
+            type: choice
+            choices:
+              - { choice: keep the restored data, means: you can still read the lost keys from the old data }
+              - { choice: put the old data back, means: "loses every write since the restore; needs a phrase" }
+            default: keep the restored data
+
       - id: api-server
         title: Wait for Kubernetes
         why: The API server may be unable to use the restored data. Until that is known, the old data can be put back.
         expect: One API server on these hosts is ready within three minutes.
         by_hand: kubectl get --raw '/readyz?verbose'
-        when: has-api-servers
+        when: { all: [has-api-servers, { not: { text: "{{ inputs.loses_more }}", is: put the old data back } }] }
         danger: reads
         may_skip: true
         timeout: 225s
@@ -980,7 +1097,7 @@ phases:
             register: dropped
         ends:
           when: goes-back
-          outcome: the old data is back, because Kubernetes was not ready with {{ inputs.source.restore.title }}
+          outcome: the old data is back, in place of {{ inputs.source.restore.title }}
 
       - id: compare
         title: Compare the members with the restored file
@@ -991,48 +1108,16 @@ phases:
         settles: [stop, hold, aside, restore, start]
         reminder: "{{ outputs.unlisted.reminder }}"
         abandon: "{{ cluster.name }} keeps the restored data. The old data stays next to it."
-        outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}{{ inputs.source.restore.result }}"
+        outcome: "restored from {{ inputs.source.restore.title }}, revision {{ inputs.source.revision }}{{ outputs.account.result }}"
         do:
           - tally:
               found: after
               count: { serving: { leader: "yes" } }
               most: revision
             register: now
-          - tally: { found: made, count: { marked: { marked: "yes" } } }
-            register: marks
-          - etcd_restore: { lost: { what: "{{ inputs.source.loss }}" } }
-            when: { not: { text: "{{ inputs.source.lacks }}", is: "0" } }
+          - etcd_restore: { lost: { what: "{{ outputs.account.loss }}" } }
+            when: { not: { text: "{{ outputs.account.lacks }}", is: "0" } }
             register: loss
-
-      - id: watchers
-        title: Restart the clients that watch for changes
-        why: >-
-          The revision may be lower than before, and this release of etcd's tools cannot raise it. Clients that remember a higher revision miss
-          every change until etcd reaches it again.
-        expect: Every client that watches for changes or has a cache reads everything again.
-        by_hand: restart them; for Kubernetes kube-apiserver, then kube-controller-manager, kube-scheduler and every kubelet
-        when: { all: [lacks-revisions, revision-stays-low] }
-        decision:
-          headline: Restart the clients that watch {{ cluster.name }}
-          means: >-
-            Clients that saw a higher revision miss changes until they restart. For Kubernetes, restart kube-apiserver, then
-            kube-controller-manager, kube-scheduler and every kubelet.
-        danger: reads
-        checklist:
-          - id: restarted
-            text: I have restarted every client that watches {{ cluster.name }}, or there is none.
-        confirm: key
-
-      - id: watchers-perhaps
-        title: Note that clients may have seen later writes
-        why: The lost part of a log may have had higher revisions, and this release of etcd's tools cannot raise the revision.
-        expect: A reminder on the last page.
-        by_hand: restart the clients that watch for changes
-        when: { all: [may-lack-revisions, revision-stays-low] }
-        danger: reads
-        reminder: Restart the clients that watch {{ cluster.name }}. They may have seen a higher revision, and would miss changes.
-        do:
-          - tally: { found: made, count: { marked: { marked: "yes" } } }
 
   - id: cleanup
     title: Clean up
@@ -1047,7 +1132,7 @@ phases:
         by_hand: open the list of changes (u), and undo them, the newest first
         danger: changes
         confirm: key
-        with: [begin, start, newer-data, not-ready, go-back, watchers, abandon]
+        with: [begin, start, newer-data, not-served, another-plan, loses-more, not-ready, go-back, abandon]
         idempotent: true
         timeout: 20min
         undo: { unneeded: "this step undoes the others" }

@@ -11,6 +11,7 @@ use runbook::{
     template,
     text::Text,
 };
+use session::State;
 
 /// The environment of all actions in a session.
 #[derive(Debug, Clone)]
@@ -28,7 +29,9 @@ pub struct Environment {
     pub http: Result<reqwest::Client, String>,
     pub caches: Caches,
     pub block_shells: BlockShells,
-    /// When recent sessions on this cluster were stopping services: from and to, in milliseconds since the epoch.
+    /// The last other sessions on this cluster, the newest first.
+    pub earlier_sessions: Vec<State>,
+    /// When they were stopping services: from and to, in milliseconds since the epoch.
     pub earlier_stops: Vec<(i64, i64)>,
 }
 
@@ -55,8 +58,16 @@ impl Environment {
             http: http_client::plain_client(&hosts::http::Proxy::None),
             caches: Caches::default(),
             block_shells: BlockShells::default(),
+            earlier_sessions: Vec::new(),
             earlier_stops: Vec::new(),
         }
+    }
+
+    #[must_use]
+    pub fn with_earlier_sessions(mut self, sessions: Vec<State>) -> Self {
+        self.earlier_stops = sessions.iter().flat_map(State::stop_times).collect();
+        self.earlier_sessions = sessions;
+        self
     }
 
     /// Sets the store for evidence files.

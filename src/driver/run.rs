@@ -21,6 +21,7 @@ use super::{
     intact_copy,
     locate::{self, RunbookSource},
     output::print_notices,
+    sessions::earlier_sessions,
     sessions::{describe_torn, replay},
     wizard,
     write_report::{self, ReportWriter},
@@ -410,9 +411,9 @@ async fn run_engine(
             let hosts = hosts
                 .clone()
                 .unwrap_or_else(|| Hosts::new(&inventory, None));
-            let mut env = Environment::with_hosts(inventory, secrets.clone(), hosts)
-                .with_journal(journal.file());
-            env.earlier_stops = super::sessions::earlier_stops(sessions, &id, state.inventory());
+            let env = Environment::with_hosts(inventory, secrets.clone(), hosts)
+                .with_journal(journal.file())
+                .with_earlier_sessions(earlier_sessions(sessions, &id, state.inventory()));
             let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(env, dir.clone()));
             let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
             if let Some((copies, _)) = &locks {

@@ -282,13 +282,12 @@ pub fn load(root: &Path, id: &str) -> Result<(Vec<JournalRecord>, State), Sessio
     Ok((records, state))
 }
 
-/// When the last other sessions on this cluster were stopping services.
-pub(crate) fn earlier_stops(
+/// The last other sessions on this cluster, the newest first.
+pub(crate) fn earlier_sessions(
     sessions: &SessionStore,
     own: &str,
     inventory: &runbook::inventory::Inventory,
-) -> Vec<(i64, i64)> {
-    /// A diagnosis reads only the last hour of the logs.
+) -> Vec<State> {
     const SESSIONS_MAX: usize = 10;
     let others = sessions
         .newest_on(&inventory.cluster, SESSIONS_MAX)
@@ -296,7 +295,7 @@ pub(crate) fn earlier_stops(
         .filter(|id| id != own);
     others
         .filter_map(|id| load(sessions.root(), &id).ok())
-        .flat_map(|(_, state)| state.stop_times())
+        .map(|(_, state)| state)
         .collect()
 }
 

@@ -26,6 +26,14 @@ fn known_files(doctor: &Doctor) -> Option<PathBuf> {
     Some(sessions.with_file_name("snapshots-read").join(cluster))
 }
 
+fn has_none(context: &Context<'_>) -> bool {
+    let place = |host| context.env.inventory.host_text(host, "snapshots");
+    let hosts = context.all_hosts_of(GROUP);
+    hosts
+        .iter()
+        .all(|host| matches!(place(host).as_deref(), Some("none" | "")))
+}
+
 pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<UsableBackup>)> {
     doctor.inventory().services.get(super::NAME)?;
     doctor
@@ -61,10 +69,11 @@ pub(super) async fn snapshots(doctor: &Doctor) -> Option<(CheckRow, Option<Usabl
             .with_advice(format!("`firstlight backup list --cluster {}` shows every file", doctor.cluster_arg)),
         SnapshotReadiness::Unchecked(why) => CheckKind::Backups
             .good(format!("note: the snapshots were NOT CHECKED. {why}")),
-        SnapshotReadiness::NoSnapshots(why) => CheckKind::Backups.good(format!(
-            "note: the hosts have NO SNAPSHOT{}. Without one from elsewhere, only a member's own data can be restored",
-            phrase(" (", why, ")")
-        )),
+        SnapshotReadiness::NoSnapshots(_) if has_none(&context) => CheckKind::Backups
+            .good("note: the inventory says that the hosts have NO SNAPSHOT. Without one from elsewhere, only a member's own data can be restored"),
+        SnapshotReadiness::NoSnapshots(why) => CheckKind::Backups
+            .bad(format!("the hosts have NO SNAPSHOT{}", phrase(" (", why, ")")))
+            .with_advice(format!("{TAKE_ONE}. If you keep them elsewhere, write `snapshots: none` in the inventory")),
     };
     Some((row, None))
 }

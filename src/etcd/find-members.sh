@@ -72,7 +72,7 @@ from_unit() {
 }
 
 for product in rke2 k3s; do
-  if [ -d /var/lib/rancher/$product ] || [ -d /etc/rancher/$product ]; then echo "PRODUCT $product"; fi
+  [ ! -d /var/lib/rancher/$product/server/db/etcd ] || echo "PRODUCT $product"
 done
 { uname -n; awk '/32 host LOCAL/ { print last } { last = $2 }' /proc/net/fib_trie; } 2>/dev/null | sed 's/^/KNOWN-AS /'
 
@@ -82,12 +82,13 @@ for process in /proc/[0-9]*; do
   # A member that keeps crashing has no command line between two starts. Its settings are in the files.
   started=$(said ARG <"$process/cmdline")
   [ -n "$started" ] || continue
+  peer=$(printf '%s\n' "$started" | sed -n 's/^ARG \(--initial-advertise-peer-urls=.*\)/\1/p')
+  if is_managed_pod "$process" $manifest "$peer"; then echo "PRODUCT pod"; continue; fi
   found=yes; echo "MEMBER running process ${process#/proc/}"
   printf '%s\n' "$started" | sed -n '1s/^ARG/PROGRAM/p'
   settings "$(printf '%s\n' "$started"; grep -z ^ETCD_ "$process/environ" | said ENV)" "$process"
   mounts "$process"
-  peer=$(printf '%s\n' "$started" | sed -n 's/^ARG \(--initial-advertise-peer-urls=.*\)/\1/p')
-  if grep -q kubepods "$process/cgroup" || grep -qsF -e "${peer:-no address}" $manifest; then
+  if { grep -q kubepods "$process/cgroup" && ! grep -qs kubepods /proc/self/cgroup; } || grep -qsF -e "${peer:-no address}" $manifest; then
     echo "POD yes"; echo "FILE $manifest"; continue
   fi
   sed -n 's/.*\/\([^/]*\.service\)$/UNIT \1/p' "$process/cgroup" | head -n 1

@@ -13,9 +13,8 @@ use crate::{
     },
 };
 use driver::{headless::AnswersFile, locate::RunbookSource};
-use etcd_kinds::{DiagnosisOutputs, SourceEntry, SourcesOutputs};
-use runbook::output::Output as _;
-use session::{RecordedAnswer, RenderContext, State};
+use etcd_kinds::{Account, DiagnosisOutputs, SourcesOutputs, restored_entry};
+use session::State;
 
 const ALL_LOST: &str = "all-lost";
 const DELETED_NAMESPACE: &str = "deleted-namespace";
@@ -124,13 +123,13 @@ impl DrillRules for Etcd {
     }
 
     fn loss(&self, state: &State) -> DrillLoss {
-        restored(state)
-            .and_then(|entry| entry.lacks)
+        let counted = state.results::<Account>("account").next();
+        (counted.map_or_else(|| restored_entry(state)?.lacks, |account| account.lacks))
             .map_or(DrillLoss::Unknown, |lacks| DrillLoss::Counted(lacks.0))
     }
 
     fn answers_complaint(&self, state: &State) -> bool {
-        restored(state)
+        restored_entry(state)
             .and_then(|entry| entry.brings_back)
             .is_some_and(|names| names.contains("billing"))
     }
@@ -142,14 +141,5 @@ impl DrillRules for Etcd {
             .filter(|file| !is_damaged(&file.path))
             .filter_map(|file| Some(file.lacks?.0))
             .min()
-    }
-}
-
-/// The entry whose loss the last page shows.
-fn restored(state: &State) -> Option<SourceEntry> {
-    let (_, input) = state.runbook().input(&"source".into())?;
-    match RenderContext::local(state).answer(input)? {
-        RecordedAnswer::Picked { entry, .. } => SourceEntry::from_json(&entry),
-        RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
     }
 }

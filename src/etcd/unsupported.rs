@@ -4,6 +4,8 @@
 pub(super) enum Product {
     K3s,
     Rke2,
+    /// Kubernetes itself, for a chart or an operator.
+    Pod,
 }
 
 impl Product {
@@ -12,6 +14,7 @@ impl Product {
         stdout.lines().find_map(|line| match line {
             "PRODUCT rke2" => Some(Self::Rke2),
             "PRODUCT k3s" => Some(Self::K3s),
+            "PRODUCT pod" => Some(Self::Pod),
             _ => None,
         })
     }
@@ -25,6 +28,7 @@ impl Product {
         let (name, program) = match self {
             Self::K3s => ("k3s", "k3s"),
             Self::Rke2 => ("RKE2", "rke2"),
+            Self::Pod => return format!("on {host}, {}", etcd_kinds::MANAGED_POD),
         };
         format!(
             "{host} runs {name}, which manages etcd itself. Firstlight does not support that, and has changed nothing. \

@@ -664,7 +664,11 @@ impl<'a> RowContext<'a> {
             RowOrder::OneAtATime => "one at a time",
         };
         let last = step.last.as_ref().map(|host| self.display(host));
-        let last = text::compose::phrase("; when the group begins, the turn of ", last, " moves to its end");
+        let last = text::compose::phrase(
+            "; when the group begins, the turn of ",
+            last,
+            " moves to its end",
+        );
         match &step.on {
             Target::Local => "this machine".to_owned(),
             _ if let Some(host) = step.id.host_of_turn() => format!("host {host}{last}"),

@@ -2,7 +2,7 @@
 //!
 //! The members are those of the practice cluster, each behind its own ssh server. By hand means: stop, copy, rename, restore and
 //! start, each on all hosts at once. The outage lasts while no member answers a read that needs the quorum.
-//! Aim: at most 1.5 times that outage. `FIRSTLIGHT_BENCH_MB` sets the size, and arguments name other builds to run, too.
+//! Aim: at most 1.2 times that outage. `FIRSTLIGHT_BENCH_MB` sets the size, and arguments name other builds to run, too.
 
 use std::{
     fs,
@@ -63,8 +63,12 @@ pub fn run(other_builds: &[String]) -> Result<()> {
         }
     }
     // In some runs of either, a stopping leader waits seven seconds for a successor.
+    let shortest = |seconds: &[f64]| seconds.iter().copied().fold(f64::INFINITY, f64::min);
+    let least = shortest(&ours) / shortest(&theirs);
     let ratio = median(ours) / median(theirs);
-    println!("median of {RUNS}: {ratio:.2} times the outage by hand (aim at most 1.5)");
+    println!(
+        "median of {RUNS}: {ratio:.2} times the outage by hand; shortest runs: {least:.2} times (aim at most 1.2)"
+    );
     Ok(())
 }
 

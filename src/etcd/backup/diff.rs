@@ -46,7 +46,7 @@ pub fn diff(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<
             Origin::Own if first.revision > second.revision => {
                 Some("The first file has the higher revision.")
             }
-            Origin::Own => (!first.leads_to(&second)).then_some(
+            Origin::Own | Origin::GivenUp => (!first.leads_to(&second)).then_some(
                 "The second file does not continue the first: the cluster was restored in between.",
             ),
         },

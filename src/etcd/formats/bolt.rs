@@ -3,7 +3,7 @@
 //! The crates for bbolt need the whole file on this machine, and etcd's files contain secrets. This reader keeps a
 //! summary of each page that looks like a node. At the end it follows the tree, which leaves out the free pages.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::database::ReadError;
 
@@ -12,24 +12,36 @@ pub const MAGIC: u64 = 0xED0C_DAED;
 pub const HEADER: usize = 16;
 const PAGE_SIZES: [usize; 5] = [4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10];
 /// Both meta pages are within this many bytes.
-const HEAD_BYTES: usize = 65 << 10;
+pub const HEAD_BYTES: usize = 65 << 10;
 /// A leaf has a few values, and etcd recommends at most 10 MiB for one.
 const NODE_BYTES_MAX: usize = 256 << 20;
 pub const BRANCH: u64 = 1;
 pub const LEAF: u64 = 2;
 
-/// Turns a key and its value into what is kept of them.
-pub type Summarize<T> = fn(&[u8], &[u8]) -> T;
+/// Turns a key, its value and the value's offset in the file into what is kept of them.
+pub type Summarize<T> = fn(&[u8], &[u8], u64) -> T;
 
 pub enum Node<T> {
     /// The first key of each child, and its page. The root of a bucket has no key.
     Branch(Vec<(Vec<u8>, u64)>),
-    Leaf(Vec<Element<T>>),
+    /// Its keys are in order.
+    Leaf {
+        first: Vec<u8>,
+        last: Vec<u8>,
+        elements: Vec<Element<T>>,
+    },
 }
 
 impl<T> Node<T> {
-    fn above(page: u64) -> Self {
+    pub fn above(page: u64) -> Self {
         Self::Branch(vec![(Vec::new(), page)])
+    }
+
+    pub fn first_key(&self) -> &[u8] {
+        match self {
+            Self::Branch(children) => children.first().map_or(&[], |(key, _)| key),
+            Self::Leaf { first, .. } => first,
+        }
     }
 }
 
@@ -43,41 +55,110 @@ pub enum Element<T> {
     },
 }
 
-/// Every page of a damaged file that looks like a node, also the free ones.
-pub struct LoosePages<T> {
-    pub page_size: usize,
+/// Every page of a file that looks like a node, also the free ones.
+pub struct Pages<T> {
+    pub size: usize,
     pub count: u64,
     /// The root of each intact meta page, the newest first.
     pub roots: Vec<u64>,
     pub nodes: HashMap<u64, Node<T>>,
+    /// For each node with more than one page, the page after it.
+    ends: HashMap<u64, u64>,
+}
+
+/// A leaf of a tree. It has no page if it is inside the root.
+pub struct Reached<'a, T> {
+    pub page: Option<u64>,
+    pub elements: &'a [Element<T>],
+}
+
+impl<T> Pages<T> {
+    /// Returns the leaves below a node in their order, and the number of each page that is unreadable, out of order, or
+    /// among those that are `used` already.
+    ///
+    /// A page can be readable, and yet have the contents that it had before it was freed. Its branch then has another key for it.
+    pub fn leaves<'a>(
+        &'a self,
+        root: &'a Node<T>,
+        used: &mut HashSet<u64>,
+    ) -> Vec<Result<Reached<'a, T>, u64>> {
+        let (mut leaves, mut reached) = (Vec::new(), None);
+        let mut pending = vec![Ok((None, root))];
+        while let Some(next) = pending.pop() {
+            match next {
+                Ok((_, Node::Branch(children))) => {
+                    let children = children.iter().map(|(key, page)| {
+                        let end = self
+                            .ends
+                            .get(page)
+                            .copied()
+                            .unwrap_or(page.saturating_add(1));
+                        let node = self.nodes.get(page).ok_or(*page)?;
+                        let is_expected = key.is_empty() || key == node.first_key();
+                        if is_expected && (*page..end).all(|part| used.insert(part)) {
+                            Ok((Some(*page), node))
+                        } else {
+                            Err(*page)
+                        }
+                    });
+                    pending.extend(children.rev());
+                }
+                Ok((Some(page), Node::Leaf { first, .. })) if Some(first) <= reached => {
+                    leaves.push(Err(page));
+                }
+                Ok((page, Node::Leaf { last, elements, .. })) => {
+                    reached = Some(last);
+                    leaves.push(Ok(Reached { page, elements }));
+                }
+                Err(page) => leaves.push(Err(page)),
+            }
+        }
+        leaves
+    }
+
+    /// Returns the name and the pairs of each bucket, in the order of their keys.
+    pub fn buckets(&self) -> Result<HashMap<&[u8], Vec<&T>>, ReadError> {
+        let (mut buckets, mut used) = (HashMap::new(), HashSet::new());
+        let page = self.roots.first().copied().unwrap_or(0);
+        let root = self.nodes.get(&page).ok_or(ReadError::Page(page))?;
+        used.extend(page..self.ends.get(&page).copied().unwrap_or(page + 1));
+        for leaf in self.leaves(root, &mut used) {
+            let leaf = leaf.map_err(ReadError::Page)?;
+            for element in leaf.elements {
+                let Element::Bucket { name, root, .. } = element else {
+                    return Err(ReadError::Page(leaf.page.unwrap_or(page)));
+                };
+                let pairs: &mut Vec<_> = buckets.entry(&name[..]).or_default();
+                for leaf in self.leaves(root, &mut used) {
+                    let elements = leaf.map_err(ReadError::Page)?.elements.iter();
+                    pairs.extend(elements.filter_map(|element| match element {
+                        Element::Pair(pair) => Some(pair),
+                        Element::Bucket { .. } => None,
+                    }));
+                }
+            }
+        }
+        Ok(buckets)
+    }
 }
 
 #[derive(Clone, Copy)]
-struct Meta {
-    page_size: usize,
-    root: u64,
-    pages: u64,
+pub struct Meta {
+    pub page_size: usize,
+    pub root: u64,
+    pub pages: u64,
     transaction: u64,
 }
 
 pub struct BoltReader<T> {
     summarize: Summarize<T>,
     meta: Option<Meta>,
-    /// The bytes from `next_page` on.
+    /// The bytes after those of `pages`.
     window: Vec<u8>,
-    next_page: u64,
-    nodes: HashMap<u64, Node<T>>,
+    pages: Pages<T>,
     /// The bytes that may still be parsed. In a damaged file, many elements can point at the same ones.
     budget: usize,
-    damage: Option<Damage>,
-}
-
-/// What a reader notes besides, if it expects damage.
-#[derive(Default)]
-struct Damage {
-    roots: Vec<u64>,
-    /// The nodes with more than one page, each with the page after it.
-    long_nodes: Vec<(u64, u64)>,
+    expects_damage: bool,
 }
 
 /// True if one of the two meta pages has bbolt's magic number.
@@ -92,36 +173,24 @@ impl<T> BoltReader<T> {
             summarize,
             meta: None,
             window: Vec::new(),
-            next_page: 0,
-            nodes: HashMap::new(),
+            pages: Pages {
+                size: 0,
+                count: 0,
+                roots: Vec::new(),
+                nodes: HashMap::new(),
+                ends: HashMap::new(),
+            },
             budget: 0,
-            damage: None,
+            expects_damage: false,
         }
     }
 
-    /// Needs no meta page, and ends with [`Self::into_pages`].
+    /// Needs no meta page, and accepts a file that is cut off.
     pub fn for_damage(summarize: Summarize<T>) -> Self {
         Self {
-            damage: Some(Damage::default()),
+            expects_damage: true,
             ..Self::new(summarize)
         }
-    }
-
-    pub fn into_pages(mut self) -> Option<LoosePages<T>> {
-        let meta = self.read_pages(true).ok()?;
-        let damage = self.damage?;
-        // A node inside another one was written after that one was freed.
-        for (page, end) in damage.long_nodes {
-            if (page + 1..end).any(|inner| self.nodes.contains_key(&inner)) {
-                self.nodes.remove(&page);
-            }
-        }
-        Some(LoosePages {
-            page_size: meta.page_size,
-            count: self.next_page,
-            roots: damage.roots,
-            nodes: self.nodes,
-        })
     }
 
     pub fn feed(&mut self, bytes: &[u8]) -> Result<(), ReadError> {
@@ -133,77 +202,56 @@ impl<T> BoltReader<T> {
         Ok(())
     }
 
-    /// Returns the name and the pairs of each bucket, in the order of their keys.
-    pub fn finish(mut self) -> Result<HashMap<Vec<u8>, Vec<T>>, ReadError> {
+    pub fn finish(mut self) -> Result<Pages<T>, ReadError> {
         let meta = self.read_pages(true)?;
-        if self.next_page < meta.pages {
+        let mut pages = self.pages;
+        if self.expects_damage {
+            // A node inside another one was written after that one was freed.
+            let mut freed = pages.ends.clone();
+            freed
+                .retain(|page, end| (page + 1..*end).any(|inner| pages.nodes.contains_key(&inner)));
+            pages.nodes.retain(|page, _| !freed.contains_key(page));
+        } else if pages.count < meta.pages {
             return Err(ReadError::CutOff {
-                has: self.next_page,
+                has: pages.count,
                 needs: meta.pages,
             });
         }
-        let mut buckets = HashMap::new();
-        for element in self.elements(Node::above(meta.root))? {
-            if let Element::Bucket { name, root, .. } = element {
-                let pairs = self
-                    .elements(root)?
-                    .into_iter()
-                    .filter_map(|element| match element {
-                        Element::Pair(pair) => Some(pair),
-                        Element::Bucket { .. } => None,
-                    });
-                buckets.insert(name, pairs.collect());
-            }
-        }
-        Ok(buckets)
+        Ok(pages)
     }
 
-    /// Each page is taken only once, so a loop ends with an error.
-    fn elements(&mut self, root: Node<T>) -> Result<Vec<Element<T>>, ReadError> {
-        let (mut all, mut pending) = (Vec::new(), vec![root]);
-        while let Some(node) = pending.pop() {
-            match node {
-                Node::Leaf(elements) => all.extend(elements),
-                Node::Branch(pages) => {
-                    for (_, page) in pages.into_iter().rev() {
-                        pending.push(self.nodes.remove(&page).ok_or(ReadError::Page(page))?);
-                    }
-                }
+    fn read_meta(&mut self) -> Result<Meta, ReadError> {
+        let metas = intact_metas(&self.window);
+        let meta = if self.expects_damage {
+            Meta {
+                page_size: metas.first().map_or(PAGE_SIZES[0], |meta| meta.page_size),
+                root: 0,
+                pages: u64::MAX,
+                transaction: 0,
             }
-        }
-        Ok(all)
+        } else {
+            newest_meta(&self.window)?
+        };
+        self.pages.roots = metas.iter().map(|meta| meta.root).collect();
+        (self.meta, self.pages.size) = (Some(meta), meta.page_size);
+        Ok(meta)
     }
 
     fn read_pages(&mut self, is_end: bool) -> Result<Meta, ReadError> {
-        let meta = match (self.meta, &mut self.damage) {
-            (Some(meta), _) => meta,
-            (None, None) => newest_meta(&self.window)?,
-            (None, Some(damage)) => {
-                let metas = intact_metas(&self.window);
-                damage.roots = metas.iter().map(|meta| meta.root).collect();
-                Meta {
-                    page_size: metas.first().map_or(PAGE_SIZES[0], |meta| meta.page_size),
-                    root: 0,
-                    pages: u64::MAX,
-                    transaction: 0,
-                }
-            }
-        };
-        self.meta = Some(meta);
+        let meta = self.meta.map_or_else(|| self.read_meta(), Ok)?;
         let mut window = std::mem::take(&mut self.window);
         let mut rest = window.as_slice();
         // The pages after a free node can be in use again, so none is skipped.
         while let Some(after) = rest.get(meta.page_size..) {
-            if let Some(size) = self.node_size(rest, meta) {
+            let page = self.pages.count;
+            if let Some(size) = node_size(rest, page, meta) {
                 match rest.get(..size) {
                     Some(bytes) => {
-                        let node = self.parse_node(bytes, false);
-                        self.nodes.extend(node.map(|node| (self.next_page, node)));
-                        if let Some(damage) = &mut self.damage
-                            && size > meta.page_size
-                        {
-                            let end = self.next_page + (size / meta.page_size) as u64;
-                            damage.long_nodes.push((self.next_page, end));
+                        let node = self.parse_node(bytes, page * meta.page_size as u64, false);
+                        self.pages.nodes.extend(node.map(|node| (page, node)));
+                        if size > meta.page_size {
+                            let end = page + (size / meta.page_size) as u64;
+                            self.pages.ends.insert(page, end);
                         }
                     }
                     None if is_end => {}
@@ -211,7 +259,7 @@ impl<T> BoltReader<T> {
                 }
             }
             rest = after;
-            self.next_page += 1;
+            self.pages.count += 1;
         }
         let used = window.len() - rest.len();
         window.drain(..used);
@@ -219,66 +267,103 @@ impl<T> BoltReader<T> {
         Ok(meta)
     }
 
-    fn node_size(&self, page: &[u8], meta: Meta) -> Option<usize> {
-        let pages = number::<4>(page, 12)? + 1;
-        let is_node =
-            number::<8>(page, 0)? == self.next_page && self.next_page + pages <= meta.pages;
-        (pages as usize)
-            .checked_mul(meta.page_size)
-            .filter(|size| is_node && *size <= NODE_BYTES_MAX)
+    /// `offset` is that of the page in the file.
+    fn parse_node(&mut self, page: &[u8], offset: u64, is_inline: bool) -> Option<Node<T>> {
+        let (is_leaf, elements) = elements_of(page)?;
+        self.budget = self.budget.checked_sub(elements.len() * HEADER)?;
+        if !is_leaf {
+            let children = elements.map(|element| {
+                let (key, page) = child_of(element)?;
+                self.budget = self.budget.checked_sub(key.len())?;
+                Some((key.to_vec(), page))
+            });
+            let children: Vec<_> = children.collect::<Option<_>>()?;
+            return (!children.is_empty()).then_some(Node::Branch(children));
+        }
+        let (mut first, mut last, mut kept) = (None, &[][..], Vec::with_capacity(elements.len()));
+        for element in elements {
+            let pair = RawPair::of(element).filter(|pair| pair.key > last)?;
+            self.budget = (self.budget).checked_sub(pair.key.len() + pair.value.len())?;
+            (first, last) = (first.or(Some(pair.key)), pair.key);
+            let offset = offset + offset_in(page, pair.value);
+            kept.push(match pair.is_bucket {
+                false => Element::Pair((self.summarize)(pair.key, pair.value, offset)),
+                true if is_inline => return None,
+                true => self.parse_bucket(&pair, offset)?,
+            });
+        }
+        Some(Node::Leaf {
+            first: first.unwrap_or_default().to_vec(),
+            last: last.to_vec(),
+            elements: kept,
+        })
     }
 
-    fn parse_node(&mut self, page: &[u8], is_inline: bool) -> Option<Node<T>> {
-        let (kind, count) = (number::<2>(page, 8)?, number::<2>(page, 10)? as usize);
-        if ![BRANCH, LEAF].contains(&kind) || (count + 1) * HEADER > page.len() {
-            return None;
-        }
-        // The first key follows the last element, which shows a wrong count. A rescue erases the element behind its cut.
-        let first_key = number::<4>(page, if kind == LEAF { 20 } else { 16 }).unwrap_or(0) as usize;
-        let is_cut = page.get((count + 1) * HEADER..(count + 2) * HEADER) == Some(&[0; HEADER]);
-        if first_key < count * HEADER || first_key > count * HEADER && !is_cut {
-            return None;
-        }
-        self.budget = self.budget.checked_sub(count * HEADER)?;
-        let elements = (1..=count).map(|index| page.get(index * HEADER..));
-        if kind == BRANCH {
-            let children = elements.map(|element| self.parse_child(element?));
-            return children
-                .collect::<Option<_>>()
-                .filter(|_| count > 0)
-                .map(Node::Branch);
-        }
-        let elements = elements.map(|element| self.parse_element(element?, is_inline));
-        elements.collect::<Option<_>>().map(Node::Leaf)
-    }
-
-    fn parse_child(&mut self, element: &[u8]) -> Option<(Vec<u8>, u64)> {
-        let mut key = Vec::new();
-        if self.damage.is_some() {
-            let (start, len) = (number::<4>(element, 0)?, number::<4>(element, 4)?);
-            self.budget = self.budget.checked_sub(len as usize)?;
-            key = element.get(start as usize..)?.get(..len as usize)?.to_vec();
-        }
-        Some((key, number::<8>(element, 8)?))
-    }
-
-    fn parse_element(&mut self, element: &[u8], is_inline: bool) -> Option<Element<T>> {
-        let field = |index: usize| number::<4>(element, index * 4).map(|number| number as usize);
-        let mut data = element.get(field(1)?..)?;
-        let (key, value) = (data.split_off(..field(2)?)?, data.split_off(..field(3)?)?);
-        self.budget = self.budget.checked_sub(key.len() + value.len())?;
-        if field(0)? & 1 == 0 {
-            return Some(Element::Pair((self.summarize)(key, value)));
-        }
-        let root = match number::<8>(value, 0)? {
-            _ if is_inline => return None,
-            0 => self.parse_node(value.get(HEADER..)?, true)?,
+    fn parse_bucket(&mut self, pair: &RawPair<'_>, offset: u64) -> Option<Element<T>> {
+        let root = match number::<8>(pair.value, 0)? {
+            0 => self.parse_node(pair.value.get(HEADER..)?, offset + HEADER as u64, true)?,
             page => Node::above(page),
         };
+        let value = if self.expects_damage { pair.value } else { &[] };
         Some(Element::Bucket {
-            name: key.to_vec(),
+            name: pair.key.to_vec(),
             root,
-            value: self.damage.as_ref().map_or(Vec::new(), |_| value.to_vec()),
+            value: value.to_vec(),
+        })
+    }
+}
+
+fn offset_in(whole: &[u8], part: &[u8]) -> u64 {
+    (part.as_ptr().addr() - whole.as_ptr().addr()) as u64
+}
+
+/// The bytes of the node that begins here, if its header has this page's number.
+pub fn node_size(bytes: &[u8], page: u64, meta: Meta) -> Option<usize> {
+    let pages = number::<4>(bytes, 12)? + 1;
+    let is_node = number::<8>(bytes, 0)? == page && page.saturating_add(pages) <= meta.pages;
+    (pages as usize)
+        .checked_mul(meta.page_size)
+        .filter(|size| is_node && *size <= NODE_BYTES_MAX)
+}
+
+/// Returns true for a leaf, and the rest of the page from each element on.
+pub fn elements_of(page: &[u8]) -> Option<(bool, impl ExactSizeIterator<Item = &[u8]>)> {
+    let (kind, count) = (number::<2>(page, 8)?, number::<2>(page, 10)? as usize);
+    if ![BRANCH, LEAF].contains(&kind) || (count + 1) * HEADER > page.len() {
+        return None;
+    }
+    // The first key follows the last element, which shows a wrong count. A rescue erases the element behind its cut.
+    let first_key = number::<4>(page, if kind == LEAF { 20 } else { 16 }).unwrap_or(0) as usize;
+    let is_cut = page.get((count + 1) * HEADER..(count + 2) * HEADER) == Some(&[0; HEADER]);
+    if first_key < count * HEADER || first_key > count * HEADER && !is_cut {
+        return None;
+    }
+    let elements = (0..count).map(|index| page.split_at((index + 1) * HEADER).1);
+    Some((kind == LEAF, elements))
+}
+
+/// The key and the page in an element of a branch.
+pub fn child_of(element: &[u8]) -> Option<(&[u8], u64)> {
+    let (start, len) = (number::<4>(element, 0)?, number::<4>(element, 4)?);
+    let key = element.get(start as usize..)?.get(..len as usize)?;
+    (!key.is_empty()).then_some((key, number::<8>(element, 8)?))
+}
+
+/// An element of a leaf.
+pub struct RawPair<'a> {
+    is_bucket: bool,
+    pub key: &'a [u8],
+    pub value: &'a [u8],
+}
+
+impl<'a> RawPair<'a> {
+    pub fn of(element: &'a [u8]) -> Option<Self> {
+        let field = |index: usize| number::<4>(element, index * 4).map(|number| number as usize);
+        let mut data = element.get(field(1)?..)?;
+        Some(Self {
+            is_bucket: field(0)? & 1 == 1,
+            key: data.split_off(..field(2)?)?,
+            value: data.split_off(..field(3)?)?,
         })
     }
 }
@@ -294,7 +379,7 @@ fn intact_metas(head: &[u8]) -> Vec<Meta> {
 }
 
 /// Like bbolt, this uses the older meta page if the newer one was not written completely.
-fn newest_meta(head: &[u8]) -> Result<Meta, ReadError> {
+pub fn newest_meta(head: &[u8]) -> Result<Meta, ReadError> {
     let newest = intact_metas(head).first().copied();
     newest.ok_or_else(|| match text::ArchiveFormat::detect(head) {
         _ if is_bolt(head) => ReadError::Page(0),
@@ -328,7 +413,7 @@ fn parse_meta(page: &[u8]) -> Option<Meta> {
 }
 
 /// Reads a little-endian number of `N` bytes.
-fn number<const N: usize>(bytes: &[u8], at: usize) -> Option<u64> {
+pub fn number<const N: usize>(bytes: &[u8], at: usize) -> Option<u64> {
     let bytes = bytes.get(at..)?.first_chunk::<N>()?;
     Some(
         bytes

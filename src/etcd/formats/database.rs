@@ -1,7 +1,8 @@
 //! Reads a snapshot, or the database of a member: its keys, its revision and its members.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
     io::{self, ErrorKind, Read, Write},
 };
 
@@ -13,9 +14,9 @@ use thiserror::Error;
 pub use crate::bolt::is_bolt as is_database;
 use crate::{
     bolt::BoltReader,
-    kubernetes::{self, DEFAULT_PREFIX, IDENTITY_PATH, Mark},
+    kubernetes::{DEFAULT_PREFIX, IDENTITY_PATH, Mark},
     member::ListedMember,
-    protobuf::Message,
+    rows::{Pair, assemble, summarize},
 };
 
 /// A good size for the pieces of a file.
@@ -38,30 +39,42 @@ pub enum ReadError {
     Unpacking,
     #[error("is DAMAGED: its checksum is wrong or incomplete")]
     Checksum,
-    #[error("is DAMAGED: page {0} cannot be read")]
+    #[error("is DAMAGED: page {0} is unreadable, outdated or used twice")]
     Page(u64),
     #[error("is DAMAGED: the change after revision {0} cannot be read")]
     Change(u64),
+    #[error("is DAMAGED: changes after revision {0} are missing")]
+    Missing(u64),
+    #[error("is DAMAGED: revision {0} does not continue the earlier ones of its key")]
+    Sequence(u64),
+    #[error("is DAMAGED: it does not say which entries of the log it has")]
+    NoIndex,
     /// Nothing is known about its contents.
     #[error("cannot be read: {0}")]
     Access(String),
 }
 
 /// The last change of a key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyVersion {
     pub revision: u64,
-    /// Two histories can have different values at one revision. A running member lists its keys without this.
+    /// Two histories can have different values at one revision. A running member lists its keys without this, and the rest.
     pub value_crc: Option<u32>,
+    pub value_bytes: u32,
+    /// The revision that created the key, and the number of its puts since.
+    pub created: u64,
+    pub puts: u64,
+    /// 0 for none.
+    pub lease: u64,
+    /// True if its row has numbers that contradict each other.
+    pub is_garbled: bool,
 }
 
 impl KeyVersion {
     pub fn is_same(self, other: Self) -> bool {
+        let is_listed = self.value_crc.is_none() || other.value_crc.is_none();
         self.revision == other.revision
-            && self
-                .value_crc
-                .zip(other.value_crc)
-                .is_none_or(|(one, two)| one == two)
+            && (is_listed || (self.value_crc, self.lease) == (other.value_crc, other.lease))
     }
 }
 
@@ -78,6 +91,9 @@ pub struct Database {
     pub members: Vec<ListedMember>,
     /// The names are those of [`key_name`].
     pub keys: BTreeMap<String, KeyVersion>,
+    /// The keys whose last change since the compaction is a deletion. True if the end of a lease may have caused that.
+    pub deleted: BTreeMap<String, bool>,
+    pub leases: u64,
     /// The uid of the namespace `kube-system`, which survives a restore.
     pub kubernetes_uid: Option<String>,
     /// The names of the keys that the API server needs to decrypt its objects.
@@ -176,67 +192,31 @@ pub fn key_name(key: &[u8]) -> String {
     }
 }
 
-/// What is kept of a pair. Its bucket is not known yet.
-#[derive(Clone)]
-pub(crate) enum Pair {
-    Change(Change),
-    Member(Box<ListedMember>),
-    AppliedIndex(u64),
-    Compacted(u64),
-    Version(String),
-    HasAuth(bool),
-    AuthRevision(u64),
-    Other,
+/// The checksum by which values are compared.
+pub fn value_crc(value: &[u8]) -> u32 {
+    crc32c::crc32c(value)
 }
 
-#[derive(Clone)]
-pub(crate) struct Change {
-    /// The revision, and the place within its transaction.
-    pub at: (u64, u64),
-    key: String,
-    /// `None` if it deletes the key.
-    pub value_crc: Option<u32>,
-    encryption_key: Option<Box<str>>,
-    kubernetes_uid: Option<Box<str>>,
-    mark: Option<Mark>,
-}
-
-pub(crate) fn summarize(key: &[u8], value: &[u8]) -> Pair {
-    let pair = match key {
-        b"consistent_index" => big_endian(value).map(Pair::AppliedIndex),
-        b"finishedCompactRev" | b"scheduledCompactRev" => big_endian(value).map(Pair::Compacted),
-        b"clusterVersion" => Some(Pair::Version(key_name(value))),
-        b"authEnabled" => Some(Pair::HasAuth(value != [0])),
-        b"authRevision" => big_endian(value).map(Pair::AuthRevision),
-        _ if value.starts_with(b"{") => serde_json::from_slice(value).ok().map(Pair::Member),
-        _ => parse_change(key, value).map(Pair::Change),
-    };
-    pair.unwrap_or(Pair::Other)
-}
-
-fn parse_change(row: &[u8], message: &[u8]) -> Option<Change> {
-    let sub = row.get(8..)?.strip_prefix(b"_")?;
-    let is_deletion = match sub.get(8..)? {
-        b"" => false,
-        b"t" => true,
-        _ => return None,
-    };
-    let message = Message::parse(message)?;
-    let (key, value) = (key_name(message.bytes(1)), message.bytes(5));
-    let uid = key.ends_with(IDENTITY_PATH).then(|| kubernetes::uid(value));
-    Some(Change {
-        mark: Mark::of(&key, value),
-        at: (big_endian(row)?, big_endian(sub)?),
-        key,
-        value_crc: (!is_deletion).then(|| crc32c::crc32c(value)),
-        encryption_key: kubernetes::encryption_key(value).map(Into::into),
-        kubernetes_uid: uid.flatten().map(Into::into),
-    })
-}
-
-/// etcd's numbers are signed, and never negative.
-fn big_endian(bytes: &[u8]) -> Option<u64> {
-    i64::from_be_bytes(*bytes.first_chunk()?).try_into().ok()
+/// The reverse of [`key_name`].
+pub(crate) fn key_bytes(name: &str) -> Cow<'_, [u8]> {
+    if !name.contains('\\') {
+        return name.as_bytes().into();
+    }
+    let (mut key, mut rest) = (Vec::new(), name.as_bytes());
+    while let Some(byte) = rest.split_off_first() {
+        let escaped = (*byte == b'\\').then(|| rest.split_off_first()).flatten();
+        key.push(match escaped {
+            None => *byte,
+            Some(b't') => b'\t',
+            Some(b'r') => b'\r',
+            Some(b'n') => b'\n',
+            Some(b'x') => (rest.split_off(..2))
+                .and_then(|digits| u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok())
+                .unwrap_or(0),
+            Some(other) => *other,
+        });
+    }
+    key.into()
 }
 
 /// Reads a file that arrives in pieces of any size, also one that gzip has compressed.
@@ -309,7 +289,7 @@ struct PlainReader {
 impl Default for PlainReader {
     fn default() -> Self {
         Self {
-            pages: BoltReader::new(summarize),
+            pages: BoltReader::new(|key, value, _| summarize(key, value)),
             bytes: 0,
             digest: Sha256::new(),
             tail: Vec::new(),
@@ -332,96 +312,20 @@ impl PlainReader {
         if let Some(error) = self.archive {
             return Err(error);
         }
-        let buckets = self.pages.finish()?;
+        let pages = self.pages.finish()?;
+        let buckets = pages.buckets()?;
         let has_checksum = !self.bytes.is_multiple_of(SECTOR_BYTES);
         if has_checksum && self.digest.hex() != hex(&self.tail) {
             return Err(ReadError::Checksum);
         }
         self.digest.update(&self.tail);
-        Ok(Database {
+        let (database, fault) = assemble(buckets);
+        let database = Database {
             bytes: self.bytes,
             sha256: self.digest.hex(),
             has_checksum,
-            ..assemble(buckets)?
-        })
+            ..database
+        };
+        fault.map_or(Ok(database), Err)
     }
-}
-
-/// Takes the pairs of each bucket, by its name.
-pub(crate) fn assemble(mut buckets: HashMap<Vec<u8>, Vec<Pair>>) -> Result<Database, ReadError> {
-    let mut take = |name: &str| buckets.remove(name.as_bytes()).unwrap_or_default();
-    let mut database = Database {
-        has_alarm: !take("alarm").is_empty(),
-        ..Database::default()
-    };
-    for pair in ["meta", "members", "cluster", "auth"]
-        .map(&mut take)
-        .concat()
-    {
-        match pair {
-            Pair::Member(member) => database.members.push(*member),
-            Pair::AppliedIndex(index) => database.applied_index = Some(index),
-            Pair::Compacted(revision) => database.compacted = database.compacted.max(revision),
-            Pair::Version(version) => database.version = Some(version),
-            Pair::HasAuth(has_auth) => database.has_auth = has_auth,
-            Pair::AuthRevision(revision) => database.auth_revision = revision,
-            Pair::Change(_) | Pair::Other => {}
-        }
-    }
-    database
-        .members
-        .sort_by(|one, other| one.name.cmp(&other.name));
-    // A member that never joined a cluster has no such bucket.
-    apply(&mut database, take("key"))?;
-    Ok(database)
-}
-
-fn apply(database: &mut Database, rows: Vec<Pair>) -> Result<(), ReadError> {
-    let (mut changes, mut last) = (Vec::with_capacity(rows.len()), (0, 0));
-    for row in rows {
-        match row {
-            Pair::Change(change) if change.at > last => {
-                last = change.at;
-                changes.push(change);
-            }
-            _ => return Err(ReadError::Change(last.0)),
-        }
-    }
-    (database.last_change, database.revision) = (last.0, last.0.max(database.compacted));
-    changes.sort_unstable_by(|one, other| (&one.key, other.at).cmp(&(&other.key, one.at)));
-    changes.dedup_by(|older, newer| older.key == newer.key);
-    // `--bump-revision` leaves a change without a key.
-    changes.retain(|change| change.value_crc.is_some() && !change.key.is_empty());
-    let mut uids = BTreeMap::new();
-    for change in &mut changes {
-        uids.extend(
-            change
-                .kubernetes_uid
-                .take()
-                .map(|uid| (change.key.clone(), uid)),
-        );
-        database
-            .marks
-            .extend(change.mark.map(|mark| (change.key.clone(), mark)));
-    }
-    database.encryption_keys = changes
-        .iter_mut()
-        .filter_map(|change| change.encryption_key.take())
-        .map(Into::into)
-        .collect();
-    let versions = changes.into_iter().map(|change| {
-        (
-            change.key,
-            KeyVersion {
-                revision: change.at.0,
-                value_crc: change.value_crc,
-            },
-        )
-    });
-    database.keys = versions.collect();
-    database.kubernetes_uid = database
-        .identity_key()
-        .and_then(|key| uids.remove(&key))
-        .map(Into::into);
-    Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use text::compose::text_if;
+use text::compose::{phrase, text_if};
 
 use crate::disagreement::{Disagreement, Side};
 use crate::member::{
@@ -51,7 +51,7 @@ impl Diagnosis {
         }
         let loss = format!("A restore LOSES ALL v2 KEYS of {}.", hosts_of(holders()));
         let survivor = holders()
-            .filter(|member| member.data == MemberData::Yes)
+            .filter(|member| member.data == MemberData::Yes && !member.always_panics())
             .max_by_key(|member| member.revision);
         (self.course, self.advice) = match (self.course, survivor) {
             (Course::Restore, Some(EtcdMemberFacts { host, .. }))
@@ -74,6 +74,16 @@ impl Diagnosis {
             ),
             (course, _) => (course, format!("{} {loss}", self.advice)),
         };
+    }
+
+    /// Members whose copies differ would serve different data.
+    pub fn mind_copies(&mut self, doubt: &str, is_among_members: bool) {
+        if is_among_members && self.course == Course::Repair {
+            self.course = Course::Undecided;
+            self.advice = format!("{doubt} Do not start both: restore, and choose one.");
+        } else {
+            self.advice = format!("{} {doubt}", self.advice);
+        }
     }
 
     /// Only the engineer knows whether the members of that snapshot were replaced by these.
@@ -257,12 +267,24 @@ impl<'a> ComparedMembers<'a> {
         }
         let reasons = reasons.into_iter().map(|(why, side)| {
             let each = text_if(side.len() > 1, ", each for the same reason");
-            format!("{} cannot start{each}: {why}. ", hosts_of(side))
+            let is_wrong = side
+                .iter()
+                .all(|one| one.has_wrong_data && one.damage.as_ref() == Some(why));
+            let state = if is_wrong {
+                "must not start"
+            } else {
+                "cannot start"
+            };
+            format!("{} {state}{each}: {why}. ", hosts_of(side))
         });
         Diagnosis {
             course,
             headline,
             advice: reasons
+                .chain(
+                    self.stopped_from_outside()
+                        .filter(|_| course != Course::Restore),
+                )
                 .chain([advice])
                 .chain(self.data_nearby())
                 .chain(self.last_error())
@@ -270,6 +292,16 @@ impl<'a> ComparedMembers<'a> {
                 .chain(self.uncompared())
                 .collect(),
         }
+    }
+
+    fn stopped_from_outside(&self) -> Option<String> {
+        self.members.iter().find_map(|member| {
+            Some(format!(
+                "{} {}. Unless that was a person, ask the log of kubelet or its service manager why. ",
+                member.host,
+                member.log.describe_stops()?
+            ))
+        })
     }
 
     fn data_nearby(&self) -> Option<String> {
@@ -410,16 +442,7 @@ impl<'a> ComparedMembers<'a> {
             }
             found.push((course, self.headline_or(headline), advice));
         }
-        for member in self.members {
-            if let Some(calls) = &member.failing_calls {
-                let host = &member.host;
-                found.push((
-                    Course::Repair,
-                    format!("{host} is up, but cannot call {}", calls.hosts),
-                    format!("{host} {calls}. A restore does not help: check its names, routes, firewall and peer certificates."),
-                ));
-            }
-        }
+        found.extend(self.failing_calls());
         if self.members.iter().any(|member| member.is_full) {
             let after_replacements =
                 found.partition_point(|(course, ..)| *course == Course::Replace);
@@ -442,6 +465,42 @@ impl<'a> ComparedMembers<'a> {
         ))
     }
 
+    /// If no member can call a host, the fault is there.
+    fn failing_calls(&self) -> Vec<(Course, String, String)> {
+        let mut found = Vec::new();
+        for member in self.members {
+            let host = &member.host;
+            let mut calls = self
+                .members
+                .iter()
+                .filter_map(|other| other.failing_calls.as_ref());
+            if let Some(calls) = calls.find(|calls| calls.unreachable.as_ref() == Some(host)) {
+                let list = self.list().unwrap_or_default();
+                let stored = list.iter().find(|one| Some(one.id) == member.id);
+                let address = stored.map(|one| one.peers.join(","));
+                found.push((
+                    Course::Repair,
+                    format!("{host} is up, but no member can call it{}", phrase(" at ", address, "")),
+                    format!(
+                        "The others log: “{}”. A restore does not help. If the peer address of {host} is wrong, correct it with `etcdctl member update`. \
+                         Otherwise check its --listen-peer-urls, firewall and peer certificate.",
+                        calls.error
+                    ),
+                ));
+            }
+            if let Some(calls) = &member.failing_calls
+                && calls.unreachable.as_ref() != Some(&calls.hosts)
+            {
+                found.push((
+                    Course::Repair,
+                    format!("{host} is up, but cannot call {}", calls.hosts),
+                    format!("{host} {calls}. A restore does not help: check its names, routes, firewall and peer certificates."),
+                ));
+            }
+        }
+        found
+    }
+
     fn without_quorum(&self) -> (Course, String, String) {
         let is_learner = |member: &EtcdMemberFacts| {
             let mut list = self.list().into_iter().flatten();
@@ -451,11 +510,17 @@ impl<'a> ComparedMembers<'a> {
             self.regular()
                 .filter(|member| member.state != MemberState::Unknown && !is_learner(member))
         };
-        let with_data: Side<'_> = voters()
-            .filter(|member| member.data == MemberData::Yes)
-            .collect();
+        // The files of a member that keeps starting change while they are read.
+        let has_data = |member: &&EtcdMemberFacts| {
+            member.data == MemberData::Yes
+                || member.data == MemberData::Unknown && member.log.describe_stops().is_some()
+        };
+        let with_data: Side<'_> = voters().filter(has_data).collect();
         let unknown: Side<'_> = voters()
-            .filter(|member| member.data == MemberData::Unknown)
+            .filter(|member| member.data == MemberData::Unknown && !has_data(member))
+            .collect();
+        let panicking: Side<'_> = (with_data.iter().chain(&unknown).copied())
+            .filter(|member| member.always_panics())
             .collect();
         let (quorum, count) = (self.quorum(), with_data.len());
         let headline = self.headline_or(format!(
@@ -493,6 +558,12 @@ impl<'a> ComparedMembers<'a> {
                 format!("{hosts} run, but {finding}"),
                 format!("A restore does not help. {advice}"),
             )
+        } else if !panicking.is_empty() && count + unknown.len() < quorum + panicking.len() {
+            let advice = format!(
+                "etcd panics at every start on {}, so another start does not help. If its release has changed, go back to the earlier one. Otherwise restore.",
+                hosts_of(panicking)
+            );
+            (Course::Restore, headline, advice)
         } else if count >= quorum {
             let apart = hosts_of(
                 self.members
@@ -508,7 +579,7 @@ impl<'a> ComparedMembers<'a> {
                 with_data
                     .iter()
                     .copied()
-                    .filter(|member| !cut_off.contains(member)),
+                    .filter(|member| !cut_off.contains(member) && !member.always_panics()),
             );
             let advice = if down.is_empty() {
                 first + &describe_cut(&cut_off, self.list().unwrap_or_default())
@@ -517,7 +588,12 @@ impl<'a> ComparedMembers<'a> {
                     "{first}Start {down} again. If that brings no quorum, read the logs, and then restore."
                 )
             };
-            (Course::Repair, headline, advice)
+            let replace = phrase(
+                " etcd panics at every start on ",
+                [hosts_of(panicking)],
+                ": replace that once the others serve.",
+            );
+            (Course::Repair, headline, advice + &replace)
         } else if count + unknown.len() >= quorum {
             let advice = format!(
                 "The data of {} is unknown. Try to restart the members, and restore if that fails.",

@@ -41,6 +41,8 @@ pub struct LogFindings {
     pub id_mismatch: Option<String>,
     /// True if it has panicked before it could serve, or more than once.
     pub panics_at_start: bool,
+    /// The number of its last starts that a signal has ended.
+    pub stops: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -66,16 +68,14 @@ impl LogFindings {
         let all: Vec<_> = lines.iter().map(|line| parse(line)).collect();
         let since = || {
             all.iter().rev().take_while(|(_, text)| {
-                !(text.contains("ready to serve client requests")
-                    || text.contains("received") && text.contains("signal"))
+                !(text.contains("ready to serve client requests") || is_signal(text))
             })
         };
         let last = |kinds: &[LineKind]| since().find(|(kind, _)| kinds.contains(kind));
         let shown = |(_, text): &(LineKind, String)| text::truncate(text, CHARS_MAX, '…');
         let error = last(&[LineKind::Panic, LineKind::Error]);
         let mut before_panic = since().skip_while(|(kind, _)| *kind != LineKind::Panic);
-        let never_served =
-            before_panic.any(|(_, text)| START_LINES.iter().any(|start| text.contains(start)));
+        let never_served = before_panic.any(|(_, text)| is_start(text));
         let is_repeated = all.iter().filter(|line| Some(*line) == error).count() > 1;
         let is_host_fault = since().any(|(kind, text)| {
             *kind == LineKind::Panic && HOST_FAULTS.iter().any(|fault| text.contains(fault))
@@ -87,8 +87,41 @@ impl LogFindings {
             panics_at_start: matches!(error, Some((LineKind::Panic, _)))
                 && (never_served || is_repeated)
                 && !is_host_fault,
+            stops: count_stops(&all),
         }
     }
+
+    /// Completes "The member …", if that has happened more than once.
+    pub fn describe_stops(&self) -> Option<String> {
+        (self.stops > 1).then(|| {
+            format!(
+                "was stopped from outside, by a signal, after each of its last {} starts",
+                self.stops
+            )
+        })
+    }
+}
+
+fn is_start(text: &str) -> bool {
+    START_LINES.iter().any(|start| text.contains(start))
+}
+
+fn is_signal(text: &str) -> bool {
+    text.contains("received") && text.contains("signal")
+}
+
+/// Counts back to the last failure.
+fn count_stops(lines: &[(LineKind, String)]) -> usize {
+    let (mut stops, mut is_stopped) = (0, false);
+    for (kind, text) in lines {
+        match kind {
+            _ if is_start(text) => is_stopped = false,
+            _ if is_signal(text) && !is_stopped => (stops, is_stopped) = (stops + 1, true),
+            LineKind::Panic | LineKind::Error if !is_stopped => stops = 0,
+            _ => {}
+        }
+    }
+    stops
 }
 
 /// The last warning that a call to the member with this id has failed.

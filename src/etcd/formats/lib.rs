@@ -2,6 +2,7 @@
 
 mod bolt;
 pub mod config_file;
+pub mod copies;
 pub mod database;
 pub mod diagnosis;
 pub mod diff;
@@ -10,13 +11,16 @@ pub mod kubernetes;
 pub mod last_error;
 pub mod limits;
 pub mod log_entry;
+pub mod log_witness;
 pub mod member;
 pub mod origin;
 mod protobuf;
 pub mod raft_state;
+pub mod raise;
 pub mod replacement;
 pub mod replay;
 pub mod rescue;
+mod rows;
 pub mod trouble;
 pub mod unlisted;
 pub mod wal;

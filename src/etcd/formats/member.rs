@@ -176,6 +176,9 @@ pub struct DataHash {
 pub struct FailingCalls {
     pub hosts: String,
     pub error: String,
+    /// The host among them that no other member can call either, if there is one.
+    #[serde(default)]
+    pub unreachable: Option<String>,
 }
 
 /// Journals contain this, so a new field needs a default.
@@ -188,6 +191,10 @@ pub struct EtcdMemberFacts {
     pub data: MemberData,
     /// Why it cannot start with its data.
     pub damage: Option<String>,
+    /// True if etcd may start in spite of that damage, and then serves wrong data.
+    pub has_wrong_data: bool,
+    /// Its log has the last write of every key from this revision on.
+    pub logged_since: Option<u64>,
     /// True if it cannot start with its data, and has a write-ahead log.
     pub has_only_log: bool,
     pub obstacles: Vec<Obstacle>,
@@ -277,9 +284,22 @@ impl EtcdMemberFacts {
         (self.data, self.damage) = (MemberData::Damaged, Some(why));
     }
 
+    /// `why` completes "Its database …". Its revision and its keys prove nothing then.
+    pub fn set_wrong_data(&mut self, why: impl std::fmt::Display) {
+        self.set_damage(format!("its database {why}"));
+        (self.has_wrong_data, self.revision, self.keys) = (true, None, None);
+    }
+
+    /// True if another start would only panic again.
+    pub fn always_panics(&self) -> bool {
+        self.log.panics_at_start && self.hindrance.is_none()
+    }
+
     pub fn describe_state(&self) -> &'static str {
         match self.state {
-            _ if self.damage.is_some() || self.hindrance.is_some() => "cannot start",
+            _ if self.damage.is_some() && !self.has_wrong_data || self.hindrance.is_some() => {
+                "cannot start"
+            }
             MemberState::Unknown => "was not reached",
             MemberState::Stopped => "is stopped",
             MemberState::Silent => "is running, but does not answer",
@@ -315,6 +335,7 @@ impl EtcdMemberFacts {
             .chain(self.damage.clone())
             .chain(obstacles)
             .chain(self.hindrance.clone())
+            .chain(self.log.describe_stops().map(|stops| format!("it {stops}")))
             .chain(
                 self.log
                     .last_error

@@ -14,6 +14,8 @@ pub enum Origin {
     /// It has our members, but another Kubernetes: the cluster was set up again since.
     EarlierLife,
     Unknown,
+    /// Ours, but a restore has put older data in its place on purpose.
+    GivenUp,
     /// An earlier life whose successor has been in use for a while. Their revisions cannot be compared.
     Replaced,
     /// Only its members differ: it is of another cluster, or of this one on its former hosts.
@@ -90,7 +92,7 @@ impl Origin {
 
     pub fn as_str(self) -> &'static str {
         match self {
-            Self::Own => "ours",
+            Self::Own | Self::GivenUp => "ours",
             Self::EarlierLife | Self::Replaced | Self::Unknown | Self::OtherMembers => "unknown",
             Self::Foreign => "FOREIGN",
         }
@@ -110,6 +112,9 @@ impl Origin {
         };
         match self {
             Self::Own => None,
+            Self::GivenUp => Some(
+                "An earlier session has restored older data in its place, on purpose".to_owned(),
+            ),
             Self::EarlierLife | Self::Replaced => Some(
                 "It has these members, but another Kubernetes: this cluster was set up again since"
                     .to_owned(),

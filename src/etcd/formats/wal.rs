@@ -56,11 +56,13 @@ pub struct WalFile {
     pub earlier_crc: u32,
     /// The indexes of the raft snapshots that it records.
     pub snapshots: Vec<u64>,
+    /// The last entry of each of them, as its index and its term.
+    pub snapshot_ends: Vec<(u64, u64)>,
     /// The lowest index of an entry. From there on, it replaces the entries of earlier files.
     pub first_entry: Option<u64>,
     pub changes: Vec<(u64, RaftChange)>,
     pub member_id: u64,
-    /// Only from [`WalReader::for_replay`]: every entry with its index, also overwritten ones.
+    /// Only from a reader that keeps the writes: every entry with its index, also overwritten ones.
     pub entries: Option<Vec<(u64, LogEntry)>>,
 }
 
@@ -97,6 +99,8 @@ impl WalFile {
             }
             SNAPSHOT => {
                 self.snapshots.push(record.number(1));
+                self.snapshot_ends
+                    .push((record.number(1), record.number(2)));
                 self.last_index = self.last_index.max(record.number(1));
             }
             _ => {}
@@ -146,7 +150,27 @@ impl<'a> LogPart<'a> {
             }
             entries.push((*index, entry));
         }
+        // Such a database can also replace entries that were not committed.
+        for (index, term) in self.files.iter().flat_map(|(_, file)| &file.snapshot_ends) {
+            if let Ok(at) = entries.binary_search_by_key(index, |(index, _)| *index)
+                && entries
+                    .get(at)
+                    .is_some_and(|(_, entry)| entry.term != *term)
+            {
+                entries.drain(..=at);
+            }
+        }
         entries
+    }
+
+    /// True if it has every write since the cluster was empty. A restore records a raft snapshot before the first write.
+    pub(crate) fn began_empty(self) -> bool {
+        let entries = self.entries();
+        let recorded = self.files.iter().flat_map(|(_, file)| &file.snapshots);
+        let mut writing = entries.iter().filter(|(_, entry)| !entry.writes.is_empty());
+        entries.first().is_some_and(|(first, _)| *first == 1)
+            && (writing.next())
+                .is_some_and(|(index, _)| recorded.filter(|at| **at > 0).all(|at| at >= index))
     }
 
     pub(crate) fn changes(self) -> Vec<(u64, RaftChange)> {
@@ -267,17 +291,26 @@ pub struct WalReader {
     /// The position in the window after the last record, once it was read. Only zeros should follow.
     end: Option<usize>,
     keeps_values: bool,
+    needs_rest: bool,
 }
 
 impl WalReader {
-    /// Also keeps the writes, and takes anything after the first zeros for damage. etcd would silently stop there.
-    pub fn for_replay() -> Self {
+    /// Also keeps the writes.
+    pub fn for_comparison() -> Self {
         Self {
             file: WalFile {
                 entries: Some(Vec::new()),
                 ..WalFile::default()
             },
             ..Self::default()
+        }
+    }
+
+    /// As for a comparison, and takes anything after the first zeros for damage. etcd would silently stop there.
+    pub fn for_replay() -> Self {
+        Self {
+            needs_rest: true,
+            ..Self::for_comparison()
         }
     }
 
@@ -294,7 +327,7 @@ impl WalReader {
         self.window.extend_from_slice(piece);
         self.end = self.end.or_else(|| self.read_records());
         let Some(end) = self.end else { return true };
-        let needs_rest = self.file.entries.is_some();
+        let needs_rest = self.needs_rest;
         let zeros = [0; SECTOR_BYTES];
         self.file.is_damaged |= needs_rest
             && !self

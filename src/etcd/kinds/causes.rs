@@ -88,6 +88,33 @@ pub async fn explain(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMe
     });
 }
 
+/// Names the process that has one of the ports of a member that does not answer, unless that is the member at work.
+pub async fn port_holder(host: &MemberHost<'_>, member: &EtcdMemberFacts) -> Option<String> {
+    let urls = [host.var("client"), host.listed().peers.concat()];
+    let places: Vec<_> = (urls.iter().flat_map(|urls| urls.split(',')))
+        .filter_map(|url| of_url(url).map(|url| (url.port, url.host.parse().ok())))
+        .collect();
+    let ports: Vec<_> = places.iter().map(|(port, _)| *port).collect();
+    let listeners = actions::listeners::on_ports(&host.context, &[], &ports).await?;
+    let (port, pid) = places.iter().find_map(|(port, address)| {
+        let listener = listeners.iter().find(|one| one.takes(*port, *address))?;
+        Some((port, listener.pid?))
+    })?;
+    let script = include_str!("scripts/port-holder.sh");
+    let holder = host.ask(script, &[&pid.to_string()]).await.ok()?;
+    let name = holder.get("name")?;
+    let has_failed = (member.log.last_error.as_ref())
+        .is_some_and(|error| error.contains("address already in use"));
+    if holder.has("frozen") {
+        Some(format!(
+            "the frozen process {pid} ({name}) holds its port {port}. End it: kill -9 {pid}"
+        ))
+    } else {
+        (has_failed || !holder.has("member-runs"))
+            .then(|| format!("process {pid} ({name}) holds its port {port}. Stop that process"))
+    }
+}
+
 /// In a container, etcdctl is reached through the member's process.
 pub fn define_ctl(host: &MemberHost<'_>, facts: &Printed) -> Vec<String> {
     let Some(program) = facts.get("etcdctl") else {

@@ -271,6 +271,16 @@ fn diagnose(cluster: &ComparedMembers<'_>, sources: &SourcesOutputs) -> Diagnosi
             diagnosis.advice, replay.host
         );
     }
+    if let Some(why) = sources
+        .without_logs
+        .as_ref()
+        .filter(|_| diagnosis.course == Course::Restore && sources.replay.is_none())
+    {
+        diagnosis.advice = format!("{} {why}", diagnosis.advice);
+    }
+    if let Some(doubt) = &sources.doubt {
+        diagnosis.mind_copies(doubt, sources.members_differ);
+    }
     diagnosis.mind_v2_keys(cluster.members);
     diagnosis
 }

@@ -1,15 +1,22 @@
 //! Judges the directories of a member: whether the inventory names the right ones, and whether it can start with them.
 
+use std::{collections::BTreeMap, sync::Mutex};
+
 use crate::{
+    files::{FileVersion, ReadDatabase},
     member_host::{MemberHost, Printed},
     observe::{Depth, host_facts},
 };
 use etcd_formats::{
     database::ReadError,
+    log_witness::Comparison,
     member::{EtcdMemberFacts, ListedMember, MemberData},
     raft_state::RaftState,
+    replay::part_for,
     wal::{RaftFiles, WalFile, WalReader, index_in_name},
 };
+
+use hosts::lock;
 
 /// Without v2 keys, such a file has some kilobytes.
 const RAFT_SNAPSHOT_BYTES_MAX: usize = 64 << 20;
@@ -76,12 +83,14 @@ pub async fn started_elsewhere(host: &MemberHost<'_>, facts: &Printed) -> Option
     ))
 }
 
-/// The files of a write-ahead log in order, each with its first index.
 fn logs<'a>(facts: &'a Printed, name: &'a str) -> Vec<(u64, &'a str)> {
-    let mut logs: Vec<_> = facts
-        .all(name)
-        .filter_map(|file| Some((index_in_name(file, ".wal")?, file)))
-        .collect();
+    in_order(facts.all(name))
+}
+
+/// The files of a write-ahead log in order, each with its first index.
+fn in_order<'a>(names: impl Iterator<Item = &'a str>) -> Vec<(u64, &'a str)> {
+    let logs = names.filter_map(|file| Some((index_in_name(file, ".wal")?, file)));
+    let mut logs: Vec<_> = logs.collect();
     logs.sort_by_key(|(_, file)| *file);
     logs
 }
@@ -114,6 +123,42 @@ pub async fn read(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMembe
         member.set_damage("its database is empty, but its log is not".to_owned());
     }
     member.has_only_log = facts.has("wal") && member.data.is_gone();
+}
+
+/// Judges the database of a member that takes no writes: by itself, and against its log.
+pub async fn ask_log(host: &MemberHost<'_>, facts: &Printed, member: &mut EtcdMemberFacts) {
+    if member.damage.is_some() && member.revision.is_none() || !facts.has("member-dir") {
+        return;
+    }
+    let comparing = async {
+        match host.read_database(&host.database_path()).await {
+            Ok(ReadDatabase {
+                database,
+                has_keys: true,
+            }) => {
+                let files = read_writes(host, facts).await?;
+                let found = Comparison::of(part_for(&files, Some(&database)), &database);
+                Ok(found.describe().map_or(Ok(found.since), Err))
+            }
+            Ok(_) => Err(
+                "it is too large to be read from here. The helper reads it on its host".to_owned(),
+            ),
+            Err(ReadError::Access(why)) => Err(why),
+            Err(damage) => Ok(Err(damage.to_string())),
+        }
+    };
+    let found = tokio::time::timeout(host.context.time_left() * 3 / 4, comparing).await;
+    match found.unwrap_or_else(|_| Err("that takes too long".to_owned())) {
+        Ok(Ok(since)) => member.logged_since = since,
+        Ok(Err(damage)) => {
+            member.set_wrong_data(damage);
+            member.has_only_log = facts.has("wal");
+        }
+        Err(_) if member.data != MemberData::Yes => {}
+        Err(why) => member
+            .notes
+            .push(format!("its database was not compared with its log: {why}")),
+    }
 }
 
 /// Adds what a running member does not tell: its v2 keys, and without a leader its list of members.
@@ -158,6 +203,9 @@ async fn read_database(
         }
         Err(error @ ReadError::Access(_)) => member.notes.push(format!("its database {error}")),
         Err(ReadError::NoDatabase) => member.set_damage("its database is destroyed".to_owned()),
+        Err(error @ (ReadError::Missing(_) | ReadError::Sequence(_) | ReadError::NoIndex)) => {
+            member.set_wrong_data(error);
+        }
         Err(error) => member.set_damage(format!("its database {error}")),
     }
     None
@@ -179,7 +227,7 @@ async fn read_raft_files(
         if files.reaches_start() || damage.is_some() {
             break;
         }
-        let read = read_file(host, file, WalReader::default()).await?;
+        let read = read_file(host, &log_directory(host), file, WalReader::default()).await?;
         if read.is_damaged {
             member
                 .notes
@@ -235,12 +283,19 @@ pub async fn cluster_id(host: &MemberHost<'_>, facts: &Printed) -> Result<u64, S
 /// Reads the last files of the log, back to its last entry.
 pub async fn read_log_end(host: &MemberHost<'_>) -> Result<RaftFiles, String> {
     let facts = host_facts(host, Depth::Quick).await?;
+    read_end_in(host, &log_directory(host), facts.all("wal").collect()).await
+}
+
+/// The same for the files with these names in any directory.
+pub async fn read_end_in(
+    host: &MemberHost<'_>,
+    directory: &str,
+    names: Vec<&str>,
+) -> Result<RaftFiles, String> {
     let mut files = RaftFiles::default();
-    for (first, file) in logs(&facts, "wal").into_iter().rev() {
-        files.log.insert(
-            0,
-            (first, read_file(host, file, WalReader::default()).await?),
-        );
+    for (first, file) in in_order(names.into_iter()).into_iter().rev() {
+        let read = read_file(host, directory, file, WalReader::default()).await?;
+        files.log.insert(0, (first, read));
         if files.whole().end().is_some() {
             break;
         }
@@ -248,12 +303,47 @@ pub async fn read_log_end(host: &MemberHost<'_>) -> Result<RaftFiles, String> {
     Ok(files)
 }
 
+/// By host and path. The outage does not wait again for the files that etcd has closed.
+#[derive(Default)]
+struct ClosedFiles(Mutex<BTreeMap<(String, String), (FileVersion, WalFile)>>);
+
+/// Reads the whole log for a comparison.
+pub async fn read_writes(host: &MemberHost<'_>, facts: &Printed) -> Result<RaftFiles, String> {
+    let (directory, names) = (log_directory(host), logs(facts, "wal"));
+    let (mut files, closed) = (
+        RaftFiles::default(),
+        host.context.env.caches.of::<ClosedFiles>(),
+    );
+    for (first, name) in &names {
+        let key = (host.name().to_owned(), format!("{directory}/{name}"));
+        let mut version = None;
+        if names.last() != Some(&(*first, *name)) {
+            version = host
+                .version_of(&key.1)
+                .await
+                .map_err(|error| error.to_string())?;
+        }
+        let known = lock(&closed.0).get(&key).cloned();
+        let file = match known.filter(|(then, _)| Some(*then) == version) {
+            Some((_, file)) => file,
+            None => {
+                let file = read_file(host, &directory, name, WalReader::for_comparison()).await?;
+                lock(&closed.0).extend(version.map(|version| (key, (version, file.clone()))));
+                file
+            }
+        };
+        files.log.push((*first, file));
+    }
+    Ok(files)
+}
+
 async fn read_file(
     host: &MemberHost<'_>,
+    directory: &str,
     file: &str,
     mut reader: WalReader,
 ) -> Result<WalFile, String> {
-    let path = format!("{}/{file}", log_directory(host));
+    let path = format!("{directory}/{file}");
     host.stream(&path, |piece| reader.feed(piece)).await?;
     Ok(WalFile {
         name: file.to_owned(),
@@ -269,9 +359,10 @@ pub async fn read_whole_log(
 ) -> Result<RaftFiles, String> {
     let mut files = snapshot_files(facts);
     for (first, file) in logs(facts, "wal") {
-        files
-            .log
-            .push((first, read_file(host, file, reader()).await?));
+        files.log.push((
+            first,
+            read_file(host, &log_directory(host), file, reader()).await?,
+        ));
     }
     Ok(files)
 }

@@ -1,12 +1,14 @@
 //! Calls a member with the `etcdctl` on its own host, which has the certificates and the password.
 
+use std::collections::BTreeMap;
+
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use serde::{Deserialize, de::DeserializeOwned};
 
 use crate::member_host::MemberHost;
 use actions::{prelude::*, program::message_lines};
 use etcd_formats::{
-    database::{Database, KeyVersion, key_name},
+    database::{Database, KeyVersion, key_name, value_crc},
     kubernetes,
     member::{DataHash, ListedMember},
 };
@@ -17,7 +19,7 @@ pub const QUICK_SECONDS: u64 = 3;
 /// For calls that read many keys.
 const SLOW_SECONDS: u64 = 30;
 /// etcd loads the values of a page, although it does not send them.
-const PAGE_LIMIT: &str = "--limit=5000";
+pub const PAGE_KEYS: usize = 5_000;
 /// The exit code of `timeout`.
 const TIMED_OUT: i32 = 124;
 const LOGIN_NEEDED: &str = "etcd requires a user name: write USER:PASSWORD to a file on this host, and set login_file in the inventory to its path";
@@ -127,6 +129,10 @@ struct KeyValue {
 struct EndpointReply {
     #[serde(rename = "Status", alias = "HashKV")]
     reply: Reply,
+}
+
+fn decode(text: &str) -> Vec<u8> {
+    BASE64_STANDARD.decode(text).unwrap_or_default()
 }
 
 impl MemberHost<'_> {
@@ -243,6 +249,19 @@ impl MemberHost<'_> {
         Ok(only.reply)
     }
 
+    /// True if something at the member's address answers, also with a refusal.
+    pub async fn answers(&self) -> Result<bool, String> {
+        let args = ["--dial-timeout=1s", "endpoint", "status"];
+        match self.call_at(&self.var("client"), false, 1, &args).await {
+            Err(error) if error.refusal == Refusal::Host => Err(error.message),
+            Err(error) => Ok(matches!(
+                error.refusal,
+                Refusal::Login | Refusal::Certificate | Refusal::Expired
+            )),
+            Ok(_) => Ok(true),
+        }
+    }
+
     pub async fn status(&self) -> Result<Reply, CallError> {
         self.status_at(&self.var("client")).await
     }
@@ -308,54 +327,55 @@ impl MemberHost<'_> {
         None
     }
 
+    /// Reads all keys at a revision. `page_from` gives the number of keys for a page that begins with a key.
+    pub async fn read_pages(
+        &self,
+        revision: u64,
+        has_values: bool,
+        page_from: impl Fn(&str) -> usize,
+    ) -> Result<BTreeMap<String, KeyVersion>, CallError> {
+        let (mut keys, mut from, mut factor) = (BTreeMap::new(), String::new(), 1);
+        loop {
+            let options = [
+                format!("--rev={revision}"),
+                format!("--limit={}", page_from(&from).saturating_mul(factor)),
+                format!("--keys-only={}", !has_values),
+            ];
+            let [revision, limit, keys_only] = options.each_ref().map(String::as_str);
+            let args = ["get", "--from-key", revision, limit, keys_only, "--", &from];
+            let page: Reply = self.read(SLOW_SECONDS, &args).await?;
+            let mut next = None;
+            for pair in &page.kvs {
+                let key = decode(&pair.key);
+                let version = KeyVersion {
+                    revision: pair.mod_revision,
+                    value_crc: has_values.then(|| value_crc(&decode(&pair.value))),
+                    ..KeyVersion::default()
+                };
+                keys.insert(key_name(&key), version);
+                // An argument is text without a zero byte.
+                let text = key.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+                next = text.split('\0').next().map(str::to_owned).max(next);
+            }
+            match next.filter(|next| *next > from) {
+                _ if !page.more => return Ok(keys),
+                Some(next) => (from, factor) = (next, 1),
+                None => factor *= 2,
+            }
+        }
+    }
+
     /// Lists the keys of a member that serves. Its file changes too fast to be read.
     pub async fn list_keys(&self) -> Result<Database, String> {
         let now: Reply = self
             .read(QUICK_SECONDS, &["get", "--keys-only", "/"])
             .await?;
-        let decode = |text: &str| BASE64_STANDARD.decode(text).unwrap_or_default();
+        let revision = now.header.revision;
         let mut database = Database {
-            revision: now.header.revision,
+            revision,
+            keys: self.read_pages(revision, false, |_| PAGE_KEYS).await?,
             ..Database::default()
         };
-        let (revision, mut from) = (format!("--rev={}", database.revision), String::new());
-        loop {
-            let page: Reply = self
-                .read(
-                    SLOW_SECONDS,
-                    &[
-                        "get",
-                        "--from-key",
-                        "--keys-only",
-                        PAGE_LIMIT,
-                        &revision,
-                        "--",
-                        &from,
-                    ],
-                )
-                .await?;
-            let versions = page.kvs.iter().map(|pair| {
-                (
-                    key_name(&decode(&pair.key)),
-                    KeyVersion {
-                        revision: pair.mod_revision,
-                        value_crc: None,
-                    },
-                )
-            });
-            database.keys.extend(versions);
-            if !page.more {
-                break;
-            }
-            let mut arguments = page
-                .kvs
-                .iter()
-                .rev()
-                .filter_map(|pair| String::from_utf8(decode(&pair.key)).ok());
-            from = arguments
-                .find(|key| *key > from && !key.contains('\0'))
-                .ok_or("etcdctl cannot list that many binary keys")?;
-        }
         if let Some(key) = database.identity_key() {
             let identity: Reply = self.read(QUICK_SECONDS, &["get", "--", &key]).await?;
             database.kubernetes_uid = identity

@@ -13,7 +13,7 @@ use etcd_formats::{
 };
 
 /// Only a line that is written while this waits counts. It waits only if a recent line is a reason to.
-pub async fn of_member(
+async fn of_member(
     host: &MemberHost<'_>,
     facts: &Printed,
     members: &[EtcdMemberFacts],
@@ -36,6 +36,7 @@ pub async fn of_member(
         Some(FailingCalls {
             error: errors.pop()?,
             hosts: names.join(", "),
+            unreachable: None,
         })
     };
     read("recent").await?;
@@ -54,4 +55,40 @@ pub async fn add(context: &Context<'_>, members: &mut [EtcdMemberFacts]) {
         }
     }))
     .await;
+    let serving = || members.iter().filter(|member| member.has_leader());
+    let fails_to_call = |member: &EtcdMemberFacts, host: &str| {
+        (member.failing_calls.as_ref())
+            .is_some_and(|calls| calls.hosts.split(", ").any(|one| one == host))
+    };
+    let unreachable = serving().map(|member| member.host.clone()).find(|host| {
+        serving().count() > 2
+            && serving().all(|other| other.host == *host || fails_to_call(other, host))
+    });
+    for calls in members
+        .iter_mut()
+        .filter_map(|member| member.failing_calls.as_mut())
+    {
+        calls.unreachable = unreachable.clone();
+    }
+}
+
+/// Completes "It serves, but …".
+pub async fn fault_of(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    members: &[EtcdMemberFacts],
+) -> Option<String> {
+    let calls = of_member(host, facts, members).await?;
+    let mut members = members.to_vec();
+    add(&host.context, &mut members).await;
+    let mut all = members
+        .iter()
+        .filter_map(|member| member.failing_calls.as_ref());
+    Some(match all.find_map(|calls| calls.unreachable.as_ref()) {
+        Some(other) if *other == calls.hosts => format!(
+            "no member can call {other}: check the peer address of {other}. It logs: “{}”",
+            calls.error
+        ),
+        _ => calls.to_string(),
+    })
 }

@@ -28,7 +28,7 @@ pub struct ReadDatabase {
 }
 
 /// Size, time and inode.
-type FileVersion = (u64, i64, u64);
+pub type FileVersion = (u64, i64, u64);
 /// The snapshots were read before the stop, so the outage does not wait for them again.
 type Cache = Mutex<BTreeMap<(String, String), (FileVersion, ReadDatabase)>>;
 
@@ -116,8 +116,19 @@ impl MemberHost<'_> {
         Ok(read)
     }
 
+    /// Reads a copy of a file with this digest, unless that file was read already.
+    pub async fn read_copy(&self, path: &str, sha256: &str) -> Result<ReadDatabase, ReadError> {
+        let cache = self.context.env.caches.of::<Cache>();
+        let has_digest = |(_, read): &&(_, ReadDatabase)| read.database.sha256 == sha256;
+        let known = lock(&cache).values().find(has_digest).cloned();
+        match known {
+            Some((_, read)) => Ok(read),
+            None => self.read_database(path).await,
+        }
+    }
+
     /// A link has none.
-    async fn version_of(&self, path: &str) -> Result<Option<FileVersion>, ReadError> {
+    pub async fn version_of(&self, path: &str) -> Result<Option<FileVersion>, ReadError> {
         let stat = self.context.host.stat(path).await.map_err(no_access)?;
         Ok(stat
             .filter(|stat| stat.kind == PathKind::File)

@@ -1,10 +1,12 @@
 //! Actions and checks for etcd. The scripts in `scripts` run on the hosts, and report facts or make one change.
 //! `etcd_formats` judges the facts.
 
+mod account;
 mod causes;
 mod copy;
 mod diagnosis;
 mod disk;
+mod earlier;
 mod etcdctl;
 mod failing_calls;
 mod files;
@@ -17,6 +19,7 @@ mod member;
 mod member_host;
 mod observe;
 mod own_settings;
+mod patch;
 mod plan;
 pub mod ranking;
 mod readiness;
@@ -25,12 +28,18 @@ mod replay;
 mod replay_plan;
 mod rescue;
 mod restore;
+mod save;
 mod sources;
 mod survey;
 mod unlisted;
+mod verify;
+mod witnesses;
 
+pub use account::Account;
 pub use diagnosis::DiagnosisOutputs;
+pub use earlier::restored_entry;
 pub use files::serve_helper_request;
+pub use member::MANAGED_POD;
 pub use member_host::FIND_SETTINGS;
 pub use observe::{facts_output, observe_all, read_membership, recorded as recorded_members};
 pub use own_settings::differences_from_start;
@@ -55,7 +64,7 @@ actions::kinds! {
 }
 
 runbook::ship! {
-    "etcd-restore.yaml" revision 1,
+    "etcd-restore.yaml" revision 2,
     "etcd-replace-member.yaml" revision 1;
     "common/configuration-management.yaml",
 }

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use crate::{disk, member_host::MemberHost};
 use actions::prelude::*;
 use etcd_formats::{
-    wal::{LogEnd, LogPart},
+    wal::{LogEnd, LogPart, RaftFiles},
     working_copy::LogEnding,
 };
 
@@ -67,7 +67,7 @@ impl LogEnds {
     }
 }
 
-/// The host with the most up-to-date log, if that is another one and has every write of this host's log.
+/// The host with the most up-to-date log, if that has every write of this host's log.
 pub(crate) fn covering_host(
     context: &Context<'_>,
     register: &str,
@@ -82,23 +82,19 @@ pub(crate) fn covering_host(
         .filter_map(|(name, found)| Some((found.end?, Reverse(name))))
         .filter(|(end, _)| end.covers(own))
         .max()?;
-    (best != context.host_name).then(|| best.clone())
+    Some(best.clone())
 }
 
 /// The argument ENDING of `save-data.sh` for a member's own database. It is empty if the log stays as it is.
 pub(crate) async fn commit_argument(
-    context: &Context<'_>,
-    host: &MemberHost<'_>,
-    register: Option<&String>,
+    ends: &LogEnds,
+    read_end: impl Future<Output = Result<RaftFiles, String>>,
 ) -> Result<String, ActionError> {
-    let ends = LogEnds::recorded(context, register);
     if !ends.has_own {
         return Ok(String::new());
     }
     // Someone may have started the member since its end was recorded.
-    let files = disk::read_log_end(host)
-        .await
-        .map_err(ActionError::Failed)?;
+    let files = read_end.await.map_err(ActionError::Failed)?;
     let (log, last) = (files.whole(), ends.last_to_replay(files.whole()));
     // A cut would hide the damage, and the result would pass for the member's whole data.
     let ending = LogEnding::new(log, None, last).filter(|_| !log.is_cut && last > log.committed());

@@ -14,6 +14,8 @@ pub(crate) struct SourceLoss<'a> {
     pub unused_logs: String,
     /// True if the source is the replay of one of them, up to its damage.
     pub ends_at_damage: bool,
+    /// The keys in which another copy differs.
+    pub doubted: Option<String>,
 }
 
 /// How far the differences of a source are its whole loss.
@@ -133,6 +135,7 @@ impl JudgedSource<'_> {
         };
         text_if(self.loss.has_v2_keys, "ALL v2 KEYS; of the v3 keys, ")
             + &keys
+            + &phrase("; and perhaps the right value of ", &self.loss.doubted, "")
             + &text_if(
                 self.loss.has_other_side,
                 "; and what only the other side of the cluster has",

@@ -12,6 +12,9 @@ use etcd_formats::{
     member::{EtcdMemberFacts, MemberData, Obstacle, hosts_of},
 };
 
+pub const MANAGED_POD: &str = "etcd runs in a pod that is not a static one, so Kubernetes would start it again during a restore. \
+    Firstlight does not support that, and has changed nothing. Use the restore of its chart or operator";
+
 fields! {
     /// Checks the member on the row's host. All kinds for etcd use the host's variables from `firstlight manual etcd`.
     ///
@@ -42,6 +45,11 @@ fields! {
         /// Check that no certificate of etcd has expired, that the host has its address, and that `--force-new-cluster` is not set. For a
         /// static pod, kubelet must run, and the start command must find the manifest.
         CanStart {},
+        /// Check that no process has the member's peer address or its database, whatever the inventory says about the service.
+        Stopped {
+            /// True if its client address must not answer either. That takes a second.
+            calls: bool = default,
+        },
         /// Check that no certificate of the host's API server has expired.
         ApiCertificates {},
     }
@@ -78,7 +86,10 @@ outputs! {
 
 impl Spec for EtcdMember {
     fn outputs(&self) -> OutputType {
-        if matches!(self, Self::CanStart {} | Self::ApiCertificates {}) {
+        if matches!(
+            self,
+            Self::CanStart {} | Self::ApiCertificates {} | Self::Stopped { .. }
+        ) {
             OutputType::NONE
         } else {
             OutputType::of::<Outputs>()
@@ -101,6 +112,10 @@ impl Spec for EtcdMember {
                 phrase(", in cluster ", cluster_id, ""),
                 phrase(", at revision ", revision, " or later"),
                 phrase("; compare cluster ids and hashes of all ", among, "")
+            ),
+            Self::Stopped { calls } => format!(
+                "no process has the member's database{}",
+                text_if(*calls, ", and etcdctl endpoint status gets no answer")
             ),
             Self::ApiCertificates {} => "check the API server's certificates".to_owned(),
             Self::CanStart {} => {
@@ -131,6 +146,7 @@ impl Probe for EtcdMember {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = MemberHost::own(context)?;
         let depth = match self {
+            Self::Stopped { calls } => return stopped(&host, *calls).await,
             Self::Up { .. } => Depth::Quick,
             Self::CanStart {} | Self::ApiCertificates {} => Depth::Settings,
             Self::State { .. } => Depth::Thorough,
@@ -155,6 +171,9 @@ impl Probe for EtcdMember {
                     "found no expired certificate of etcd, no missing address, and no --force-new-cluster",
                 ),
             ));
+        }
+        if depth == Depth::Thorough && facts.has("managed-pod") {
+            return Ok(Report::fails(MANAGED_POD));
         }
         let mut mistake = disk::wrong_directory(&host, &facts);
         if depth == Depth::Thorough {
@@ -224,6 +243,27 @@ impl Probe for EtcdMember {
     }
 }
 
+async fn stopped(host: &MemberHost<'_>, calls: bool) -> CheckResult {
+    let script = include_str!("scripts/in-use.sh");
+    let (facts, answers) = tokio::join!(host.ask(script, &[]), async {
+        if calls {
+            host.answers().await
+        } else {
+            Ok(false)
+        }
+    });
+    let facts = facts?;
+    let sign = match facts.get("process") {
+        Some(pid) => format!("etcd still runs as process {pid}"),
+        None if facts.has("locked") => "a process still has its database open".to_owned(),
+        None if answers? => format!("{} still answers", host.var("client")),
+        None => return Ok(Report::passes("the member has stopped")),
+    };
+    Ok(Report::fails(format!(
+        "{sign}. If it does not end, stop it by hand, and check `stop` in the inventory"
+    )))
+}
+
 async fn compare(
     host: &MemberHost<'_>,
     facts: &Printed,
@@ -248,8 +288,8 @@ async fn compare(
             "{}. Replace {} with etcd-replace-member",
             found.headline, own.host
         )),
-        _ if let Some(calls) = failing_calls::of_member(host, facts, &members).await => {
-            Report::fails(format!("it serves, but {calls}"))
+        _ if let Some(why) = failing_calls::fault_of(host, facts, &members).await => {
+            Report::fails(format!("it serves, but {why}"))
         }
         _ => {
             let hash =

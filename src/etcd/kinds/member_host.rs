@@ -70,14 +70,24 @@ impl Printed {
         self.get(name).is_some()
     }
 
+    /// Where the script has moved the files that were in its way.
+    pub fn kept_paths(&self) -> Option<Vec<String>> {
+        self.has("kept")
+            .then(|| self.all("kept").map(str::to_owned).collect())
+    }
+
     fn from_result(ran: &RunResult, run: &Run) -> Result<Self, ActionError> {
         match ran.end {
             ProgramEnd::Exited(0) => Ok(Self(String::from_utf8_lossy(&ran.stdout).into_owned())),
-            ProgramEnd::Exited(_) => failed(
-                message_lines(ran)
-                    .pop()
-                    .unwrap_or_else(|| describe_exit(ran, run)),
-            ),
+            ProgramEnd::Exited(_) => {
+                let lines = message_lines(ran);
+                // The stack of a panic follows its cause.
+                let is_panic = |line: &&String| {
+                    line.starts_with("panic: ") || line.starts_with("fatal error: ")
+                };
+                let cause = lines.iter().find(is_panic).or(lines.last());
+                failed(cause.cloned().unwrap_or_else(|| describe_exit(ran, run)))
+            }
             _ => in_doubt(describe_exit_and_output(ran, run)),
         }
     }

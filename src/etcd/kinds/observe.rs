@@ -183,7 +183,13 @@ pub async fn observe(
                     .push("its files could not be checked in time".to_owned());
             }
             causes::explain(host, facts, &mut member).await;
+            if depth == Depth::Thorough && member.hindrance.is_none() {
+                member.hindrance = causes::port_holder(host, &member).await;
+            }
         }
+    }
+    if depth == Depth::Thorough && !member.has_leader() && member.state != MemberState::Copying {
+        disk::ask_log(host, facts, &mut member).await;
     }
     member
         .notes

@@ -4,9 +4,11 @@ use std::{collections::BTreeSet, time::Duration};
 
 use crate::{
     SourceSurvey,
+    account::{self, Account},
     member_host::{MemberHost, VARS},
-    observe::inventory_members,
+    observe::{MemberFacts, inventory_members},
     ranking::{JudgedSource, SourceRanking},
+    save::SavedData,
     sources::{SourcesOutputs, source_id},
 };
 use actions::prelude::*;
@@ -28,6 +30,22 @@ fields! {
             /// The register of `etcd_sources`.
             sources: String,
             /// The `id` of the entry. If it is empty, the choice comes after the stop.
+            file: Text,
+        },
+        /// Say what the restore has lost, with the data of `etcd_restore: save_old_data` if there is any. Outputs: `loss`, `result` and
+        /// `lacks` as in the entry, and the warning `more` if that is more than the entry said.
+        Account {
+            /// The group of the members.
+            among: String,
+            /// The register of `etcd_diagnosis`.
+            members: String,
+            /// The register of `etcd_sources`.
+            sources: String,
+            /// The register of `etcd_restore: save_data`.
+            saved: String,
+            /// The register of `etcd_restore: save_old_data`.
+            old: String,
+            /// The `id` of the entry.
             file: Text,
         },
         /// Read the databases and snapshots of excluded hosts that are back. Outputs: `back`, and the warning `newer` if one of them
@@ -63,6 +81,7 @@ impl Spec for EtcdPlan {
     fn outputs(&self) -> OutputType {
         match self {
             Self::Choose { .. } => OutputType::of::<Chosen>(),
+            Self::Account { .. } => OutputType::of::<Account>(),
             Self::Returned { .. } => OutputType::of::<Returned>(),
             Self::NoNewHost { .. } | Self::NothingNewer { .. } => OutputType::NONE,
         }
@@ -71,6 +90,7 @@ impl Spec for EtcdPlan {
     fn describe(&self) -> String {
         match self {
             Self::Choose { .. } => "record the chosen file, and what it loses".to_owned(),
+            Self::Account { .. } => "compare the restored file with the old data".to_owned(),
             Self::Returned { revision, .. } => {
                 format!("compare the data of the hosts that are back with revision {revision}")
             }
@@ -91,6 +111,18 @@ impl Spec for EtcdPlan {
             Self::NoNewHost { since, .. } | Self::NothingNewer { since, .. } => {
                 read_as::<Returned>([since])
             }
+            Self::Account {
+                members,
+                sources,
+                saved,
+                old,
+                ..
+            } => [
+                read_as::<MemberFacts>([members]),
+                read_as::<SourcesOutputs>([sources]),
+                read_as::<SavedData>([saved, old]),
+            ]
+            .concat(),
             Self::Returned { .. } => Vec::new(),
         }
     }
@@ -113,14 +145,36 @@ impl Probe for EtcdPlan {
                     .files;
                 let (choice, shown) = files
                     .into_iter()
-                    .filter_map(|entry| Some((entry.choice?, entry.file)))
+                    .filter_map(|entry| Some((entry.choice?, (entry.file, entry.leases))))
                     .find(|(one, _)| [&one.id, &one.name].contains(&&file.0))
                     .unzip();
                 let seen = choice.as_ref().zip(shown).map_or_else(
                     || "none yet: you choose after the stop".to_owned(),
-                    |(one, shown)| format!("restore {shown}: you lose {}", one.loss),
+                    |(one, (shown, leases))| {
+                        format!(
+                            "restore {shown}: you lose {}{}",
+                            one.loss,
+                            phrase(". ", leases, "")
+                        )
+                    },
                 );
                 Ok(Report::passes(seen).with_outputs(Chosen { choice }.into()))
+            }
+            Self::Account {
+                among,
+                members,
+                sources,
+                saved,
+                old,
+                file,
+            } => {
+                account::check(
+                    context,
+                    among,
+                    [members, sources, saved, old],
+                    file.as_str(),
+                )
+                .await
             }
             Self::Returned {
                 back,
@@ -304,6 +358,18 @@ impl Choice {
         ranking.sources.iter().enumerate().map(choice).collect()
     }
 
+    /// Says so if the same file now loses more.
+    pub(crate) fn exceeded_by(&self, now: &JudgedSource<'_>) -> Option<String> {
+        let lost = now.lost_keys()?;
+        if lost.values().sum::<u64>() as usize > self.lost.unwrap_or(0) {
+            return Some("It loses more than was known before the stop".to_owned());
+        }
+        Some(format!(
+            "It now loses {}",
+            self.loses.as_ref()?.exceeded_by(&lost)?
+        ))
+    }
+
     /// Returns the entry to go on with, and why the engineer has to be asked again, if so.
     pub(crate) fn revisit<'a>(
         &self,
@@ -320,7 +386,7 @@ impl Choice {
                 .iter()
                 .zip(&ranking.sources)
                 .find(|(one, _)| is_same(one))?;
-            self.loses.as_ref()?.exceeded_by(&judged.lost_keys()?)
+            self.exceeded_by(judged)
         };
         let (next, why) = match (same, now.iter().find(|one| one.is_best)) {
             _ if self.is_replay && !now.iter().any(|one| one.is_replay) => {
@@ -338,11 +404,7 @@ impl Choice {
                     same.revision
                 ),
             ),
-            (Some(same), _) if same.lost.unwrap_or(0) > self.lost.unwrap_or(0) => (
-                Some(same),
-                "It loses more than was known before the stop".to_owned(),
-            ),
-            _ if let Some(loss) = new_loss() => (same, format!("It now loses {loss}")),
+            _ if let Some(more) = new_loss() => (same, more),
             _ => return (same, None),
         };
         (next, Some(format!("You chose {}. {why}.", self.name)))

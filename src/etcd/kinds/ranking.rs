@@ -2,7 +2,10 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
-use crate::loss::{Extent, SourceLoss};
+use crate::{
+    loss::{Extent, SourceLoss},
+    witnesses::{self, CopyDoubt},
+};
 use session::plans::{Plan, Soundness, recommend};
 use text::words::grouped;
 
@@ -44,9 +47,24 @@ pub struct RestoreSource {
     pub database: Arc<Database>,
     /// False if only its revision and its digest are known.
     pub has_keys: bool,
+    pub earlier: Option<EarlierUse>,
+}
+
+/// What an earlier session has done with a source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EarlierUse {
+    /// It has restored older data instead.
+    PassedOver,
+    /// It has restored this, and etcd did not serve its keys.
+    NotServed,
 }
 
 impl RestoreSource {
+    /// A member that serves lists only its keys.
+    pub(crate) fn has_values(&self) -> bool {
+        self.has_keys && !self.database.sha256.is_empty()
+    }
+
     pub fn is_snapshot(&self) -> bool {
         self.kind == SourceKind::Snapshot
     }
@@ -100,6 +118,7 @@ pub struct SourceRanking<'a> {
     pub sources: Vec<JudgedSource<'a>>,
     /// True if the members disagree, and nothing shows which side is right.
     pub is_split: bool,
+    pub doubt: Option<CopyDoubt>,
     /// A snapshot that is newer than every member, although the cluster could go on.
     pub ahead: Option<&'a RestoreSource>,
     /// The same, of unknown origin.
@@ -169,6 +188,7 @@ fn rank_whole<'a>(
         .filter(|source| !is_odd(source))
         .min_by_key(|source| (Reverse(source.database.revision), source.kind));
     let origin_of = |source: &RestoreSource| match source.kind {
+        _ if source.earlier == Some(EarlierUse::PassedOver) => Origin::GivenUp,
         SourceKind::Snapshot => Origin::of(
             &source.database,
             inventory,
@@ -252,6 +272,7 @@ fn rank_whole<'a>(
         judged
     };
     let mut judged: Vec<_> = with_origin.iter().map(judge).collect();
+    let doubt = witnesses::mark(&mut judged, members);
     judged.sort_by_key(|one| {
         let source = one.source;
         let tier = (one.soundness != Soundness::Sound).then_some(one.origin);
@@ -267,21 +288,28 @@ fn rank_whole<'a>(
         .iter()
         .all(|member| member.data != MemberData::Unknown)
         || cluster.has_quorum();
-    let perhaps_ahead = with_origin.iter().find(|(source, origin)| {
-        source.is_snapshot() && *origin == Origin::Unknown && Some(source.database.revision) > had
-    });
+    let perhaps_ahead = unknown_ahead(&with_origin, had);
     SourceRanking {
-        is_split: is_undecided,
+        is_split: is_undecided || doubt.as_ref().is_some_and(|one| one.is_among_members),
+        doubt,
         is_first_a_last_resort: add_v2_loss(&mut judged, members)
             || is_last_resort(&with_origin, members),
         lost_members: lost_members(&with_origin, inventory, had),
-        perhaps_ahead: perhaps_ahead
-            .map(|(source, _)| *source)
-            .filter(|_| can_go_on && is_known),
+        perhaps_ahead: perhaps_ahead.filter(|_| can_go_on && is_known),
         sources: judged,
         ahead: baseline.newer_snapshot.filter(|_| can_go_on && is_known),
         highest,
     }
+}
+
+fn unknown_ahead<'a>(
+    sources: &[(&'a RestoreSource, Origin)],
+    had: Option<u64>,
+) -> Option<&'a RestoreSource> {
+    let ahead = sources.iter().find(|(source, origin)| {
+        source.is_snapshot() && *origin == Origin::Unknown && Some(source.database.revision) > had
+    });
+    ahead.map(|(source, _)| *source)
 }
 
 /// A snapshot without any listed address is from former hosts. Its origin does not tell, because one that also lists other
@@ -293,7 +321,7 @@ fn lost_members<'a>(
 ) -> &'a [ListedMember] {
     let newer = sources.iter().filter(|(source, origin)| {
         let mut members = source.database.members.iter();
-        *origin < Origin::Replaced
+        *origin < Origin::GivenUp
             && Some(source.database.revision) > had
             && members.any(|one| inventory.iter().any(|own| own.shares_address(one)))
     });
@@ -460,6 +488,10 @@ impl<'a> Baseline<'a> {
                 .as_ref()
                 .and_then(KeyDifferences::volume_warning),
         );
+        let has_failed = source.earlier == Some(EarlierUse::NotServed);
+        warnings.extend(has_failed.then(|| {
+            "An earlier session has restored it, and etcd did not serve its keys".to_owned()
+        }));
         if !source.has_keys && !source.is_replay() {
             warnings.push("Its keys were not compared, because the connection is too slow. The helper reads it on its host".to_owned());
         }
@@ -484,7 +516,9 @@ impl<'a> Baseline<'a> {
             // The cluster may have been wiped by mistake.
             Origin::EarlierLife if Some(database.revision) > self.had => Soundness::Sound,
             Origin::EarlierLife | Origin::Unknown => Soundness::Unknown,
-            Origin::Replaced | Origin::OtherMembers | Origin::Foreign => Soundness::Unsound,
+            Origin::GivenUp | Origin::Replaced | Origin::OtherMembers | Origin::Foreign => {
+                Soundness::Unsound
+            }
         };
         JudgedSource {
             source,
@@ -504,12 +538,13 @@ impl<'a> Baseline<'a> {
                 has_v2_keys: false,
                 unused_logs: String::new(),
                 ends_at_damage: false,
+                doubted: None,
             },
             bump: highest
                 .max(database.revision)
                 .saturating_sub(database.last_change)
                 + REVISION_MARGIN,
-            may_be_default: soundness != Soundness::Unsound,
+            may_be_default: soundness != Soundness::Unsound && !has_failed,
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
 use actions::prelude::*;
 use etcd_formats::{
     database::Database,
+    log_witness::Comparison,
     replay::{NoReplay, part_for, prove},
     wal::{LogPart, RaftFiles, WalReader},
     working_copy::{LogEnding, StartingPoint},
@@ -28,6 +29,8 @@ outputs! {
         made_from: Option<String>,
         /// Why a rescue is incomplete.
         doubts: Option<String>,
+        /// The log has the last write of every key from this revision on.
+        logged_since: Option<u64>,
     }
 }
 
@@ -68,6 +71,7 @@ impl SourceSurvey {
             self.forget_snapshot(&host, &path);
             self.unused_logs
                 .retain(|log| !(log.is_rescued && log.host == host.name()));
+            self.set_logged_since(host.name(), replayed.logged_since);
             let mut kind = SourceKind::Replay;
             if let Some(doubts) = replayed.doubts {
                 kind = SourceKind::IncompleteRescue;
@@ -159,34 +163,41 @@ pub(crate) async fn run(
         }
     }
     let base = base.as_deref();
-    let arguments = read_log(host).await.and_then(|log| {
-        prove(&log, base)
-            .and_then(|()| log_arguments(part_for(&log, base), base, ends))
-            .map_err(error_text)
-    });
-    let arguments = match arguments {
-        Ok(arguments) => arguments,
+    let files = match read_log(host).await {
+        Ok(files) => files,
         Err(why) => return without(&why),
     };
-    match on_copy(context, host, file, &to, &arguments).await? {
-        Ok(read) if read.database.revision == base.map_or(1, |base| base.revision) => {
-            without("its replay has added nothing")
-        }
-        Ok(read) if base.is_none_or(|base| base.leads_to(&read.database)) => done(
-            format!(
-                "from revision {} to {}",
-                base.map_or(1, |base| base.revision),
-                read.database.revision
-            ),
-            Replayed {
-                name: Some(name.to_owned()),
-                path: Some(to),
-                problem: None,
-                made_from: base.map(|base| base.sha256.clone()),
-                doubts: None,
-            },
-        ),
-        Ok(_) => without("the result does not continue its base"),
-        Err(why) => without(&why),
+    let log = part_for(&files, base);
+    let arguments = match prove(&files, base).and_then(|()| log_arguments(log, base, ends)) {
+        Ok(arguments) => arguments,
+        Err(why) => return without(&why.to_string()),
+    };
+    let read = match on_copy(context, host, file, &to, &arguments).await? {
+        Ok(read) => read,
+        Err(why) => return without(&why),
+    };
+    let (from, result) = (base.map_or(1, |base| base.revision), &*read.database);
+    let mut compared = Comparison::default();
+    if read.has_keys {
+        compared = Comparison::of_replay(log, ends.last_to_replay(log), result);
+    }
+    if result.revision == from {
+        without("its replay has added nothing")
+    } else if base.is_some_and(|base| !base.leads_to(result)) {
+        without("the result does not continue its base")
+    } else if let Some(why) = compared.describe() {
+        without(&format!("the result {why}"))
+    } else {
+        let outputs = Replayed {
+            name: Some(name.to_owned()),
+            path: Some(to),
+            made_from: base.map(|base| base.sha256.clone()),
+            logged_since: compared.since,
+            ..Replayed::default()
+        };
+        done(
+            format!("from revision {from} to {}", result.revision),
+            outputs,
+        )
     }
 }

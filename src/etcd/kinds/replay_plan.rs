@@ -292,6 +292,7 @@ async fn plan_rescue(context: &Context<'_>, name: &HostName) -> Result<PlannedRe
         written_ms: None,
         database: rescue.base.into(),
         has_keys: false,
+        earlier: None,
     };
     Ok(
         match (
@@ -416,6 +417,7 @@ fn prove_log(
         written_ms: None,
         database: newest.map_or_else(|| empty.into(), |base| base.database.clone()),
         has_keys: false,
+        earlier: None,
     };
     Ok(Some(ProvenLog { end, plan, source }))
 }

@@ -2,15 +2,17 @@
 
 use crate::{
     disk,
-    log_end::{LogEnds, bytes_argument},
+    log_end::LogEnds,
     member_host::MemberHost,
     observe::{Depth, host_facts},
+    patch,
     replay::{Replayed, log_arguments, on_copy},
 };
 use actions::prelude::*;
 use etcd_formats::{
     database::Database,
-    rescue::{DamagedMember, Doubt, Patch, Rescue, RescueReader},
+    log_witness::Comparison,
+    rescue::{DamagedMember, Doubt, Rescue, RescueReader},
     wal::{RaftFiles, WalReader},
 };
 
@@ -61,10 +63,15 @@ pub(crate) async fn run(
         Ok(member) => member,
         Err(why) => return not_rescued(&why),
     };
+    let compare = |result: &Database| {
+        let with = |log| Comparison::of_replay(log, ends.last_to_replay(log), result);
+        member.log().map(with).unwrap_or_default()
+    };
     let mut found = None;
     if let Some(rescue) = member.rewound()
         && let Ok(result) = serve(context, host, &member, &rescue, &to, ends).await?
         && member.agrees_with(&result)
+        && compare(&result).differences.is_empty()
     {
         found = Some((rescue, result));
     }
@@ -76,7 +83,9 @@ pub(crate) async fn run(
             Err(why) => return not_rescued(&why),
         },
     };
-    let doubts = describe_doubts(&rescue.doubts);
+    let compared = compare(&result);
+    let differs = compared.describe().map(|why| format!("its result {why}"));
+    let doubts = describe_doubts(&rescue.doubts).or(differs);
     let seen = format!(
         "revision {}, {} keys{}",
         result.revision,
@@ -87,6 +96,7 @@ pub(crate) async fn run(
         name: Some(name(host.name())),
         path: Some(to),
         doubts,
+        logged_since: compared.since,
         ..Replayed::default()
     };
     Ok(Report::passes(seen).with_outputs(outputs.into()))
@@ -102,7 +112,7 @@ async fn serve(
     ends: &LogEnds,
 ) -> Result<Result<Database, String>, ActionError> {
     let copy = host.scratch_file("base");
-    write_copy(context, host, &rescue.patch, &copy).await?;
+    patch::apply(context, host, &rescue.patch, &copy).await?;
     let arguments = match member.log() {
         Some(log) => log_arguments(log, Some(&rescue.base), ends).map_err(error_text),
         None => Ok([String::new(), "none".to_owned(), String::new()]),
@@ -123,27 +133,4 @@ async fn serve(
             Err("the result does not continue its intact pages".to_owned())
         }
     }))
-}
-
-async fn write_copy(
-    context: &Context<'_>,
-    host: &MemberHost<'_>,
-    patch: &Patch,
-    to: &str,
-) -> Result<(), ActionError> {
-    let (pages, original) = (host.scratch_file("pages"), host.database_path());
-    let Some(stat) = hosts::stat_target(&*context.host, &original).await? else {
-        return failed(format!("{original} is gone"));
-    };
-    let attributes = actions::kinds::files::with_mode(stat.attributes, 0o600);
-    (context.host)
-        .write_atomic(&pages, &mut patch.appended.as_slice(), &attributes, None)
-        .await?;
-    let replaced = patch.replaced.iter();
-    let mut arguments = vec![to.to_owned(), patch.length.to_string(), pages];
-    arguments.extend(replaced.map(|(offset, bytes)| bytes_argument(offset, bytes)));
-    let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
-    host.change(context, include_str!("scripts/patch.sh"), &arguments)
-        .await?;
-    Ok(())
 }

@@ -6,20 +6,21 @@ use crate::{
     diagnosis::shrink_warning,
     etcdctl::Refusal,
     kubernetes_ready, limits, log_end,
-    member_host::{MemberHost, Printed, VARS, visit_vars},
+    member_host::{MemberHost, VARS, visit_vars},
     observe,
     observe::MemberFacts,
-    plan::{Choice, Chosen},
+    patch,
+    plan::Chosen,
+    save::{self, SavedData},
+    verify,
 };
 use actions::{
-    kinds::{Files, Process},
+    kinds::{Files, files::MovedAside},
     prelude::*,
 };
 use etcd_formats::{
-    database::ReadError,
-    disagreement::Disagreement,
     limits::{COPIES, FileNeeds, common_authority, obstacles, unknowns},
-    member::{EtcdMemberFacts, MemberData},
+    member::EtcdMemberFacts,
 };
 
 const WRITE_TRIES: usize = 6;
@@ -68,7 +69,7 @@ fields! {
         /// Write the data of the stopped member to a file, with the last writes from its log. Outputs: `path`,
         /// `revision` (or `none`), `replayed`, and `apart`, which is `yes` if the log is outside the data directory. `old` is
         /// the directory to rename: only `member`, if other files are next to it. `old_log` is `yes` if the log is outside that.
-        /// `found` is as `revision`, but `unknown` if the data cannot be read.
+        /// `found` is as `revision`, but `unknown` if the data cannot be read. `differs` says how the result contradicts the log.
         SaveData {
             /// The output `data` of `etcd_member`. If it is `yes`, it is an error to find no data. If it is `damaged`, only the
             /// database is used.
@@ -82,6 +83,22 @@ fields! {
             chosen: Option<String> = default,
             /// The register of `etcd_diagnosis`.
             members: Option<String> = default,
+            /// With `chosen`: the place of the snapshot's copy. If it is there, no member is saved. The output `later` is then `yes`
+            /// on the one for `save_old_data`.
+            later_if: Option<Text> = default,
+        },
+        /// As `save_data`, after the data was renamed.
+        SaveOldData {
+            /// The file, which is replaced. It is removed at the end of the session.
+            to: Text,
+            /// The register of `save_data`.
+            saved: String,
+            /// The register of `log_end`.
+            logs: String,
+            /// The register of the `move_aside` of the data.
+            aside: String,
+            /// The same for the log, if that has its own directory.
+            log_aside: String,
         },
         /// Write a snapshot with the later changes in the stopped member's log to `DATA_DIR.survived.db`. Outputs `name`, or
         /// `problem` if the log has a gap or another history, or if etcd cannot replay it. A damaged log is replayed up to its damage.
@@ -121,8 +138,29 @@ fields! {
             token: Text,
             /// The value of `--bump-revision`.
             bump: Text,
+            /// The revision that this gives. If the tool has no such option, Firstlight writes it into the new database.
+            revision: Option<Text> = default,
             /// The owner of the new data, as for `own`.
             user: Option<Text> = default,
+            /// A sentence about the other plans, for the message of a failure.
+            others: Option<Text> = default,
+        },
+        /// Read every key from each member, and compare its value with the file. Outputs: `is_same` (`yes` or `no`), and `seen`.
+        /// The result is unknown if a read does not finish.
+        Verify {
+            /// The group of the members.
+            among: String,
+            /// The digest of the file. Its copy is `DATA_DIR.restore-SESSION.db`.
+            sha256: Text,
+            /// The revision that the restored data began with.
+            revision: Text,
+        },
+        /// Check that `verify` has found no difference.
+        Served {
+            /// Its register.
+            verified: String,
+            /// As for `load`.
+            others: Text,
         },
         /// Read the id of the new cluster from the restored files. Output: `cluster_id`.
         ClusterId {},
@@ -139,20 +177,6 @@ fields! {
             /// The text.
             what: Text,
         },
-    }
-}
-
-outputs! {
-    pub(crate) struct SavedData {
-        revision: Option<Digits> as OrNone,
-        found: String,
-        path: Option<String>,
-        kept: Option<Vec<String>>,
-        replayed: bool,
-        without_log: Option<String>,
-        apart: bool,
-        old: Option<String> as OrNull,
-        old_log: bool,
     }
 }
 
@@ -202,6 +226,8 @@ impl Spec for EtcdRestore {
             | Self::Fits { .. }
             | Self::WaitForKubernetes { .. }
             | Self::Members { .. }
+            | Self::Verify { .. }
+            | Self::Served { .. }
             | Self::Lost { .. } => None,
             Self::KeepPrograms { beside, to } => Some(ChangeSpec {
                 inverse: Some(
@@ -218,6 +244,18 @@ impl Spec for EtcdRestore {
                 ..script("copies programs")
             }),
             Self::Own { .. } => Some(script("changes the owner of the data directory")),
+            Self::SaveOldData { to, .. } => Some(ChangeSpec {
+                inverse: Some(
+                    Files::Remove {
+                        path: to.clone(),
+                        only_if_sha256: None,
+                    }
+                    .into(),
+                ),
+                may_leave_partial: true,
+                is_temporary: true,
+                ..script("writes a copy of the old data")
+            }),
             Self::SaveData { .. } | Self::Replay { .. } => {
                 Some(script("writes a copy of the data"))
             }
@@ -228,7 +266,8 @@ impl Spec for EtcdRestore {
 
     fn outputs(&self) -> OutputType {
         match self {
-            Self::SaveData { .. } => OutputType::of::<SavedData>(),
+            Self::SaveData { .. } | Self::SaveOldData { .. } => OutputType::of::<SavedData>(),
+            Self::Verify { .. } => OutputType::of::<verify::Verified>(),
             Self::Replay { .. } => OutputType::of::<crate::replay::Replayed>(),
             Self::Members { .. } => OutputType::of::<NewMembers>(),
             Self::LogEnd {} => OutputType::of::<log_end::FoundEnd>(),
@@ -253,7 +292,8 @@ impl Spec for EtcdRestore {
                 "compare the snapshot with the free space, quota, release and encryption keys of all {among}"
             ),
             Self::KeepPrograms { beside, .. } => format!("copy etcd's programs next to {beside}"),
-            Self::SaveData { .. } => {
+            Self::Verify { among, revision, .. } => format!("etcdctl get --from-key --rev={revision} on all {among}, and compare the values with the file"),
+            Self::SaveData { .. } | Self::SaveOldData { .. } => {
                 "replay the write-ahead log on a copy of the data, with etcd --force-new-cluster"
                     .to_owned()
             }
@@ -273,9 +313,10 @@ impl Spec for EtcdRestore {
                 ..
             } => {
                 format!(
-                    "restore {file} for the members {cluster}, with the token {token}; raise the revision by {bump} if the host's program can"
+                    "restore {file} for the members {cluster}, with the token {token}; raise the revision by {bump}"
                 )
             }
+Self::Served { .. } => "etcd has served the keys of the file".to_owned(),
             Self::LogEnd {} => "read the last entry of the write-ahead log".to_owned(),
             Self::ClusterId {} => "read the cluster id in the write-ahead log".to_owned(),
             Self::Write {} => "etcdctl alarm disarm; etcdctl lease grant 10".to_owned(),
@@ -288,7 +329,7 @@ impl Spec for EtcdRestore {
 
     fn facts(&self) -> KindFacts<'_> {
         KindFacts {
-            can_interrupt: matches!(self, Self::WaitForKubernetes { .. }),
+            can_interrupt: matches!(self, Self::WaitForKubernetes { .. } | Self::Verify { .. }),
             ..KindFacts::default()
         }
     }
@@ -318,6 +359,7 @@ impl Spec for EtcdRestore {
         if let Self::Members { among }
         | Self::WaitForKubernetes { among }
         | Self::CommonCa { among, .. }
+        | Self::Verify { among, .. }
         | Self::Fits { among, .. } = self
         {
             visit_vars(among, visit);
@@ -340,6 +382,19 @@ impl Spec for EtcdRestore {
                 read_as::<Chosen>(chosen),
             ]
             .concat(),
+            Self::SaveOldData {
+                saved,
+                logs,
+                aside,
+                log_aside,
+                ..
+            } => [
+                read_as::<SavedData>([saved]),
+                read_as::<log_end::FoundEnd>([logs]),
+                read_as::<MovedAside>([aside, log_aside]),
+            ]
+            .concat(),
+            Self::Served { verified, .. } => read_as::<verify::Verified>([verified]),
             Self::Replay { logs, .. } => read_as::<log_end::FoundEnd>(logs),
             _ => Vec::new(),
         }
@@ -361,6 +416,27 @@ impl ActionImpl for EtcdRestore {
                 })
             }
             Self::LogEnd {} => log_end::check(context).await,
+            Self::Served { verified, others } => {
+                let found: verify::Verified = context
+                    .first_result(verified)
+                    .ok_or("the keys were not read")?;
+                Ok(passes_if(
+                    found.is_same,
+                    found.seen
+                        + &text_if(
+                            !found.is_same,
+                            format!(". An abort puts the old data back. {others}"),
+                        ),
+                ))
+            }
+            Self::Verify {
+                among,
+                sha256,
+                revision,
+            } => {
+                let revision = parse_number(revision.as_str(), "revision")?;
+                verify::check(context, among, sha256.as_str(), revision).await
+            }
             Self::ClusterId {} => {
                 let host = MemberHost::own(context)?;
                 let facts = observe::host_facts(&host, observe::Depth::Quick).await?;
@@ -448,46 +524,44 @@ impl ActionImpl for EtcdRestore {
                 logs,
                 chosen,
                 members,
+                later_if,
             } => {
                 if let (Some(logs), Some(chosen), Some(members)) = (logs, chosen, members)
-                    && let Some(better) = better_host(context, logs, chosen, members)
+                    && let Some(best) = save::best_host(context, logs, chosen, members)
+                    && (best != *context.host_name || exists(context, later_if.as_ref()).await)
                 {
-                    return leave_unsaved(&host, &better).await;
+                    return save::leave_unsaved(&host, &best).await;
                 }
-                let commit = log_end::commit_argument(context, &host, logs.as_ref()).await?;
-                save_data(context, &host, had.as_str(), to.as_ref(), &commit).await
+                save::run(context, &host, had.as_str(), to.as_ref(), logs.as_ref()).await
+            }
+            Self::SaveOldData {
+                to,
+                saved,
+                logs,
+                aside,
+                log_aside,
+            } => {
+                save::run_on_renamed(context, &host, to.as_str(), [saved, logs, aside, log_aside])
+                    .await
             }
             Self::Load {
                 file,
                 cluster,
                 token,
                 bump,
+                revision,
                 user,
+                others,
             } => {
                 let user = user.clone().unwrap_or_default();
-                let printed = host
-                    .change(
-                        context,
-                        include_str!("scripts/restore.sh"),
-                        &[file, cluster, token, bump, &user].map(Text::as_str),
-                    )
-                    .await?;
-                let (tool, is_raised) = (
-                    printed.get("tool").unwrap_or_default(),
-                    printed.has("raised"),
-                );
-                let seen = format!(
-                    "restored with {tool}{}{}",
-                    text_if(!is_raised, ", which cannot raise the revision"),
-                    phrase(": ", printed.get("ran"), "")
-                );
-                Ok(Report::passes(seen).with_outputs(
-                    Loaded {
-                        marked: is_raised,
-                        kept: kept_paths(&printed),
-                    }
-                    .into(),
-                ))
+                let arguments = [file, cluster, token, bump, &user].map(Text::as_str);
+                let loaded = load(context, &host, &arguments, revision.as_ref()).await;
+                loaded.map_err(|error| match (error, others) {
+                    (ActionError::Failed(why), Some(others)) => ActionError::Failed(format!(
+                        "{why}. If the file is the cause, abort, which puts the old data back, and start again. {others}"
+                    )),
+                    (error, _) => error,
+                })
             }
             Self::Replay {
                 file,
@@ -526,15 +600,46 @@ impl ActionImpl for EtcdRestore {
     }
 }
 
-fn is_yes(text: Option<&Text>) -> bool {
-    text.is_some_and(|text| text.as_str() == "yes")
+async fn exists(context: &Context<'_>, path: Option<&Text>) -> bool {
+    let Some(path) = path else { return false };
+    matches!(context.host.stat(path.as_str()).await, Ok(Some(_)))
 }
 
-/// Where a script has moved the files that were in its way.
-fn kept_paths(printed: &Printed) -> Option<Vec<String>> {
-    printed
-        .has("kept")
-        .then(|| printed.all("kept").map(str::to_owned).collect())
+/// `arguments` are those of `restore.sh`.
+async fn load(
+    context: &Context<'_>,
+    host: &MemberHost<'_>,
+    arguments: &[&str],
+    revision: Option<&Text>,
+) -> ActionResult {
+    let printed = host
+        .change(context, include_str!("scripts/restore.sh"), arguments)
+        .await?;
+    let mut how = String::new();
+    match revision {
+        _ if printed.has("raised") => {}
+        Some(revision) => {
+            let revision =
+                parse_number(revision.as_str(), "revision").map_err(ActionError::Failed)?;
+            patch::raise_revision(context, host, revision).await?;
+            how = format!(", and raised the revision to {revision}");
+        }
+        None => how.push_str(", which cannot raise the revision"),
+    }
+    let tool = printed.get("tool").unwrap_or_default();
+    let seen = format!(
+        "restored with {tool}{how}{}",
+        phrase(": ", printed.get("ran"), "")
+    );
+    let outputs = Loaded {
+        marked: printed.has("raised") || revision.is_some(),
+        kept: printed.kept_paths(),
+    };
+    Ok(Report::passes(seen).with_outputs(outputs.into()))
+}
+
+fn is_yes(text: Option<&Text>) -> bool {
+    text.is_some_and(|text| text.as_str() == "yes")
 }
 
 async fn room(context: &Context<'_>, size: u64) -> CheckResult {
@@ -576,124 +681,6 @@ fn fits(members: &[EtcdMemberFacts], file: &FileNeeds) -> Report {
     } else {
         Report::fails(found.join(". ")).with_cause(Cause::UnusableFile)
     }
-}
-
-async fn save_data(
-    context: &Context<'_>,
-    host: &MemberHost<'_>,
-    had: &str,
-    to: Option<&Text>,
-    commit: &str,
-) -> ActionResult {
-    let path = to.map_or_else(|| host.saved_path(), |to| to.0.clone());
-    let had_data = had == "yes";
-    let printed = host
-        .change(
-            context,
-            include_str!("scripts/save-data.sh"),
-            &[to.map_or("", Text::as_str), commit, had],
-        )
-        .await;
-    // Files vanish during the copy if somebody starts the member.
-    if matches!(printed, Err(ActionError::Failed(_)))
-        && let Ok(Report {
-            seen,
-            cause: Some(cause),
-            ..
-        }) = Probe::check(&Process::Absent("etcd".into()), context).await
-    {
-        return Err(
-            ActionError::Failed(format!("the data changed while it was copied: {seen}"))
-                .with_cause(cause),
-        );
-    }
-    let printed = printed?;
-    let read = if printed.has("saved") {
-        Some(host.read_database(&path).await)
-    } else {
-        None
-    };
-    let without_revision = if matches!(read, Some(Err(_))) {
-        "unknown"
-    } else {
-        "none"
-    };
-    let (revision, seen) = match read {
-        Some(Ok(read)) if read.database.revision > 1 => {
-            let warning = phrase(
-                "the LAST WRITES may be missing, which are only in the write-ahead log (",
-                printed.get("without-log"),
-                "): ",
-            );
-            let keys = text_if(
-                read.has_keys,
-                format!(", {} keys", read.database.keys.len()),
-            );
-            (
-                Some(read.database.revision),
-                format!("{warning}revision {}{keys}", read.database.revision),
-            )
-        }
-        Some(Ok(_)) => (None, "no keys that can be restored".to_owned()),
-        Some(Err(error @ ReadError::Access(_))) => {
-            return failed(format!("{path} {error}"));
-        }
-        Some(Err(error)) if had_data => {
-            return failed(format!(
-                "this member had data before it was stopped, but its database {error}"
-            ));
-        }
-        Some(Err(error)) => (None, format!("its database {error}")),
-        None if had_data => {
-            return failed(format!(
-                "{}: no data. But this member had data before it was stopped: is data_dir right?",
-                host.var("data_dir")
-            ));
-        }
-        None => (None, "no data".to_owned()),
-    };
-    Ok(Report::passes(seen).with_outputs(
-        SavedData {
-            revision: revision.map(Digits),
-            path: Some(path),
-            kept: kept_paths(&printed),
-            found: revision.iter().joined_or("", without_revision),
-            replayed: revision.is_some() && !printed.has("without-log"),
-            without_log: printed.get("without-log").map(String::from),
-            apart: printed.has("apart"),
-            old: printed.get("old").map(str::to_owned),
-            old_log: printed.has("old-log"),
-        }
-        .into(),
-    ))
-}
-
-/// Another host whose data is enough to compare a chosen snapshot with.
-fn better_host(context: &Context<'_>, logs: &str, chosen: &str, members: &str) -> Option<HostName> {
-    Choice::recorded(context, chosen)?.snapshot?;
-    let members = context.first_result::<MemberFacts>(members)?.facts;
-    let has_data = |host: &HostName| {
-        (members.get(host.as_str())).is_some_and(|one| one.data == MemberData::Yes)
-    };
-    if Disagreement::find(&members.values().cloned().collect::<Vec<_>>()).is_some() {
-        return None;
-    }
-    log_end::covering_host(context, logs, has_data)
-}
-
-/// Only finds out what the later steps have to rename.
-async fn leave_unsaved(host: &MemberHost<'_>, better: &HostName) -> ActionResult {
-    let script = ". ./settings.sh\n. ./old-data.sh\n";
-    let printed = host.ask(script, &[]).await.map_err(ActionError::Failed)?;
-    let outputs = SavedData {
-        found: "unread".to_owned(),
-        apart: printed.has("apart"),
-        old: printed.get("old").map(str::to_owned),
-        old_log: printed.has("old-log"),
-        ..SavedData::default()
-    };
-    let seen = format!("not read, because {better} has every write of its log");
-    Ok(Report::passes(seen).with_outputs(outputs.into()))
 }
 
 async fn write(host: &MemberHost<'_>) -> ActionResult {

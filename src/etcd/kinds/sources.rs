@@ -11,19 +11,26 @@ use crate::{
     ranking::JudgedSource,
     replay::Replayed,
     replay_plan::{ReplayPlan, UnusedLog},
-    restore::SavedData,
+    save::SavedData,
     survey::data_name,
+    witnesses,
 };
 use actions::prelude::*;
-use etcd_formats::{diff::KeyChange, member::ListedMember, origin::Origin};
+use etcd_formats::{
+    diagnosis::ComparedMembers, diff::KeyChange, member::ListedMember, origin::Origin,
+};
+use session::plans::Soundness;
 use text::words;
 
 /// The details have the other problems.
 const PROBLEMS_SHOWN: usize = 3;
+const PLANS_SHOWN: usize = 2;
 /// The members that the wizard shows below the selected entry.
-const DETAILS: [&str; 6] = [
+const DETAILS: [&str; 8] = [
     "loss",
     "you_get_back",
+    "leases",
+    "no_witness",
     "host",
     "revision",
     "written",
@@ -36,9 +43,12 @@ fields! {
     /// Outputs:
     /// - `files`: the list for a `pick`, the best first. An entry has `id`, `file`, `what`, `host`, `path`, `sha256`,
     ///   `revision`, `keys`, `written`, `age`, `origin`, `installation`, `lacks` (revisions), the numbers `brings_back`, `removes` and
-    ///   `sets_back`, the texts `loss` and `you_get_back`, and `restore.bump`, `restore.title`, `restore.result` and `restore.note`. For
+    ///   `sets_back`, the texts `loss` and `you_get_back`, `leases` and `no_witness`, and `restore.bump`, `restore.revision` (the raised one),
+    ///   `restore.title`, `restore.result`, `restore.note` and `restore.others`. For
     ///   `etcd_restore: fits` it has `bytes`, `version` and `encryption_keys`, and `fails_gate` if that check would fail
     /// - `unfit`: a warning, only if the hosts do not allow a snapshot
+    /// - `doubt`: a warning, only if two copies differ, and no log decides. `members_differ` is true if both are members
+    /// - `unread_on`: the host whose data `save_data` has left for later. The list is then that of `earlier`, with only its snapshots
     /// - `unsearched`: a warning, only if a search for snapshots has failed. With nothing else to restore, the result is unknown
     /// - `without_logs`: a warning, only if a log that may have later writes is not used to its end.
     ///   `unused_logs` lists them
@@ -104,6 +114,8 @@ outputs! {
         version: Option<String> as OrEmpty,
         loss: String,
         you_get_back: Option<String> as OrEmpty,
+        leases: Option<String> as OrEmpty,
+        no_witness: Option<String> as OrEmpty,
         brings_back: Option<String> as OrUnknown,
         removes: Option<String> as OrUnknown,
         sets_back: Option<String> as OrUnknown,
@@ -134,6 +146,8 @@ outputs! {
 
     pub struct RestoreValues {
         bump: u64,
+ revision: u64,
+ others: String,
         title: String,
         result: String,
         note: String,
@@ -148,6 +162,9 @@ outputs! {
         files: Vec<SourceEntry>,
         later: Vec<LaterEntry>,
         unfit: Option<String>,
+ doubt: Option<String>,
+ members_differ: bool as Flag,
+ unread_on: Option<String> as OrEmpty,
         some: bool,
         can_choose: bool,
         file_on: Vec<String>,
@@ -217,6 +234,24 @@ impl Spec for EtcdSources {
 impl Probe for EtcdSources {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let mut members = observe::recorded(context, &self.members, &self.among);
+        let mut saved = self
+            .saved
+            .iter()
+            .flat_map(|register| context.results::<SavedData>(register));
+        if let Some((host, _)) = saved.find(|(_, one)| one.later)
+            && let Some(earlier) = context.optional_result(self.earlier.as_ref())
+            && let Some(chosen) = self
+                .chosen
+                .as_ref()
+                .and_then(|register| Choice::recorded(context, register))
+        {
+            return Ok(as_before_the_stop(
+                earlier,
+                chosen,
+                host,
+                ComparedMembers::new(&members).has_quorum(),
+            ));
+        }
         if self.saved.is_some() {
             limits::refresh(context, &mut members).await;
         }
@@ -241,14 +276,7 @@ impl Probe for EtcdSources {
                         .await?;
                 }
                 if survey.sources.is_empty() && survey.unsearched.is_none() {
-                    let problems = phrase(
-                        " (",
-                        survey
-                            .describe_unused_logs()
-                            .as_ref()
-                            .or(survey.problems.first()),
-                        ")",
-                    );
+                    let problems = phrase(" (", survey.problems.first(), ")");
                     return Ok(Report::fails(format!(
                         "nothing can be restored{problems}. {}",
                         survey.describe_dead_end(context, &self.among)
@@ -274,6 +302,7 @@ impl Probe for EtcdSources {
                 "{why}. Correct that, and try again. Or start with --backup FILE"
             ));
         }
+        survey.mind_earlier_sessions(context);
         let chosen = self
             .chosen
             .as_ref()
@@ -285,6 +314,59 @@ impl Probe for EtcdSources {
             .await
             .map_err(error_text)
     }
+}
+
+/// The list for a chosen snapshot, while the old data is still unread.
+fn as_before_the_stop(
+    mut found: SourcesOutputs,
+    chosen: Choice,
+    host: &HostName,
+    took_writes: bool,
+) -> Report {
+    found
+        .files
+        .retain(|entry| entry.what != Some(Content::SurvivingData));
+    for entry in found.files.iter_mut().filter(|_| took_writes) {
+        entry.loss.push_str(", and any later write up to the stop");
+        entry.lacks = None;
+        if entry.restore.result.starts_with("; lost") {
+            entry.restore.result.clear();
+        }
+    }
+    let outputs = SourcesOutputs {
+        agreed: Some(chosen.id),
+        stands: true,
+        unread_on: Some(host.0.clone()),
+        later: Vec::new(),
+        ..found
+    };
+    Report::passes("the old data is compared after the start").with_outputs(outputs.into())
+}
+
+/// For the outcome. Any other loss has a line of its own.
+pub(crate) fn describe_result(judged: &JudgedSource<'_>) -> String {
+    if judged.lacks == Some(0) {
+        return format!("; lost: {}", judged.describe_loss());
+    }
+    let differences = judged.differences.as_ref();
+    phrase(
+        "; back: ",
+        differences.and_then(|all| all.describe(KeyChange::Deleted)),
+        "",
+    )
+}
+
+/// The plans that are left if this one fails.
+fn describe_others(own: &Choice, all: &[Choice]) -> String {
+    let others = all
+        .iter()
+        .filter(|other| other.name != own.name)
+        .take(PLANS_SHOWN);
+    let others = others.map(|other| format!("With {}, you lose {}.", other.name, other.loss));
+    others.joined_or(
+        " ",
+        "There is no other plan, unless you have a snapshot for --backup FILE.",
+    )
 }
 
 /// The entries that the members' data adds once it is saved. A name that the list already has is not repeated.
@@ -403,22 +485,13 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         agreed: agreed.map(|one| one.id.clone()),
         stands: chosen.is_some() && differs.is_none(),
         differs,
-        files: ranking
-            .sources
-            .iter()
-            .zip(&choices)
-            .enumerate()
-            .map(|(rank, (judged, choice))| {
-                let mut entry = entry(rank, judged, choice, ranking.is_first_a_last_resort);
-                // The choice comes after the stop, when this data has another id.
-                entry.unlisted =
-                    ranking.is_split && !later.is_empty() && !judged.source.is_snapshot();
-                if judged.source.is_replay() {
-                    entry.made_from = survey.replayed_from.clone();
-                }
-                entry
-            })
-            .collect(),
+        files: entries(survey, &ranking, &choices, !later.is_empty()),
+        unread_on: None,
+        doubt: ranking.doubt.as_ref().map(|doubt| doubt.text.clone()),
+        members_differ: ranking
+            .doubt
+            .as_ref()
+            .is_some_and(|doubt| doubt.is_among_members),
         later,
         some: snapshots().next().is_some(),
         perhaps_ahead: ranking.perhaps_ahead.map(|source| source.name.clone()),
@@ -430,7 +503,11 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         without_logs: survey.describe_unused_logs(),
         from_elsewhere: snapshots()
             .next()
-            .filter(|first| first.origin >= Origin::Unknown && first.source.has_keys)
+            .filter(|first| {
+                first.origin >= Origin::Unknown
+                    && first.origin != Origin::GivenUp
+                    && first.source.has_keys
+            })
             .map(|first| first.source.name.clone()),
         members: ranking.lost_members.to_vec(),
         ahead: ranking.ahead.map(|source| source.name.clone()),
@@ -447,12 +524,51 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         .iter()
         .cloned()
         .chain(survey.describe_unused_logs())
+        .chain(outputs.doubt.clone())
+        .chain(outputs.files.iter().filter_map(|one| {
+            Some(format!(
+                "{}, without a witness: {}",
+                one.name,
+                one.no_witness.as_ref()?
+            ))
+        }))
         .chain(losses)
         .take(100)
         .collect();
     Report::passes(parts.join("; "))
         .with_details(details)
         .with_outputs(outputs.into())
+}
+
+fn entries(
+    survey: &SourceSurvey,
+    ranking: &SourceRanking<'_>,
+    choices: &[Choice],
+    is_before_the_stop: bool,
+) -> Vec<SourceEntry> {
+    let own = || {
+        ranking
+            .sources
+            .iter()
+            .filter(|one| one.origin == Origin::Own)
+    };
+    let all = ranking.sources.iter().zip(choices).enumerate();
+    all.map(|(rank, (judged, choice))| {
+        let mut entry = entry(rank, judged, choice, ranking.is_first_a_last_resort);
+        // The choice comes after the stop, when this data has another id.
+        entry.unlisted = (ranking.is_split
+            || judged.loss.doubted.is_some() && judged.soundness == Soundness::Unsound)
+            && is_before_the_stop
+            && !judged.source.is_snapshot();
+        if judged.source.is_replay() {
+            entry.made_from = survey.replayed_from.clone();
+        }
+        let others = survey.witnesses.iter().chain(own().map(|one| one.source));
+        entry.no_witness = witnesses::describe(judged.source, others, &survey.members);
+        entry.restore.others = describe_others(choice, choices);
+        entry
+    })
+    .collect()
 }
 
 fn entry(
@@ -492,8 +608,11 @@ fn entry(
             format!("{} of {}, which has no checksum", source.name, source.host),
         ),
     };
+    let leases = (source.is_snapshot() && (database.leases > 0 || !source.has_keys))
+        .then(|| "Its leases return for their whole time, and so do the locks on them".to_owned());
     let note = [
         phrase("You get back ", &back, ". "),
+        phrase("", &leases, ". "),
         phrase(
             "It has encrypted objects. The API server's encryption config must still have: ",
             &keys,
@@ -505,12 +624,6 @@ fn entry(
             .map(|warning| format!("{warning}. "))
             .collect(),
     ];
-    // Any other loss has a line of its own.
-    let result = if judged.lacks == Some(0) {
-        format!("; lost: {}", judged.describe_loss())
-    } else {
-        phrase("; back: ", &back, "")
-    };
     let is_fit = judged.obstacles.is_empty();
     let now_ms = std::time::UNIX_EPOCH
         .elapsed()
@@ -527,6 +640,8 @@ fn entry(
         version: database.version.clone(),
         loss: choice.loss.clone(),
         you_get_back: back,
+        leases,
+        no_witness: None,
         brings_back: brief(KeyChange::Deleted),
         removes: brief(KeyChange::Created),
         sets_back: brief(KeyChange::Changed),
@@ -568,7 +683,9 @@ fn entry(
         restore: RestoreValues {
             bump: judged.bump,
             title,
-            result,
+            result: describe_result(judged),
+            revision: database.last_change.saturating_add(judged.bump),
+            others: String::new(),
             note: note.concat().trim_end().to_owned(),
         },
     }

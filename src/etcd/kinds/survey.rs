@@ -14,6 +14,7 @@ use crate::{
 };
 use actions::prelude::*;
 use etcd_formats::{
+    copies::Copies,
     database::ReadError,
     diagnosis::ComparedMembers,
     member::{EtcdMemberFacts, ListedMember, MemberData, MemberState, hosts_of},
@@ -28,6 +29,8 @@ pub(crate) const SNAPSHOTS_MAX: usize = 300;
 #[derive(Default)]
 pub struct SourceSurvey {
     pub sources: Vec<RestoreSource>,
+    /// Before the stop: the databases of the other members that take no writes.
+    pub witnesses: Vec<RestoreSource>,
     /// Files that cannot be restored, and places that were not read.
     pub problems: Vec<String>,
     /// The problems of snapshots that are known to be of no use.
@@ -108,7 +111,8 @@ impl SourceSurvey {
                 .then(|| format!("{directory} on {host}"))
         });
         format!(
-            "{}If you find a snapshot, {}start again with --backup FILE",
+            "{}{}If you find a snapshot, {}start again with --backup FILE",
+            phrase("", self.describe_unused_logs(), " "),
             phrase("Keep what is left, which may still have keys: ", left, ". "),
             phrase("copy it to ", directory, ", or "),
         )
@@ -310,10 +314,52 @@ impl SourceSurvey {
             ))
         };
         match reading.await {
-            Ok(current) => self.sources.push(current),
+            Ok(current) => {
+                if current.has_values() {
+                    self.add_other_members(context, &current).await;
+                }
+                self.sources.push(current);
+            }
             Err(why) => self.problems.push(format!(
                 "{name}: its keys cannot be compared before the stop: {why}"
             )),
+        }
+    }
+
+    /// Those that differ from the newest data become sources.
+    async fn add_other_members(&mut self, context: &Context<'_>, current: &RestoreSource) {
+        let cluster = ComparedMembers::new(&self.members);
+        for member in &self.members {
+            let name = HostName(member.host.clone());
+            if member.host != current.host
+                && member.revision > Some(1)
+                && member.state != MemberState::Unknown
+                && !member.has_leader()
+                && !cluster.is_odd(member)
+                && let Ok(host) = MemberHost::named(context, &name)
+                && let Ok(read) = host.read_database(&host.database_path()).await
+            {
+                let other = source(
+                    &host,
+                    host.database_path(),
+                    SourceKind::MemberDatabase,
+                    read,
+                );
+                if Copies::compare(&current.database, &other.database)
+                    .damaged
+                    .is_empty()
+                {
+                    self.witnesses.push(other);
+                } else {
+                    self.sources.push(other);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn set_logged_since(&mut self, host: &str, since: Option<u64>) {
+        for member in self.members.iter_mut().filter(|member| member.host == host) {
+            member.logged_since = since;
         }
     }
 
@@ -324,7 +370,7 @@ impl SourceSurvey {
         context: &Context<'_>,
         register: &str,
     ) -> Result<(), String> {
-        for (name, outputs) in context.results::<crate::restore::SavedData>(register) {
+        for (name, outputs) in context.results::<crate::save::SavedData>(register) {
             let Some(Digits(revision)) = outputs.revision else {
                 continue;
             };
@@ -350,7 +396,12 @@ impl SourceSurvey {
             if could_start && let Some(why) = outputs.without_log {
                 self.unused_logs.push(UnusedLog::whole(name.0.clone(), why));
             }
-            let kind = if outputs.replayed {
+            self.set_logged_since(name.as_str(), outputs.logged_since);
+            let kind = if let Some(why) = outputs.differs {
+                self.unused_logs
+                    .push(UnusedLog::rescued(name.0.clone(), format!("it {why}")));
+                SourceKind::IncompleteRescue
+            } else if outputs.replayed {
                 SourceKind::MemberData
             } else {
                 SourceKind::MemberDatabase
@@ -431,5 +482,6 @@ pub(crate) fn source(
         written_ms: None,
         database: read.database,
         has_keys: read.has_keys,
+        earlier: None,
     }
 }

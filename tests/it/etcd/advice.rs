@@ -48,7 +48,16 @@ fn a_log_shows_panics_and_unreachable_peers_but_no_clean_stop() {
         r#"{"level":"info","msg":"received signal; shutting down"}"#,
         r#"{"level":"error","msg":"setting up serving from embedded etcd failed.","error":"http: Server closed"}"#,
     ];
-    assert_eq!(LogFindings::read(&clean_stop), LogFindings::default());
+    assert_eq!(LogFindings::read(&clean_stop).last_error, None);
+    let [signal, closed] = clean_stop;
+    let ended = [
+        start, panic, start, ready, signal, closed, start, ready, signal, closed, start,
+    ];
+    assert_eq!(LogFindings::read(&ended).stops, 2);
+    assert_eq!(
+        LogFindings::read(&[start, signal, start, signal, start, panic]).stops,
+        0
+    );
 }
 
 #[test]
@@ -214,4 +223,49 @@ fn members_that_no_flag_names_are_found_and_added() {
     ] {
         assert!(said.contains(line), "{line}: {said}");
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn the_process_that_holds_the_port_is_named() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let pid = fs::read_to_string(drill.cluster().join("m2/pid")).unwrap();
+    drill.shell(&format!("kill -STOP {pid}"));
+    drill.ctl("m1", &["endpoint", "health"]);
+    let said = drill
+        .run_runbook("etcd-restore", "inputs: { course: leave it }\nwait: 1s\n")
+        .1;
+    drill.shell(&format!("kill -9 {pid}"));
+    let named = format!("the frozen process {} (etcd) holds its port", pid.trim());
+    assert!(said.contains(&named), "{said}");
+}
+
+#[test]
+#[ignore = "long"]
+fn the_member_that_nobody_can_call_is_named() {
+    if !installed() {
+        return;
+    }
+    let drill = Drill::up("healthy");
+    let list = drill.ctl("m1", &["member", "list"]);
+    let line = list.lines().find(|line| line.contains(" m3,")).unwrap();
+    let id = line.split(',').next().unwrap();
+    drill.ctl(
+        "m1",
+        &["member", "update", id, "--peer-urls=http://127.0.0.1:1"],
+    );
+    drill.shell(&format!(
+        "{WAIT}; until_logged m1 127.0.0.1:1:.connect; until_logged m2 127.0.0.1:1:.connect"
+    ));
+    let said = drill
+        .run_runbook("etcd-restore", "inputs: { course: leave it }\nwait: 1s\n")
+        .1;
+    let named = "m3 is up, but no member can call it at http://127.0.0.1:1";
+    assert!(
+        said.contains(named) && !said.contains("m1 is up, but"),
+        "{said}"
+    );
 }

@@ -31,6 +31,7 @@ fn with(mut database: Database, objects: &[(&str, Vec<u8>)]) -> Database {
             KeyVersion {
                 revision: 1,
                 value_crc: None,
+                ..KeyVersion::default()
             },
         );
     }

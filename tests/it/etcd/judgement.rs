@@ -37,6 +37,8 @@ fn members(descriptions: &str) -> Vec<EtcdMemberFacts> {
                 "stopped" => member.state = MemberState::Stopped,
                 "silent" => member.state = MemberState::Silent,
                 "panics" => member.log.panics_at_start = true,
+                "ended" => member.log.stops = 4,
+                "wrong" => member.set_wrong_data("differs from its log"),
                 "cut" => member.log.peer_error = Some("i/o timeout".to_owned()),
                 "without-m3" => member.list.truncate(2),
                 "alone" => member.list = vec![listed(id)],
@@ -84,6 +86,11 @@ fn no_plan_that_loses_v2_keys_is_recommended() {
         diagnosis.course == Course::Repair && diagnosis.advice.contains("Start m1 once"),
         "{diagnosis:?}"
     );
+    let mut panicking = members.clone();
+    panicking[0].log.panics_at_start = true;
+    let mut diagnosis = ComparedMembers::new(&panicking).diagnose(None);
+    diagnosis.mind_v2_keys(&panicking);
+    assert!(!diagnosis.advice.contains("Start m1"), "{diagnosis:?}");
     let data = [RestoreSource {
         host: "m1".to_owned(),
         path: "db".to_owned(),
@@ -96,6 +103,7 @@ fn no_plan_that_loses_v2_keys_is_recommended() {
         }
         .into(),
         has_keys: true,
+        earlier: None,
     }];
     let ranking = rank(&data, &members, &[]);
     let first = &ranking.sources[0];
@@ -244,6 +252,26 @@ fn each_state_has_its_way_on() {
             Course::Restore,
             "m2, m3 cannot start, each for the same reason: its log",
         ),
+        (
+            "stopped 9 panics, stopped 9, stopped 0",
+            Course::Restore,
+            "another start does not help",
+        ),
+        (
+            "stopped 9 panics, stopped 9, stopped 9",
+            Course::Repair,
+            "Start m2, m3 again",
+        ),
+        (
+            "stopped ended, stopped 9, stopped 0",
+            Course::Repair,
+            "m1 was stopped from outside",
+        ),
+        (
+            "stopped 9 wrong, stopped 9, stopped 0",
+            Course::Restore,
+            "m1 must not start",
+        ),
         ("stopped 99, up 4, up 4", Course::Restore, "lost data"),
         ("up 1, up 1, up 1", Course::Restore, "unless it is new"),
     ] {
@@ -283,6 +311,7 @@ fn source(name: &str, database: Database) -> RestoreSource {
         written_ms: None,
         database: database.into(),
         has_keys: true,
+        earlier: None,
     }
 }
 
@@ -634,4 +663,48 @@ fn a_higher_revision_of_another_history_is_not_recommended() {
         let first = &ranking.sources[0];
         assert!(!first.may_be_default && first.warnings[0].contains("latest has ANOTHER HISTORY"));
     }
+}
+
+#[test]
+fn copies_that_differ_need_a_log_or_a_person() {
+    let truth = hourly(3);
+    let oldest = truth
+        .keys
+        .iter()
+        .min_by_key(|(_, version)| version.revision);
+    let (key, revision) = oldest
+        .map(|(key, one)| (key.clone(), one.revision))
+        .unwrap();
+    let mut flipped = truth.clone();
+    flipped.keys.get_mut(&key).unwrap().value_crc = Some(1);
+    let of_m2 = RestoreSource {
+        host: "m2".to_owned(),
+        ..source("data", truth.clone())
+    };
+    for other in [of_m2, source("hourly-2.db", hourly(2))] {
+        let sources = [source("data", flipped.clone()), other];
+        let mut members = members("stopped 585, stopped 585, stopped 0");
+        let ranking = rank(&sources, &members, &truth.members);
+        let doubt = ranking.doubt.unwrap().text;
+        assert!(
+            doubt.contains("no log says which is right") && doubt.contains(&key),
+            "{doubt}"
+        );
+        for one in &ranking.sources {
+            assert!(!one.may_be_default && one.describe_loss().contains(&key));
+        }
+        members[0].logged_since = Some(revision);
+        let ranking = rank(&sources, &members, &truth.members);
+        let [right, wrong] = &ranking.sources[..] else {
+            panic!()
+        };
+        assert!(ranking.doubt.is_none() && right.may_be_default && right.source.host == "m1");
+        assert!(!wrong.may_be_default && wrong.warnings[0].contains("differs from the log of m1"));
+    }
+    let sources = [
+        source("data", truth.clone()),
+        source("hourly-2.db", hourly(2)),
+    ];
+    let members = members("stopped 585, stopped 0, stopped 0");
+    assert!(rank(&sources, &members, &truth.members).sources[0].may_be_default);
 }

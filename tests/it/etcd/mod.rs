@@ -7,17 +7,21 @@ mod before_the_stop;
 mod clusters;
 mod confirmed_writes;
 mod contents;
+mod damage;
 mod early_copy;
 mod identity;
 mod judgement;
 mod membership;
 mod old_clusters;
 mod plans;
+mod proofs;
 mod readiness;
 mod replay;
 mod rescue;
 mod snapshots;
+mod sound_files;
 mod unprepared;
+mod workload;
 mod wrong_directory;
 
 use std::{

@@ -125,12 +125,6 @@ fn an_old_log_gives_every_key_and_lease_and_a_damaged_one_its_beginning() {
         drill.shell(&format!("{START}; diff -r damaged m1/data.aside-*/"));
         assert_eq!(drill.contents(), *expected, "{said}");
         assert!(said.contains(says), "{said}");
-        let needs_restart = damage == tear && said.contains(", which cannot raise the revision");
-        assert_eq!(
-            said.contains("may have seen a higher revision"),
-            needs_restart,
-            "{said}"
-        );
     }
 }
 

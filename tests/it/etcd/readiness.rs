@@ -6,7 +6,7 @@ use super::{Drill, installed};
 
 #[test]
 #[ignore = "long"]
-fn doctor_fails_only_if_there_are_snapshots_and_none_is_usable() {
+fn doctor_fails_without_a_usable_snapshot() {
     if !installed() {
         return;
     }
@@ -33,7 +33,12 @@ fn doctor_fails_only_if_there_are_snapshots_and_none_is_usable() {
         );
     };
     drill.shell("rm -f m?/snapshots/*; echo done >m1/snapshots/backup.log");
-    expect(0, "NO SNAPSHOT", false);
+    expect(22, "NO SNAPSHOT", false);
+    drill.shell(
+        "cp practice.yaml kept.yaml; sed -i 's/snapshots: [^,}]*/snapshots: none/' practice.yaml",
+    );
+    expect(0, "the inventory says", false);
+    drill.shell("mv kept.yaml practice.yaml");
 
     drill.shell(": >m1/snapshots/new.db");
     expect(22, "new.db is no snapshot", false);

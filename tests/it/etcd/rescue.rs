@@ -17,28 +17,28 @@ use etcd_formats::{
     wal::RaftFiles,
 };
 
-const PAGE: usize = 4096;
+pub const PAGE: usize = 4096;
 const STOP: &str = "for m in m1 m2 m3; do ./member stop $m; done";
 const DATABASE: &str = "m1/data/member/snap/db";
 
 /// A database, with the places of its pages.
 #[derive(Clone)]
-struct Pages(Vec<u8>);
+pub struct Pages(pub Vec<u8>);
 
 impl Pages {
-    fn number(&self, at: usize, len: usize) -> usize {
+    pub fn number(&self, at: usize, len: usize) -> usize {
         let bytes = self.0[at..at + len].iter().rev();
         bytes.fold(0, |number, byte| number << 8 | usize::from(*byte))
     }
 
-    fn root(&self) -> usize {
+    pub fn root(&self) -> usize {
         let newest = [0, PAGE]
             .into_iter()
             .max_by_key(|at| self.number(at + 64, 8));
         self.number(newest.unwrap() + 32, 8)
     }
 
-    fn elements(&self, page: usize) -> impl Iterator<Item = usize> + use<> {
+    pub fn elements(&self, page: usize) -> impl Iterator<Item = usize> + use<> {
         (1..=self.number(page * PAGE + 10, 2)).map(move |place| page * PAGE + 16 * place)
     }
 
@@ -51,7 +51,7 @@ impl Pages {
     }
 
     /// The first page of a bucket that is too large for the root.
-    fn bucket(&self, name: &str) -> usize {
+    pub fn bucket(&self, name: &str) -> usize {
         let leaves = self.leaves(self.root()).into_iter();
         let mut names = leaves
             .flat_map(|leaf| self.elements(leaf))
@@ -64,7 +64,7 @@ impl Pages {
         page
     }
 
-    fn keys(&self) -> Vec<usize> {
+    pub fn keys(&self) -> Vec<usize> {
         self.leaves(self.bucket("key"))
     }
 
@@ -77,7 +77,7 @@ impl Pages {
         self.keys().into_iter().find(has_text).unwrap()
     }
 
-    fn without(&self, pages: &[usize]) -> Vec<u8> {
+    pub fn without(&self, pages: &[usize]) -> Vec<u8> {
         let mut bytes = self.0.clone();
         for page in pages {
             bytes[page * PAGE..][..PAGE].fill(0);
@@ -86,7 +86,7 @@ impl Pages {
     }
 }
 
-fn patched(damaged: &[u8], patch: &Patch) -> Vec<u8> {
+pub fn patched(damaged: &[u8], patch: &Patch) -> Vec<u8> {
     let mut bytes = [&damaged[..patch.length as usize], &patch.appended].concat();
     for (offset, new) in &patch.replaced {
         bytes[*offset as usize..][..new.len()].copy_from_slice(new);
@@ -162,7 +162,7 @@ fn a_page_that_counts_too_few_rows_is_damaged() {
 }
 
 impl Drill {
-    fn ctl_script(&self, lines: &str) {
+    pub(super) fn ctl_script(&self, lines: &str) {
         self.shell(&format!(
             r#"for m in m1 m2 m3; do ./member start $m; done
             . m1/settings; ctl() {{ etcdctl --endpoints $CLIENT --command-timeout 30s "$@"; }}
@@ -197,13 +197,13 @@ impl Drill {
     }
 
     /// Every key with its value, its revisions and its lease.
-    fn all_keys(&self) -> Value {
+    pub(super) fn all_keys(&self) -> Value {
         self.ctl_script("true");
         let all = self.ctl("m1", &["get", "--prefix", "/", "-w", "json"]);
         serde_json::from_str::<Value>(&all).unwrap()["kvs"].take()
     }
 
-    fn damage(&self, database: &[u8], more: &str) {
+    pub(super) fn damage(&self, database: &[u8], more: &str) {
         self.shell(&format!(
             "{STOP}; rm -rf m?/data m?/data.aside-*; cp -a --sparse=always damaged m1/data; {more}"
         ));

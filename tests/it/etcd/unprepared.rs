@@ -334,6 +334,40 @@ fn new_machines_take_the_old_snapshot_only_if_it_is_named() {
 }
 
 #[test]
+fn a_pod_of_a_chart_is_refused_and_a_kubeconfig_is_no_k3s() {
+    if !needs::mounts() {
+        return;
+    }
+    let pod = |id: &str| {
+        format!(
+            "cp /bin/sh etcd; ./etcd -c 'sleep 20; :' --name=e1 --data-dir=/data & until [ $(cat /proc/$!/comm) = etcd ]; do :; done
+            echo 0::/kubepods/burstable/pod{id}/7 >cgroup; mount --bind cgroup /proc/$!/cgroup"
+        )
+    };
+    let kubeconfig =
+        "mkdir -p etc/rancher/k3s; cp -R /etc/passwd /etc/alternatives etc; mount --bind etc /etc";
+    for (setup, is_refused) in [
+        (pod("0a1b2c3d-0a1b-0a1b-0a1b-0a1b2c3d4e5f"), true),
+        (pod("0a1b2c3d0a1b0a1b0a1b0a1b2c3d4e5f"), false),
+        (kubeconfig.to_owned(), false),
+    ] {
+        let rig = Rig::bare();
+        let script = format!(r#"{STAND_IN}; {setup}; "$0" discover west --etcd localhost --out -"#);
+        let ran = Command::new("unshare")
+            .args(["--mount", "--net", "--pid", "--fork", "--mount-proc"])
+            .args(["sh", "-ec", &script, crate::binary()])
+            .current_dir(rig.path(""))
+            .env("XDG_STATE_HOME", rig.state())
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(said.contains("not a static one"), is_refused, "{said}");
+        assert!(said.contains("etcd") && !said.contains("k3s"), "{said}");
+    }
+}
+
+#[test]
 fn k3s_and_rke2_are_sent_to_their_own_restore() {
     if !needs::mounts() {
         return;

@@ -7,7 +7,6 @@ use crate::flags::{next_start::NextStart, running::PORT_FLAG};
 use actions::{
     kinds::{process::find_processes, service::signs::is_descendant},
     listeners::{Listener, on_ports},
-    prelude::*,
 };
 use aurora::vars::SchedulerLifecycle;
 use hosts::ProcessInfo;

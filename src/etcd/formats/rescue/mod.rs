@@ -1,15 +1,15 @@
 //! Plans the rescue of a damaged database: a patch for a copy of the file, on which etcd then replays the member's log.
 //!
 //! The keys are rows in the order of their revisions, so a lost page is a gap in the revisions. If the log reaches back to
-//! before the first gap, the copy ends there, and the replay writes everything again. Otherwise the copy keeps every row
-//! that can be read, and nobody can say what it lacks.
+//! before the first damage, the copy ends there, and the replay writes everything again. Otherwise the copy keeps every row
+//! that can be read. A wrong row then gets the bytes of the log, but nobody can say what a gap lacks.
 
 mod additions;
 mod pages;
 mod patch;
 mod rewind;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use text::words::grouped;
 use thiserror::Error;
@@ -20,8 +20,10 @@ use self::{
     rewind::Rewind,
 };
 use crate::{
-    database::{Database, key_name},
+    database::{Database, ReadError, key_name},
+    log_witness::Comparison,
     member::ListedMember,
+    rows::{COMPACTED, row_key},
     wal::{LogPart, RaftFiles},
 };
 
@@ -37,8 +39,13 @@ pub enum NoRescue {
 }
 
 /// A reason why a rescue may lack something.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Doubt {
+    #[error("it {0}")]
+    History(ReadError),
+    /// The text is that of the comparison.
+    #[error("it {0}")]
+    Differs(String),
     #[error("the changes {} cannot be read", describe_gaps(*.first, *.count))]
     Gaps { first: Gap, count: usize },
     #[error("it begins at a page that may be outdated")]
@@ -103,31 +110,50 @@ impl<'a> DamagedMember<'a> {
         self.log
     }
 
-    /// Ends the copy before its first gap. `None` if the log cannot be proven to continue it from there.
+    /// Ends the copy before its first damage. `None` if the log cannot be proven to continue it from there.
     pub fn rewound(&self) -> Option<Rescue> {
         let rewind = Rewind::find(&self.pages, self.log?)?;
-        self.rescue(rewind.contents(&self.pages), &[])
+        Some(self.rescue(&rewind.contents(&self.pages), Vec::new()))
     }
 
     /// Keeps every row that can be read, and adds the writes that the log is certain about.
     pub fn gathered(&self) -> Result<Rescue, NoRescue> {
         let gaps = self.pages.gaps();
         let mut contents = self.pages.with_freed_leaves(&gaps);
-        if let Some(log) = self.log.filter(|_| !gaps.is_empty()) {
-            additions::add(&mut contents, log, &self.pages.settings());
+        let doubt = match gaps.first() {
+            Some(first) => Some(Doubt::Gaps {
+                first: *first,
+                count: gaps.len(),
+            }),
+            None => self.mend(&mut contents),
+        };
+        if doubt.is_some() {
+            if let Some(log) = self.log {
+                additions::add(&mut contents, log, &self.pages.settings());
+            }
+            // Its history is not whole, so nobody may read it.
+            let revision = contents.database().0.revision;
+            contents.set_meta(COMPACTED, row_key((revision, 0), false));
         }
-        let rescue = self.rescue(contents, &gaps).ok_or(NoRescue::NoKeys)?;
+        let rescue = self.rescue(&contents, Vec::from_iter(doubt));
         if rescue.base.keys.is_empty() {
             return Err(NoRescue::NoKeys);
         }
         Ok(rescue)
     }
 
-    fn rescue(&self, contents: Contents<'_>, gaps: &[Gap]) -> Option<Rescue> {
-        let mut doubts = Vec::from_iter(gaps.first().map(|first| Doubt::Gaps {
-            first: *first,
-            count: gaps.len(),
-        }));
+    /// Returns what is still wrong afterwards.
+    fn mend(&self, contents: &mut Contents<'_>) -> Option<Doubt> {
+        let compare = |database: &Database| {
+            (self.log).map_or_else(Comparison::default, |log| Comparison::of(log, database))
+        };
+        additions::mend(contents, &compare(&contents.database().0).differences);
+        let (database, fault) = contents.database();
+        let differs = compare(&database).describe().map(Doubt::Differs);
+        differs.or(fault.map(Doubt::History))
+    }
+
+    fn rescue(&self, contents: &Contents<'_>, mut doubts: Vec<Doubt>) -> Rescue {
         for (is_doubt, doubt) in [
             (!self.pages.is_current, Doubt::OutdatedRoot),
             (!self.pages.is_whole("lease"), Doubt::Leases),
@@ -138,7 +164,7 @@ impl<'a> DamagedMember<'a> {
                 doubts.push(doubt);
             }
         }
-        let mut base = contents.database()?;
+        let (mut base, _) = contents.database();
         // A restore writes the members anew, so a lost list only matters for the replay.
         if let Some(file) = self.log.and_then(LogPart::last)
             && base.members.is_empty()
@@ -146,34 +172,39 @@ impl<'a> DamagedMember<'a> {
             base.members
                 .push(ListedMember::without_address(file.member_id));
         }
-        Some(Rescue {
-            patch: Patch::new(&contents, self.pages.page_size, self.pages.count),
+        Rescue {
+            patch: Patch::new(contents, self.pages.page_size, self.pages.count),
             base,
             uses_log: self.log.is_some(),
             doubts,
-        })
+        }
     }
 
-    /// True if the replay has given the same revisions as the rows that were intact. A wrong beginning would shift them.
+    /// True if the replay has given the revision that the newest intact row has. A wrong beginning would shift all later ones.
     pub fn agrees_with(&self, result: &Database) -> bool {
-        let (mut rows, mut last) = (BTreeSet::new(), 0);
-        for (key, change) in self.pages.rows() {
-            last = change.at.0;
-            rows.insert((key_name(key), last, change.value_crc));
-        }
-        let revisions: BTreeSet<_> = rows.iter().map(|row| row.1).collect();
-        // A gap can begin or end within a transaction.
-        let gaps = self.pages.gaps();
-        let is_whole = |revision: u64| {
-            let is_split = |gap: &Gap| {
-                gap.after.0 == revision || gap.before.is_some_and(|before| before.0 == revision)
+        let entries = self.log.map(LogPart::entries).unwrap_or_default();
+        let writers = rewind::writers(&entries);
+        let mut rows = BTreeMap::new();
+        for row in self.pages.rows() {
+            let version = row.change.version;
+            let is_unique = |crc| {
+                writers
+                    .get(&(&row.key[..], crc))
+                    .is_some_and(Option::is_some)
             };
-            revisions.contains(&revision) && !gaps.iter().any(is_split)
-        };
-        result.revision >= last
-            && result.keys.iter().all(|(key, version)| {
-                !is_whole(version.revision)
-                    || rows.contains(&(key.clone(), version.revision, version.value_crc))
-            })
+            if !version.is_garbled && version.value_crc.is_some_and(is_unique) {
+                rows.insert((key_name(&row.key), version.value_crc), version.revision);
+            }
+        }
+        let both = result.keys.iter().filter_map(|(key, version)| {
+            Some((
+                version.revision,
+                *rows.get(&(key.clone(), version.value_crc))?,
+            ))
+        });
+        rows.values().all(|revision| *revision <= result.revision)
+            && both
+                .max()
+                .is_none_or(|(replayed, stored)| replayed == stored)
     }
 }

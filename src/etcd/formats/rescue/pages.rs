@@ -2,35 +2,45 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
 };
 
 use super::NoRescue;
 use crate::{
-    bolt::{BoltReader, Element, LoosePages, Node},
-    database::{Change, Database, Pair, assemble, summarize},
+    bolt::{BoltReader, Element, Node, Pages, Reached},
+    database::{Database, ReadError},
     protobuf::Message,
+    rows::{
+        APPLIED_INDEX, Change, Pair, Position, assemble, lacks_rows_between, row_key, summarize,
+    },
 };
 
 pub(super) const KEYS: &str = "key";
 
-/// A revision, and the place within its transaction.
-pub(super) type Position = (u64, u64);
 /// The pairs of a bucket other than that of the keys.
-pub(super) type Bucket = BTreeMap<Vec<u8>, Vec<u8>>;
+pub(crate) type Bucket = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// A row of the keys stays on its page, so its value is not kept.
+#[derive(Clone)]
+pub(super) struct Row {
+    pub key: Vec<u8>,
+    pub change: Change,
+    /// The offset and the length of its message in the file.
+    pub place: (u64, usize),
+}
+
 pub(super) enum Stored {
-    Row { key: Vec<u8>, change: Change },
+    Row(Box<Row>),
     Other { key: Vec<u8>, value: Vec<u8> },
 }
 
-fn keep(key: &[u8], value: &[u8]) -> Stored {
+fn keep(key: &[u8], value: &[u8], offset: u64) -> Stored {
     match summarize(key, value) {
-        Pair::Change(change) => Stored::Row {
+        Pair::Change(change) => Stored::Row(Box::new(Row {
             key: Message::parse(value).unwrap_or_default().bytes(1).to_vec(),
             change,
-        },
+            place: (offset, value.len()),
+        })),
         _ => Stored::Other {
             key: key.to_vec(),
             value: value.to_vec(),
@@ -60,22 +70,19 @@ pub struct Gap {
 pub(super) struct Leaf {
     /// `None` if the rows are so few that they are inside the root.
     pub page: Option<u64>,
-    pub rows: Vec<(Vec<u8>, Change)>,
+    pub rows: Vec<Row>,
     /// True if the copy drops its last rows.
     pub is_cut: bool,
 }
 
 impl Leaf {
-    fn of(page: Option<u64>, node: &Node<Stored>) -> Option<Self> {
-        let Node::Leaf(elements) = node else {
-            return None;
-        };
+    fn of(page: Option<u64>, elements: &[Element<Stored>]) -> Option<Self> {
         let rows = elements.iter().map(|element| match element {
-            Element::Pair(Stored::Row { key, change }) => Some((key.clone(), change.clone())),
+            Element::Pair(Stored::Row(row)) => Some(Row::clone(row)),
             _ => None,
         });
         let rows: Vec<_> = rows.collect::<Option<_>>()?;
-        let is_sorted = rows.is_sorted_by(|one, next| one.1.at < next.1.at);
+        let is_sorted = rows.is_sorted_by(|one, next| one.change.at < next.change.at);
         (is_sorted && !rows.is_empty()).then_some(Self {
             page,
             rows,
@@ -84,36 +91,25 @@ impl Leaf {
     }
 
     pub fn first(&self) -> Position {
-        self.rows.first().map_or((0, 0), |(_, change)| change.at)
+        self.rows.first().map_or((0, 0), |row| row.change.at)
     }
 
     pub fn last(&self) -> Position {
-        self.rows.last().map_or((0, 0), |(_, change)| change.at)
+        self.rows.last().map_or((0, 0), |row| row.change.at)
     }
 
     /// The key of its first row, by which a branch finds it.
     pub fn separator(&self) -> Vec<u8> {
         let first = self.rows.first();
-        let is_deletion = first.is_some_and(|(_, change)| change.value_crc.is_none());
+        let is_deletion = first.is_some_and(|row| row.change.is_deletion());
         row_key(self.first(), is_deletion)
     }
 
     pub fn end_before(&mut self, end: Position) {
-        let kept = self.rows.partition_point(|(_, change)| change.at < end);
+        let kept = self.rows.partition_point(|row| row.change.at < end);
         self.is_cut |= kept < self.rows.len();
         self.rows.truncate(kept);
     }
-}
-
-pub(super) fn row_key((revision, place): Position, is_deletion: bool) -> Vec<u8> {
-    let mark: &[u8] = if is_deletion { b"t" } else { b"" };
-    [
-        &revision.to_be_bytes()[..],
-        b"_",
-        &place.to_be_bytes(),
-        mark,
-    ]
-    .concat()
 }
 
 /// What the patched copy has.
@@ -123,23 +119,35 @@ pub(super) struct Contents<'a> {
     pub inline_page: &'a [u8],
     /// New rows, after all others.
     pub added: Bucket,
+    /// The messages that replace those of wrong rows, by their offsets.
+    pub mended: Vec<(u64, Vec<u8>)>,
     pub buckets: BTreeMap<Vec<u8>, Bucket>,
 }
 
 impl Contents<'_> {
-    pub fn rows(&self) -> impl Iterator<Item = &(Vec<u8>, Change)> {
+    pub fn rows(&self) -> impl Iterator<Item = &Row> {
         self.leaves.iter().flat_map(|leaf| &leaf.rows)
     }
 
-    pub fn database(&self) -> Option<Database> {
+    pub fn set_meta(&mut self, key: &[u8], value: Vec<u8>) {
+        let meta = self.buckets.entry(b"meta".into()).or_default();
+        meta.insert(key.into(), value);
+    }
+
+    /// Also returns the first fault of its history.
+    pub fn database(&self) -> (Database, Option<ReadError>) {
         let pairs = |bucket: &Bucket| -> Vec<_> {
             let pairs = bucket.iter();
             pairs.map(|(key, value)| summarize(key, value)).collect()
         };
-        let rows = self.rows().map(|(_, change)| Pair::Change(change.clone()));
-        let keys = (KEYS.into(), rows.chain(pairs(&self.added)).collect());
-        let others = (self.buckets.iter()).map(|(name, bucket)| (name.clone(), pairs(bucket)));
-        assemble(others.chain([keys]).collect()).ok()
+        let rows = self.rows().map(|row| Pair::Change(row.change.clone()));
+        let keys = (KEYS.as_bytes(), rows.chain(pairs(&self.added)).collect());
+        let others = (self.buckets.iter()).map(|(name, bucket)| (&name[..], pairs(bucket)));
+        let all: Vec<_> = others.chain([keys]).collect();
+        let all = all
+            .iter()
+            .map(|(name, pairs)| (*name, pairs.iter().collect()));
+        assemble(all.collect())
     }
 }
 
@@ -158,53 +166,18 @@ pub(super) struct IntactPages {
     incomplete: BTreeSet<Vec<u8>>,
 }
 
-/// A leaf of a tree: its page, and the key under which its branch has it.
-struct Reached<'a> {
-    page: Option<u64>,
-    separator: Option<&'a [u8]>,
-    node: &'a Node<Stored>,
-}
-
-/// Returns the leaves below a node in their order, and `None` for each page that cannot be read.
-fn walk<'a>(pages: &'a LoosePages<Stored>, root: &'a Node<Stored>) -> Vec<Option<Reached<'a>>> {
-    let (mut leaves, mut seen) = (Vec::new(), BTreeSet::new());
-    let mut pending = vec![(None, None, Some(root))];
-    while let Some((page, separator, node)) = pending.pop() {
-        match node {
-            Some(Node::Branch(children)) => {
-                for (key, child) in children.iter().rev() {
-                    let node = pages.nodes.get(child).filter(|_| seen.insert(*child));
-                    let key = Some(&key[..]).filter(|key| !key.is_empty());
-                    pending.push((Some(*child), key, node));
-                }
-            }
-            node => leaves.push(node.map(|node| Reached {
-                page,
-                separator,
-                node,
-            })),
-        }
-    }
-    leaves
-}
-
 /// The buckets below a root, each with its own root and its raw value.
 type Root<'a> = BTreeMap<&'a [u8], (&'a Node<Stored>, &'a [u8])>;
 
-fn root_at(pages: &LoosePages<Stored>, page: u64) -> Option<Root<'_>> {
+fn root_at(pages: &Pages<Stored>, page: u64) -> Option<Root<'_>> {
     let node = pages.nodes.get(&page)?;
-    // The branches of the keys are large, and begin with a number.
-    if let Node::Branch(children) = node
-        && !children.first()?.0.first()?.is_ascii_alphabetic()
-    {
+    // The trees of the keys are large, and begin with a number.
+    if !node.first_key().first()?.is_ascii_alphabetic() {
         return None;
     }
     let mut root = Root::new();
-    for leaf in walk(pages, node) {
-        let Node::Leaf(elements) = leaf?.node else {
-            return None;
-        };
-        for element in elements {
+    for leaf in pages.leaves(node, &mut HashSet::new()) {
+        for element in leaf.ok()?.elements {
             let Element::Bucket {
                 name,
                 root: own,
@@ -221,29 +194,24 @@ fn root_at(pages: &LoosePages<Stored>, page: u64) -> Option<Root<'_>> {
 }
 
 /// Returns the pairs that can be read, and whether that is all of them.
-fn read_bucket(pages: &LoosePages<Stored>, name: &[u8], root: &Node<Stored>) -> (Bucket, bool) {
+fn read_bucket(pages: &Pages<Stored>, name: &[u8], root: &Node<Stored>) -> (Bucket, bool) {
     let fits = |key: &[u8], value: &[u8]| match name {
         b"lease" => key.len() == 8 && Message::parse(value).is_some(),
         b"authUsers" | b"authRoles" => Message::parse(value).is_some_and(|one| one.bytes(1) == key),
         _ => !key.is_empty(),
     };
-    let pairs_of = |leaf: Reached<'_>| {
-        let Node::Leaf(elements) = leaf.node else {
-            return None;
-        };
-        let pairs = elements.iter().map(|element| match element {
+    let pairs_of = |leaf: Reached<'_, Stored>| {
+        let pairs = leaf.elements.iter().map(|element| match element {
             Element::Pair(Stored::Other { key, value }) if fits(key, value) => {
                 Some((key.clone(), value.clone()))
             }
             _ => None,
         });
-        let pairs: Vec<_> = pairs.collect::<Option<_>>()?;
-        let first = pairs.first().map(|(key, _)| &key[..]);
-        (leaf.separator.is_none() || leaf.separator == first).then_some(pairs)
+        pairs.collect::<Option<Vec<_>>>()
     };
     let (mut bucket, mut is_whole) = (Bucket::new(), true);
-    for leaf in walk(pages, root) {
-        match leaf.and_then(pairs_of) {
+    for leaf in pages.leaves(root, &mut HashSet::new()) {
+        match leaf.ok().and_then(pairs_of) {
             Some(pairs) => bucket.extend(pairs),
             None => is_whole = false,
         }
@@ -251,15 +219,13 @@ fn read_bucket(pages: &LoosePages<Stored>, name: &[u8], root: &Node<Stored>) -> 
     (bucket, is_whole)
 }
 
-pub(super) const APPLIED_INDEX: &[u8] = b"consistent_index";
-
-fn applied_index(pages: &LoosePages<Stored>, root: &Root<'_>) -> Option<u64> {
+fn applied_index(pages: &Pages<Stored>, root: &Root<'_>) -> Option<u64> {
     let (meta, _) = read_bucket(pages, b"meta", root.get(&b"meta"[..])?.0);
     Some(u64::from_be_bytes(*meta.get(APPLIED_INDEX)?.first_chunk()?))
 }
 
 /// Returns the newest root, and whether that is proven.
-fn choose_root(pages: &LoosePages<Stored>, log_end: Option<u64>) -> Option<(Root<'_>, bool)> {
+fn choose_root(pages: &Pages<Stored>, log_end: Option<u64>) -> Option<(Root<'_>, bool)> {
     let named = |place: usize| root_at(pages, *pages.roots.get(place)?);
     let index = |root: &Root<'_>| applied_index(pages, root);
     match (named(0), named(1)) {
@@ -284,10 +250,10 @@ impl RescueReader {
 
     /// `log_end` is the index of the last entry in the member's log.
     pub(super) fn finish(self, log_end: Option<u64>) -> Result<IntactPages, NoRescue> {
-        let pages = self.0.into_pages().ok_or(NoRescue::NoRoot)?;
+        let pages = self.0.finish().map_err(|_| NoRescue::NoRoot)?;
         let (root, is_current) = choose_root(&pages, log_end).ok_or(NoRescue::NoRoot)?;
         let mut intact = IntactPages {
-            page_size: pages.page_size,
+            page_size: pages.size,
             count: pages.count,
             is_current,
             leaves: Vec::new(),
@@ -312,30 +278,27 @@ impl RescueReader {
         let used: BTreeSet<_> = used.flatten().collect();
         let others = pages.nodes.iter().filter(|(page, _)| !used.contains(page));
         intact.loose = others
-            .filter_map(|(page, node)| Leaf::of(Some(*page), node))
+            .filter_map(|(page, node)| match node {
+                Node::Leaf { elements, .. } => Leaf::of(Some(*page), elements),
+                Node::Branch(_) => None,
+            })
             .collect();
         (intact.loose).sort_by_key(|leaf| (leaf.first(), Reverse(leaf.last()), leaf.page));
         Ok(intact)
     }
 }
 
-/// A page can be readable, and yet have the contents that it had before it was freed. Its branch then has another key for it.
-fn key_leaves(pages: &LoosePages<Stored>, root: &Node<Stored>) -> Vec<Option<Leaf>> {
-    if matches!(root, Node::Leaf(rows) if rows.is_empty()) {
+fn key_leaves(pages: &Pages<Stored>, root: &Node<Stored>) -> Vec<Option<Leaf>> {
+    if matches!(root, Node::Leaf { elements, .. } if elements.is_empty()) {
         return Vec::new();
     }
-    let mut last = (0, 0);
-    let leaves = walk(pages, root).into_iter().map(|reached| {
-        let reached = reached?;
-        let leaf = Leaf::of(reached.page, reached.node)?;
-        let is_expected = reached.separator.is_none_or(|key| key == leaf.separator());
-        if !is_expected || leaf.first() <= last {
-            return None;
-        }
-        last = leaf.last();
-        Some(leaf)
-    });
-    leaves.collect()
+    let leaves = pages.leaves(root, &mut HashSet::new()).into_iter();
+    leaves
+        .map(|leaf| {
+            leaf.ok()
+                .and_then(|leaf| Leaf::of(leaf.page, leaf.elements))
+        })
+        .collect()
 }
 
 impl IntactPages {
@@ -349,27 +312,28 @@ impl IntactPages {
 
     /// The database without its keys.
     pub fn settings(&self) -> Database {
-        self.contents(Vec::new()).database().unwrap_or_default()
+        self.contents(Vec::new()).database().0
     }
 
-    pub fn rows(&self) -> impl Iterator<Item = &(Vec<u8>, Change)> {
+    pub fn rows(&self) -> impl Iterator<Item = &Row> {
         self.leaves.iter().flatten().flat_map(|leaf| &leaf.rows)
     }
 
     pub fn gaps(&self) -> Vec<Gap> {
-        // Each write has the next revision, and only a compaction removes rows. The first write has revision 2.
-        let compacted = self.settings().compacted.max(1);
+        let compacted = self.settings().compacted;
         let (mut gaps, mut after, mut is_lost) = (Vec::new(), (0, 0), false);
         for leaf in &self.leaves {
             let Some(leaf) = leaf else {
                 is_lost = true;
                 continue;
             };
-            if is_lost || leaf.first().0 > after.0.max(compacted) + 1 {
-                let before = Some(leaf.first());
-                gaps.push(Gap { after, before });
+            for Row { change, .. } in &leaf.rows {
+                if is_lost || lacks_rows_between(after, change.at, compacted) {
+                    let before = Some(change.at);
+                    gaps.push(Gap { after, before });
+                }
+                (after, is_lost) = (change.at, false);
             }
-            (after, is_lost) = (leaf.last(), false);
         }
         gaps.extend(is_lost.then_some(Gap {
             after,
@@ -383,6 +347,7 @@ impl IntactPages {
             leaves,
             inline_page: &self.inline_page,
             added: Bucket::new(),
+            mended: Vec::new(),
             buckets: self.buckets.clone(),
         }
     }
@@ -391,7 +356,7 @@ impl IntactPages {
     pub fn up_to(&self, revision: u64) -> Contents<'_> {
         let mut leaves: Vec<_> = self.leaves.iter().flatten().cloned().collect();
         for leaf in &mut leaves {
-            leaf.end_before((revision + 1, 0));
+            leaf.end_before((revision.saturating_add(1), 0));
         }
         leaves.retain(|leaf| !leaf.rows.is_empty());
         self.contents(leaves)
@@ -417,6 +382,7 @@ impl IntactPages {
         for (leaf, next) in leaves.iter_mut().zip(starts) {
             leaf.end_before(next);
         }
+        leaves.retain(|leaf| !leaf.rows.is_empty());
         self.contents(leaves)
     }
 }

@@ -1,7 +1,7 @@
 //! Writes a new tree for the intact leaves of a bbolt file. The leaves stay where they are, and every other page becomes free.
 
 use super::pages::{Bucket, Contents, KEYS};
-use crate::bolt::{BRANCH, HEADER, LEAF, MAGIC, meta_checksum};
+use crate::bolt::{BRANCH, HEADER, LEAF, MAGIC, Meta, meta_checksum};
 
 const META: u64 = 4;
 /// bbolt then finds the free pages itself.
@@ -10,7 +10,7 @@ const NO_FREELIST: u64 = u64::MAX;
 const CHILDREN_MAX: usize = 100;
 const PAIRS_MAX: usize = 32;
 
-/// Turns a copy of the damaged file into a sound database.
+/// The changes to a copy of a database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Patch {
     /// The copy is cut to this length first.
@@ -36,7 +36,7 @@ impl Patch {
             first_page: page_count,
             pages: Vec::new(),
         };
-        let (mut replaced, mut leaves) = (Vec::new(), Vec::new());
+        let (mut replaced, mut leaves) = (contents.mended.clone(), Vec::new());
         for leaf in &contents.leaves {
             let (count, mut inline) = (leaf.rows.len(), contents.inline_page.to_vec());
             let behind_cut = (count + 1) * HEADER;
@@ -60,18 +60,27 @@ impl Patch {
             let leaves = writer.leaves(bucket, false);
             roots.push((name.clone(), writer.tree(leaves)));
         }
-        let header = |(name, root): Child| (name, [root.to_le_bytes(), [0; 8]].concat());
-        let leaves = writer.leaves(&roots.into_iter().map(header).collect(), true);
-        let root = writer.tree(leaves);
-        for page in [0, 1] {
-            replaced.push((page * page_size as u64, writer.meta(page, root)));
-        }
-        Self {
-            length: page_count * page_size as u64,
-            appended: writer.pages,
-            replaced,
-        }
+        let roots = roots
+            .into_iter()
+            .map(|(name, root)| (name, bucket_at(root)));
+        writer.finish(&roots.collect(), replaced)
     }
+
+    /// Gives one bucket of a sound file these pairs. `root` has the raw value of each bucket.
+    pub(crate) fn for_bucket(mut root: Bucket, name: &[u8], pairs: &Bucket, meta: Meta) -> Self {
+        let mut writer = Writer {
+            page_size: meta.page_size,
+            first_page: meta.pages,
+            pages: Vec::new(),
+        };
+        let leaves = writer.leaves(pairs, false);
+        root.insert(name.to_vec(), bucket_at(writer.tree(leaves)));
+        writer.finish(&root, Vec::new())
+    }
+}
+
+fn bucket_at(root: u64) -> Vec<u8> {
+    [root.to_le_bytes(), [0; 8]].concat()
 }
 
 fn page_header(page: u64, kind: u64, count: usize, overflow: usize) -> Vec<u8> {
@@ -84,6 +93,19 @@ fn word(number: usize) -> [u8; 4] {
 }
 
 impl Writer {
+    fn finish(mut self, buckets: &Bucket, mut replaced: Vec<(u64, Vec<u8>)>) -> Patch {
+        let leaves = self.leaves(buckets, true);
+        let root = self.tree(leaves);
+        for page in [0, 1] {
+            replaced.push((page * self.page_size as u64, self.meta(page, root)));
+        }
+        Patch {
+            length: self.first_page * self.page_size as u64,
+            appended: self.pages,
+            replaced,
+        }
+    }
+
     fn next_page(&self) -> u64 {
         self.first_page + (self.pages.len() / self.page_size) as u64
     }

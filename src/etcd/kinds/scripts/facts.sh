@@ -96,6 +96,7 @@ fi
 # A member that keeps crashing can end during these checks.
 if [ -n "$own" ] && grep -qsa . "/proc/$own/cmdline"; then
   echo "running yes"
+  ! is_managed_pod "/proc/$own" "${SETTINGS_FILE:-/etc/kubernetes/manifests/etcd.yaml}" "${MEMBER#*=}" || echo "managed-pod yes"
   echo "client-urls $(setting listen-client-urls)"
   if [ -r "/proc/$own/environ" ] && { [ -z "$config" ] || [ -n "$configured" ]; }; then echo "flags-known yes"; fi
 elif [ -s "$DATA_DIR/member/snap/db" ] && command -v flock >/dev/null && ! flock -sn "$DATA_DIR/member/snap/db" true; then

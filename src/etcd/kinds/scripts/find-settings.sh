@@ -23,3 +23,11 @@ find_settings() {
   find_dated moved "${1%/*/*}" /root /home /tmp -maxdepth 2 -type f -name "${1##*/}*" -user "$(stat -Lc %u "${1%/*/*}")" ! -perm -o+w 2>/dev/null |
     sort -rn | sed -n '1s/^[^ ]* //p'
 }
+
+# is_managed_pod PROCESS MANIFEST TEXT: true if the process in /proc is in a pod that is not a static one. The id of a static
+# pod has no dashes. Its manifest has the text, or names a configuration file.
+is_managed_pod() {
+  group=$(grep -s kubepods "$1/cgroup") && [ "$group" != "$(grep -s kubepods /proc/self/cgroup)" ] || return 1
+  ! printf '%s\n' "$group" | grep -qE 'pod[0-9a-f]{32}' || return 1
+  printf '%s\n' "$group" | grep -qE 'pod[0-9a-f]{8}[-_][0-9a-f]{4}' || ! grep -qsF -e "${3:-no address}" -e config-file "$(find_settings "$2")"
+}

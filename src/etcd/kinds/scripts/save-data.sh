@@ -1,5 +1,5 @@
 #!/bin/sh
-# save-data.sh TO ENDING DATA [BASE LOGS START]: writes the data of a stopped member to the file TO.
+# save-data.sh TO ENDING DATA [BASE LOGS START MEMBER LOG]: writes the data of a stopped member to the file TO.
 # The last writes are only in the write-ahead log, so etcd starts on a copy, isolated from the other members, and replays that log.
 # If it cannot, the database is used alone.
 #   TO      is replaced. If it is empty, the runbook uses fixed names, and files that have them already are kept
@@ -8,12 +8,13 @@
 #   BASE    takes the place of the database, and may be empty
 #   LOGS    the only files of the log that etcd may see. With `none`, it starts as a new member with the data of BASE
 #   START   empty, or the name and the escaped bytes of the only file .snap that it may see
+#   MEMBER  the directory `member`, and LOG that of the log, if they were renamed
 to=$1 ending=$2 had=$3 base=${4:-} used=${5:-} start=${6:-}
 . ./settings.sh
 . ./programs.sh
 . ./old-data.sh
 
-logs=${WAL_DIR:-$DATA_DIR/member/wal} pid=''
+from=${7:-$DATA_DIR/member} logs=${8:-${WAL_DIR:-$DATA_DIR/member/wal}} pid=''
 copy=$(scratch replay) || exit 1
 umask 077
 if [ -z "$to" ]; then
@@ -22,13 +23,13 @@ if [ -z "$to" ]; then
 fi
 rm -f "$to" || exit 1
 rm -rf "$copy" || exit 1
-[ -n "$used" ] || [ -s "$DATA_DIR/member/snap/db" ] || exit 0
+[ -n "$used" ] || [ -s "$from/snap/db" ] || exit 0
 mkdir -m 700 "$copy" && cd "$copy" || exit 1
 # Only the etcd that starts here is stopped. Other members can run on this host.
 trap '[ -z "$pid" ] || kill "$pid" 2>/dev/null; cd /; rm -rf "$copy"' EXIT
 
 prepare_log() {
-  [ "$logs" = "$DATA_DIR/member/wal" ] || { rm -rf member/wal && cp -aL "$logs" member/wal; } || exit 1
+  [ "$logs" = "$from/wal" ] || { rm -rf member/wal && cp -aL "$logs" member/wal; } || exit 1
   [ -z "$used" ] || for file in member/wal/*.wal; do
     case " $used " in *" ${file##*/} "*) ;; *) rm "$file" || exit 1 ;; esac
   done
@@ -46,11 +47,11 @@ new_log() {
 replay() {
   if [ "$used" = none ]; then new_log || return 1; else prepare_log; fi
   echo "replaying the write-ahead log …" >&2
-  # This etcd has no certificates.
+  # This etcd has no certificates. With the member's peer address, it would be taken for the member.
   unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
   env -i PATH="$PATH" etcd --name "${MEMBER%%=*}" --data-dir . --force-new-cluster \
     --listen-client-urls unix://client:0 --advertise-client-urls http://127.0.0.1:1 --listen-peer-urls unix://peer:0 \
-    --initial-advertise-peer-urls "${MEMBER#*=}" --initial-cluster "$MEMBER" --quota-backend-bytes=-1 >log 2>&1 &
+    --initial-advertise-peer-urls http://127.0.0.1:1 --initial-cluster "${MEMBER%%=*}=http://127.0.0.1:1" --quota-backend-bytes=-1 >log 2>&1 &
   pid=$! end=$(($(date +%s) + 600))
   # It serves clients only when it has replayed the whole log.
   until grep -q "ready to serve client requests" log; do
@@ -65,9 +66,9 @@ replay() {
 echo "copying the data …" >&2
 # Through a link, etcd would change the original.
 mkdir member || exit 1
-[ ! -e "$DATA_DIR/member/wal" ] || cp -aL "$DATA_DIR/member/wal" member/ || exit 1
+[ ! -e "$from/wal" ] || cp -aL "$from/wal" member/ || exit 1
 if [ -z "$used" ]; then
-  cp -aL "$DATA_DIR/member/snap" member/ || exit 1
+  cp -aL "$from/snap" member/ || exit 1
 else
   mkdir member/snap || exit 1
   [ -z "$start" ] || printf %b "${start#* }" >"member/snap/${start%% *}" || exit 1
@@ -92,7 +93,7 @@ echo "without-log $problem"
 if [ -n "$problem" ]; then
   [ -z "$used" ] || exit 0
   # A start that failed may have changed the copy.
-  [ -z "$started" ] || cp "$DATA_DIR/member/snap/db" member/snap/db || exit 1
+  [ -z "$started" ] || cp "$from/snap/db" member/snap/db || exit 1
 fi
 # The file leaves the directory that has kept others from it.
 chmod go= member/snap/db || exit 1

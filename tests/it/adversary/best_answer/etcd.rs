@@ -109,6 +109,7 @@ impl Data {
                         KeyVersion {
                             revision,
                             value_crc: None,
+                            ..KeyVersion::default()
                         },
                     )
                 })
@@ -135,6 +136,7 @@ impl Data {
                 .then(|| i64::from(self.changes().unwrap_or(0)) * 86_400_000),
             database: self.database().into(),
             has_keys: true,
+            earlier: None,
         }
     }
 }
@@ -370,6 +372,10 @@ impl Members {
             }
             (_, Some(EtcdRestore::CommonCa { .. } | EtcdRestore::Fits { .. })) => {
                 return Report::passes("no obstacle");
+            }
+            (_, Some(EtcdRestore::Verify { .. })) => {
+                return Report::passes("served")
+                    .with_outputs(json!({ "is_same": "yes", "seen": "served" }));
             }
             (Some(plan), _) => plan.check(&context),
             (_, Some(restore)) => restore.check(&context),
