@@ -398,7 +398,6 @@ phases:
           headline: What do you want to restore to {{ cluster.name }}?
           means: The numbers are objects or keys that differ from the newest data. Nothing is changed yet.
           costs: |-
-            {{ outputs.early.doubt }}
             {{ outputs.early.without_logs }}
             {{ outputs.early.unsearched }}
         danger: reads
@@ -664,7 +663,6 @@ phases:
           means: The numbers are objects or keys that differ from the newest data. The old data will be renamed and kept.
           costs: |-
             {{ outputs.found.differs }}
-            {{ outputs.found.doubt }}
             {{ outputs.found.without_logs }}
             {{ outputs.found.unsearched }}
         danger: reads
@@ -1089,8 +1087,9 @@ phases:
           means: >-
             The cluster is then as it was before: {{ outputs.diagnosis.headline }}. Its revision goes back, so restart the clients
             that watch for changes afterwards.
-          costs: You lose every write after revision {{ inputs.source.revision }} of the restored data, which is renamed and kept.
+          costs: You lose every write since the restore. The restored data is renamed and kept.
         danger: reads
+        reminder: Restart the clients that watch {{ cluster.name }}. They may have seen a higher revision, and would miss changes.
         confirm: { type: "lose all writes to {{ cluster.name }} since the restore" }
         do:
           - etcd_restore: { lost: { what: every write between the restore and the return to the old data } }

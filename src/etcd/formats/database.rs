@@ -49,6 +49,8 @@ pub enum ReadError {
     Sequence(u64),
     #[error("is DAMAGED: it does not say which entries of the log it has")]
     NoIndex,
+    #[error("is DAMAGED: one of its leases cannot be read")]
+    Lease,
     /// Nothing is known about its contents.
     #[error("cannot be read: {0}")]
     Access(String),
@@ -93,7 +95,7 @@ pub struct Database {
     pub keys: BTreeMap<String, KeyVersion>,
     /// The keys whose last change since the compaction is a deletion. True if the end of a lease may have caused that.
     pub deleted: BTreeMap<String, bool>,
-    pub leases: u64,
+    pub leases: BTreeSet<u64>,
     /// The uid of the namespace `kube-system`, which survives a restore.
     pub kubernetes_uid: Option<String>,
     /// The names of the keys that the API server needs to decrypt its objects.

@@ -590,7 +590,7 @@ impl<'a> ComparedMembers<'a> {
             };
             let replace = phrase(
                 " etcd panics at every start on ",
-                [hosts_of(panicking)],
+                (!panicking.is_empty()).then(|| hosts_of(panicking)),
                 ": replace that once the others serve.",
             );
             (Course::Repair, headline, advice + &replace)

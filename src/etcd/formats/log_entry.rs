@@ -138,7 +138,7 @@ impl Condition {
 /// A change outside the keys. It can decide whether etcd accepts a later write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    Grant(u64),
+    Grant { lease: u64, seconds: u64 },
     Revoke(u64),
     Compaction,
     Alarm { is_on: bool },
@@ -220,7 +220,10 @@ fn effect_of(field: usize, bytes: &[u8]) -> Option<Effect> {
     let number = |field| Some(Message::parse(bytes)?.number(field));
     Some(match field {
         COMPACTION => Effect::Compaction,
-        LEASE_GRANT => Effect::Grant(number(2)?),
+        LEASE_GRANT => Effect::Grant {
+            lease: number(2)?,
+            seconds: number(1)?,
+        },
         LEASE_REVOKE => Effect::Revoke(number(1)?),
         ALARM => match number(1)? {
             1 => Effect::Alarm { is_on: true },
@@ -273,7 +276,7 @@ pub(crate) fn fates<'a>(
             || entry.may_fail
             || needed.any(|lease| lease != 0 && !leases.contains(&lease));
         match entry.effect {
-            Some(Effect::Grant(lease)) if !may_be_refused => _ = leases.insert(lease),
+            Some(Effect::Grant { lease, .. }) if !may_be_refused => _ = leases.insert(lease),
             Some(Effect::Revoke(lease)) => may_be_refused |= !leases.remove(&lease),
             _ => {}
         }

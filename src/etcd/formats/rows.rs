@@ -25,6 +25,7 @@ pub(crate) enum Pair {
     Version(String),
     HasAuth(bool),
     AuthRevision(u64),
+    Lease(u64),
     Other,
 }
 
@@ -65,10 +66,20 @@ pub(crate) fn summarize(key: &[u8], value: &[u8]) -> Pair {
         b"clusterVersion" => Some(Pair::Version(key_name(value))),
         b"authEnabled" => Some(Pair::HasAuth(value != [0])),
         b"authRevision" => big_endian(value).map(Pair::AuthRevision),
+        _ if let Some(id) = lease_id(key, value) => Some(Pair::Lease(id)),
         _ if value.starts_with(b"{") => serde_json::from_slice(value).ok().map(Pair::Member),
         _ => parse_change(key, value).map(Pair::Change),
     };
     pair.unwrap_or(Pair::Other)
+}
+
+/// A lease has its id in its key and in its value, and then its time.
+pub(crate) fn lease_id(key: &[u8], value: &[u8]) -> Option<u64> {
+    let (id, lease) = (
+        u64::from_be_bytes(key.try_into().ok()?),
+        Message::parse(value)?,
+    );
+    (lease.number(1) == id && lease.number(2) > 0 && lease.bytes(2).is_empty()).then_some(id)
 }
 
 fn parse_change(row: &[u8], message: &[u8]) -> Option<Change> {
@@ -131,13 +142,14 @@ pub(crate) fn assemble(mut buckets: HashMap<&[u8], Vec<&Pair>>) -> (Database, Op
     let mut take = |name: &str| buckets.remove(name.as_bytes()).unwrap_or_default();
     let mut database = Database {
         has_alarm: !take("alarm").is_empty(),
-        leases: take("lease").len() as u64,
         ..Database::default()
     };
-    for pair in ["meta", "members", "cluster", "auth"]
+    let leases = take("lease");
+    let has_wrong_lease = leases.iter().any(|pair| !matches!(pair, Pair::Lease(_)));
+    let settings = ["meta", "members", "cluster", "auth"]
         .map(&mut take)
-        .concat()
-    {
+        .concat();
+    for pair in settings.into_iter().chain(leases) {
         match pair.clone() {
             Pair::Member(member) => database.members.push(*member),
             Pair::AppliedIndex(index) => database.applied_index = Some(index),
@@ -145,6 +157,7 @@ pub(crate) fn assemble(mut buckets: HashMap<&[u8], Vec<&Pair>>) -> (Database, Op
             Pair::Version(version) => database.version = Some(version),
             Pair::HasAuth(has_auth) => database.has_auth = has_auth,
             Pair::AuthRevision(revision) => database.auth_revision = revision,
+            Pair::Lease(id) => _ = database.leases.insert(id),
             Pair::Change(_) | Pair::Other => {}
         }
     }
@@ -156,7 +169,9 @@ pub(crate) fn assemble(mut buckets: HashMap<&[u8], Vec<&Pair>>) -> (Database, Op
     let lacks_index = database.applied_index.is_none() && !database.keys.is_empty();
     (
         database,
-        fault.or(lacks_index.then_some(ReadError::NoIndex)),
+        fault
+            .or(lacks_index.then_some(ReadError::NoIndex))
+            .or(has_wrong_lease.then_some(ReadError::Lease)),
     )
 }
 

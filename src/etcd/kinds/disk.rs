@@ -203,7 +203,12 @@ async fn read_database(
         }
         Err(error @ ReadError::Access(_)) => member.notes.push(format!("its database {error}")),
         Err(ReadError::NoDatabase) => member.set_damage("its database is destroyed".to_owned()),
-        Err(error @ (ReadError::Missing(_) | ReadError::Sequence(_) | ReadError::NoIndex)) => {
+        Err(
+            error @ (ReadError::Missing(_)
+            | ReadError::Sequence(_)
+            | ReadError::NoIndex
+            | ReadError::Lease),
+        ) => {
             member.set_wrong_data(error);
         }
         Err(error) => member.set_damage(format!("its database {error}")),

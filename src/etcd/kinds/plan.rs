@@ -154,7 +154,7 @@ impl Probe for EtcdPlan {
                         format!(
                             "restore {shown}: you lose {}{}",
                             one.loss,
-                            phrase(". ", leases, "")
+                            phrase(". Its leases ", leases, "")
                         )
                     },
                 );
@@ -361,13 +361,17 @@ impl Choice {
     /// Says so if the same file now loses more.
     pub(crate) fn exceeded_by(&self, now: &JudgedSource<'_>) -> Option<String> {
         let lost = now.lost_keys()?;
-        if lost.values().sum::<u64>() as usize > self.lost.unwrap_or(0) {
-            return Some("It loses more than was known before the stop".to_owned());
-        }
-        Some(format!(
-            "It now loses {}",
-            self.loses.as_ref()?.exceeded_by(&lost)?
-        ))
+        let new = self
+            .loses
+            .as_ref()
+            .and_then(|agreed| agreed.exceeded_by(&lost));
+        let is_more = lost.values().sum::<u64>() as usize > self.lost.unwrap_or(0);
+        (is_more || new.is_some()).then(|| {
+            format!(
+                "It loses more than was known before the stop{}",
+                phrase(": ", new, "")
+            )
+        })
     }
 
     /// Returns the entry to go on with, and why the engineer has to be asked again, if so.

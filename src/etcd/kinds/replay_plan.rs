@@ -19,6 +19,7 @@ use etcd_formats::{
     replay::{NoReplay, part_for, prove},
     wal::{LogEnd, LogPart, RaftFiles},
 };
+use session::plans::Soundness;
 
 /// An older snapshot needs more of the log, so it only helps if the newer ones are of another history.
 const SNAPSHOTS_MAX: usize = 10;
@@ -106,9 +107,10 @@ impl SourceSurvey {
     ) {
         // `save_data` replays the log of a member that can start.
         let mut damaged = self.members.clone();
+        let doubted = self.hosts_that_differ_from_a_snapshot();
         damaged.retain(|member| {
             let has_database = member.revision > Some(1);
-            member.data.is_gone()
+            (member.data.is_gone() || doubted.contains(&member.host))
                 && if has_database {
                     any_base
                 } else {
@@ -198,6 +200,16 @@ impl SourceSurvey {
             .push(UnusedLog::rescued(best.plan.host.clone(), best.doubts));
         self.replay = Some(best.plan);
         self.sources.push(best.source);
+    }
+
+    /// Their logs can continue that snapshot.
+    fn hosts_that_differ_from_a_snapshot(&self) -> Vec<String> {
+        let mut doubted = self.ranking().sources;
+        doubted.retain(|one| one.loss.doubted.is_some() && one.soundness == Soundness::Sound);
+        let (snapshots, members): (Vec<_>, Vec<_>) =
+            doubted.iter().partition(|one| one.source.is_snapshot());
+        let members = members.iter().filter(|_| !snapshots.is_empty());
+        members.map(|one| one.source.host.clone()).collect()
     }
 
     fn own_snapshots(&self) -> Vec<RestoreSource> {

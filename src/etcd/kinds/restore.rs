@@ -673,7 +673,7 @@ async fn with_limits(context: &Context<'_>, group: &str, register: &str) -> Vec<
 fn fits(members: &[EtcdMemberFacts], file: &FileNeeds) -> Report {
     let found = obstacles(members, file);
     if found.is_empty() {
-        let unknown = [unknowns(members, file).join(", ")];
+        let unknown = Some(unknowns(members, file).join(", ")).filter(|text| !text.is_empty());
         Report::passes(format!(
             "found no obstacle{}",
             phrase("; not compared: ", unknown, "")

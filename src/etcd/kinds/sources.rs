@@ -527,7 +527,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         .chain(outputs.doubt.clone())
         .chain(outputs.files.iter().filter_map(|one| {
             Some(format!(
-                "{}, without a witness: {}",
+                "{} has no witness {}",
                 one.name,
                 one.no_witness.as_ref()?
             ))
@@ -608,11 +608,11 @@ fn entry(
             format!("{} of {}, which has no checksum", source.name, source.host),
         ),
     };
-    let leases = (source.is_snapshot() && (database.leases > 0 || !source.has_keys))
-        .then(|| "Its leases return for their whole time, and so do the locks on them".to_owned());
+    let leases = (source.is_snapshot() && (!database.leases.is_empty() || !source.has_keys))
+        .then(|| "return for their whole time, and so do the locks on them".to_owned());
     let note = [
         phrase("You get back ", &back, ". "),
-        phrase("", &leases, ". "),
+        phrase("Its leases ", &leases, ". "),
         phrase(
             "It has encrypted objects. The API server's encryption config must still have: ",
             &keys,

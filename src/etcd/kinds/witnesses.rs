@@ -113,7 +113,7 @@ pub(crate) fn mark(
     doubt
 }
 
-/// Says how many keys neither a log nor another copy has. `None` for a file with a checksum, or without known values.
+/// Completes "no witness …", with the number of keys that neither a log nor another copy has. `None` for a file with a checksum, or without known values.
 pub(crate) fn describe<'a>(
     source: &'a RestoreSource,
     others: impl Iterator<Item = &'a RestoreSource>,
@@ -135,9 +135,9 @@ pub(crate) fn describe<'a>(
     }
     let all = count(keys.len() as u64, "key");
     Some(match unproven.len() as u64 {
-        0 => format!("0 of {all}: its log or another copy confirms each"),
+        0 => format!("for 0 of {all}"),
         some => format!(
-            "{} of {all}: no log and no other copy has their values",
+            "for {} of {all}: no log or other copy has them",
             grouped(some)
         ),
     })

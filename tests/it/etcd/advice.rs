@@ -216,7 +216,8 @@ fn members_that_no_flag_names_are_found_and_added() {
     // A script starts the practice's members, so no unit or manifest names their settings file. Only a replacement needs it.
     assert_eq!(code, Some(22), "{said}");
     for line in [
-        "To fix: 1; unknown: 0",
+        "To fix: 2; unknown: 0",
+        "the hosts have NO SNAPSHOT",
         "hosts[2].vars.settings_file: it is missing",
         "it has what `etcd-restore` needs",
         "m1, m2, m3: etcd runs",

@@ -310,10 +310,7 @@ fn the_old_data_is_put_back_on_request_if_kubernetes_is_not_ready() {
     let phrase = "type: { go-back: lose all writes to practice-etcd since the restore,";
     fs::write(&file, answers.replace("type: {", phrase)).unwrap();
     let (_, said) = drill.run_program(&["resume", "last", "--answers", &path]);
-    assert!(
-        said.contains("the old data is back, because Kubernetes"),
-        "{said}"
-    );
+    assert!(said.contains("the old data is back, in place of"), "{said}");
     let report = drill.firstlight(&["report", "last"]);
     assert!(
         report.contains("every write between the restore and"),

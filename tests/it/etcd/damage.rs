@@ -284,3 +284,37 @@ fn every_damaged_page_gives_an_exact_result_or_says_that_it_does_not() {
         );
     }
 }
+
+#[test]
+fn a_wrong_lease_is_damage_and_comes_back_from_the_log() {
+    let subject = Subject::new(MemberFiles::recorded("new"), Vec::new(), 0);
+    let mut keys = subject.truth.keys.values();
+    let lease = keys.find(|key| key.lease != 0).unwrap().lease.to_be_bytes();
+    // A bit of the id in its key, and one in its value.
+    for offset in [7, 9] {
+        let mut bytes = subject.files.database.clone();
+        for at in 0..bytes.len() {
+            if bytes[at..].starts_with(&lease) {
+                bytes[at + offset] ^= 4;
+            }
+        }
+        assert_eq!(Database::read(&bytes[..]).err(), Some(ReadError::Lease));
+        let mut reader = RescueReader::default();
+        reader.feed(&bytes);
+        let rescue = DamagedMember::new(reader, &subject.log)
+            .unwrap()
+            .gathered()
+            .unwrap();
+        assert_eq!(
+            (rescue.doubts, &rescue.base.leases),
+            (Vec::new(), &subject.truth.leases)
+        );
+    }
+    let mut without = subject.truth.clone();
+    without.leases.clear();
+    assert!(
+        Comparison::of(subject.log.whole(), &without)
+            .describe()
+            .is_some()
+    );
+}

@@ -277,7 +277,9 @@ fn each_state_has_its_way_on() {
     ] {
         let diagnosis = ComparedMembers::new(&members(state)).diagnose(None);
         assert!(
-            diagnosis.course == course && diagnosis.advice.contains(says),
+            diagnosis.course == course
+                && diagnosis.advice.contains(says)
+                && !diagnosis.advice.contains(" : "),
             "{state}: {diagnosis:?}"
         );
     }

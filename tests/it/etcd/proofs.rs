@@ -123,7 +123,7 @@ fn a_write_up_to_the_stop_counts_as_lost_and_the_revision_never_goes_back() {
     assert!(outage.contains("so do the locks on them"), "{said}");
     assert!(
         later.contains("replay the write-ahead log")
-            && said.contains("It loses more than was known"),
+            && said.contains("It loses more than was known before the stop: /late/write"),
         "{said}"
     );
     let report = drill.firstlight(&["report", "last"]);
@@ -202,12 +202,21 @@ fn survivors_that_differ_before_their_logs_are_both_offered() {
     );
     let said = drill.complete("etcd-restore", &from("data of m2"));
     let journal = drill.firstlight(&["journal", "show", "last", "--json"]);
-    assert!(journal.contains("without a witness: 1 of"), "{journal}");
+    assert!(journal.contains("has no witness for 1 of"), "{journal}");
     assert!(
         said.contains("lost: nothing that m1 has") && said.contains("right value of the key /old"),
         "{said}"
     );
     drill.ctl_script("ctl get /old | grep 'a marked value'");
+    // A snapshot that differs can be continued by the member's log.
+    drill.ctl("m1", &["put", "/newer", "x"]);
+    drill.snapshot();
+    drill.ctl("m1", &["put", "/newest", "x"]);
+    let truth = drill.all_keys();
+    drill.shell(ONLY_M1);
+    drill.flip(DATABASE, "marked value");
+    drill.complete("etcd-restore", &from("log of m1 + nightly.db"));
+    assert_eq!(drill.all_keys(), truth);
 }
 
 #[test]

@@ -456,7 +456,11 @@ fn tls_members_in_static_pods_are_restored_and_replaced() {
                 .0
         );
     }
-    members.rig.run(&["doctor", &inventory]).expect(0);
+    let checked = members.rig.run(&["doctor", &inventory]).expect(22).out;
+    assert!(
+        checked.contains("To fix: 1; unknown: 0") && checked.contains("NO SNAPSHOT"),
+        "{checked}"
+    );
 
     let away = "cd /etc/kubernetes; mv manifests/etcd.yaml .; while pgrep -x etcd; do sleep 0.2; done; rm -rf /var/lib/disk/log";
     let back = "cd /etc/kubernetes; mv etcd.yaml manifests";

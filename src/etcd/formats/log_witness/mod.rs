@@ -105,6 +105,29 @@ pub(crate) fn compare<'a>(
     let mut comparison = Writes::new(&logged).compare(&keys, log.began_empty());
     comparison.differences.extend(missed);
     comparison
+        .differences
+        .extend(lost_leases(&logged, database));
+    comparison
+}
+
+/// The keys whose lease the log has granted, and the database lacks. They would never expire.
+fn lost_leases<'a>(logged: &[Logged<'a>], database: &Database) -> Vec<Difference<'a>> {
+    let granted = logged.iter().filter_map(|one| match one.entry.effect {
+        Some(Effect::Grant { lease, .. }) => Some((lease, one.index)),
+        _ => None,
+    });
+    let granted: HashMap<_, _> = granted
+        .filter(|(lease, _)| !database.leases.contains(lease))
+        .collect();
+    let orphans = database.keys.iter().filter_map(|(key, version)| {
+        Some(Difference {
+            index: Some(*granted.get(&version.lease)?),
+            key: key.clone(),
+            revision: None,
+            writer: None,
+        })
+    });
+    orphans.collect()
 }
 
 #[derive(Clone, Copy)]

@@ -20,7 +20,7 @@ use self::{
     rewind::Rewind,
 };
 use crate::{
-    database::{Database, ReadError, key_name},
+    database::{Database, KeyVersion, ReadError, key_name},
     log_witness::Comparison,
     member::ListedMember,
     rows::{COMPACTED, row_key},
@@ -87,7 +87,7 @@ pub struct DamagedMember<'a> {
 impl<'a> DamagedMember<'a> {
     /// `files` has the whole log, from `WalReader::for_rescue`.
     pub fn new(reader: RescueReader, files: &'a RaftFiles) -> Result<Self, NoRescue> {
-        let pages = reader.finish(files.whole().end().map(|end| end.index))?;
+        let mut pages = reader.finish(files.whole().end().map(|end| end.index))?;
         let stored = pages.settings();
         let log = stored.applied_index.and_then(|applied| {
             let log = files.part_at(applied);
@@ -102,6 +102,7 @@ impl<'a> DamagedMember<'a> {
         if !knows_auth || !pages.is_whole("auth") || stored.has_auth && !pages.has_all_users() {
             return Err(NoRescue::NoUsers);
         }
+        pages.add_leases(&log.map(LogPart::entries).unwrap_or_default());
         Ok(Self { pages, log })
     }
 
@@ -154,9 +155,12 @@ impl<'a> DamagedMember<'a> {
     }
 
     fn rescue(&self, contents: &Contents<'_>, mut doubts: Vec<Doubt>) -> Rescue {
+        let (mut base, _) = contents.database();
+        let is_orphan = |key: &KeyVersion| key.lease != 0 && !base.leases.contains(&key.lease);
+        let lacks_leases = !self.pages.is_whole("lease") || base.keys.values().any(is_orphan);
         for (is_doubt, doubt) in [
             (!self.pages.is_current, Doubt::OutdatedRoot),
-            (!self.pages.is_whole("lease"), Doubt::Leases),
+            (lacks_leases, Doubt::Leases),
             (!self.pages.has_all_users(), Doubt::Users),
             (self.log.is_none(), Doubt::NoLog),
         ] {
@@ -164,7 +168,6 @@ impl<'a> DamagedMember<'a> {
                 doubts.push(doubt);
             }
         }
-        let (mut base, _) = contents.database();
         // A restore writes the members anew, so a lost list only matters for the replay.
         if let Some(file) = self.log.and_then(LogPart::last)
             && base.members.is_empty()

@@ -9,9 +9,11 @@ use super::NoRescue;
 use crate::{
     bolt::{BoltReader, Element, Node, Pages, Reached},
     database::{Database, ReadError},
-    protobuf::Message,
+    log_entry::{Effect, LogEntry},
+    protobuf::{Message, number_field},
     rows::{
-        APPLIED_INDEX, Change, Pair, Position, assemble, lacks_rows_between, row_key, summarize,
+        APPLIED_INDEX, Change, Pair, Position, assemble, lacks_rows_between, lease_id, row_key,
+        summarize,
     },
 };
 
@@ -112,6 +114,13 @@ impl Leaf {
     }
 }
 
+/// Leaves a lease that is there already as it is.
+pub(super) fn add_lease(buckets: &mut BTreeMap<Vec<u8>, Bucket>, id: u64, seconds: u64) {
+    let lease = [number_field(1, id), number_field(2, seconds.max(1))].concat();
+    let leases = buckets.entry(b"lease".into()).or_default();
+    leases.entry(id.to_be_bytes().into()).or_insert(lease);
+}
+
 /// What the patched copy has.
 pub(super) struct Contents<'a> {
     pub leaves: Vec<Leaf>,
@@ -196,7 +205,7 @@ fn root_at(pages: &Pages<Stored>, page: u64) -> Option<Root<'_>> {
 /// Returns the pairs that can be read, and whether that is all of them.
 fn read_bucket(pages: &Pages<Stored>, name: &[u8], root: &Node<Stored>) -> (Bucket, bool) {
     let fits = |key: &[u8], value: &[u8]| match name {
-        b"lease" => key.len() == 8 && Message::parse(value).is_some(),
+        b"lease" => key.len() == 8,
         b"authUsers" | b"authRoles" => Message::parse(value).is_some_and(|one| one.bytes(1) == key),
         _ => !key.is_empty(),
     };
@@ -216,6 +225,7 @@ fn read_bucket(pages: &Pages<Stored>, name: &[u8], root: &Node<Stored>) -> (Buck
             None => is_whole = false,
         }
     }
+    bucket.retain(|key, value| name != b"lease" || lease_id(key, value).is_some());
     (bucket, is_whole)
 }
 
@@ -304,6 +314,24 @@ fn key_leaves(pages: &Pages<Stored>, root: &Node<Stored>) -> Vec<Option<Leaf>> {
 impl IntactPages {
     pub fn is_whole(&self, bucket: &str) -> bool {
         !self.incomplete.contains(bucket.as_bytes())
+    }
+
+    /// Adds the leases of keys that the log has granted, and has not revoked.
+    pub fn add_leases(&mut self, entries: &[(u64, &LogEntry)]) {
+        let used: BTreeSet<_> = self.rows().map(|row| row.change.version.lease).collect();
+        let mut leases = BTreeMap::new();
+        for (_, entry) in entries {
+            match entry.effect {
+                Some(Effect::Grant { lease, seconds }) if used.contains(&lease) => {
+                    _ = leases.entry(lease).or_insert(seconds)
+                }
+                Some(Effect::Revoke(lease)) => _ = leases.remove(&lease),
+                _ => {}
+            }
+        }
+        for (id, seconds) in leases {
+            add_lease(&mut self.buckets, id, seconds);
+        }
     }
 
     pub fn has_all_users(&self) -> bool {

@@ -4,12 +4,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::pages::{Contents, IntactPages};
+use super::pages::{Contents, IntactPages, add_lease};
 use crate::{
     database::ReadError,
     log_entry::{Effect, LogEntry},
     log_witness::compare,
-    protobuf::number_field,
     rows::APPLIED_INDEX,
     wal::LogPart,
 };
@@ -91,10 +90,8 @@ impl Rewind {
         if let Some(term) = meta.get_mut(&b"term"[..]) {
             *term = self.term.to_be_bytes().into();
         }
-        let leases = contents.buckets.entry(b"lease".into()).or_default();
         for id in &self.leases {
-            let lease = [number_field(1, *id), number_field(2, LEASE_SECONDS)].concat();
-            leases.entry(id.to_be_bytes().into()).or_insert(lease);
+            add_lease(&mut contents.buckets, *id, LEASE_SECONDS);
         }
         contents
     }
@@ -120,8 +117,8 @@ fn revoked_leases(entries: &[(u64, &LogEntry)], after: u64) -> BTreeSet<u64> {
     let (mut absent, mut revoked) = (BTreeSet::new(), BTreeSet::new());
     for (index, entry) in entries {
         match (entry.effect, *index > after) {
-            (Some(Effect::Grant(id)), false) => _ = absent.remove(&id),
-            (Some(Effect::Revoke(id)), false) | (Some(Effect::Grant(id)), true) => {
+            (Some(Effect::Grant { lease: id, .. }), false) => _ = absent.remove(&id),
+            (Some(Effect::Revoke(id)), false) | (Some(Effect::Grant { lease: id, .. }), true) => {
                 absent.insert(id);
             }
             (Some(Effect::Revoke(id)), true) if !absent.contains(&id) => _ = revoked.insert(id),

@@ -52,10 +52,14 @@ replay() {
   env -i PATH="$PATH" etcd --name "${MEMBER%%=*}" --data-dir . --force-new-cluster \
     --listen-client-urls unix://client:0 --advertise-client-urls http://127.0.0.1:1 --listen-peer-urls unix://peer:0 \
     --initial-advertise-peer-urls http://127.0.0.1:1 --initial-cluster "${MEMBER%%=*}=http://127.0.0.1:1" --quota-backend-bytes=-1 >log 2>&1 &
-  pid=$! end=$(($(date +%s) + 600))
+  pid=$! end=$(($(date +%s) + 600)) seen='' idle=0
   # It serves clients only when it has replayed the whole log.
   until grep -q "ready to serve client requests" log; do
     kill -0 "$pid" 2>/dev/null && [ "$(date +%s)" -lt $end ] || return 1
+    # With some damage, etcd hangs. Then its log, its page faults and its seconds of processor time stay as they are.
+    now=$(awk '{ print $12, int(($14 + $15) / 100) }' "/proc/$pid/stat"; wc -c <log)
+    if [ "$now" = "$seen" ]; then idle=$((idle + 1)); else seen=$now idle=0; fi
+    [ $idle -lt 225 ] || return 1
     sleep 0.2
   done
   # etcd writes its database every 100 ms, and may not handle signals yet.
