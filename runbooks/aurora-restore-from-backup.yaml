@@ -110,9 +110,9 @@ phases:
 # Conditions that several files use. Names in double braces come from the inventory (cluster, host), from the engineer's
 # answers (inputs), and from the `register` of an earlier step (outputs).
 conditions:
-  # `survivor` is asked in the step `bring-back`, and `route` in `decide`.
-  writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.survivor }}", is: [copy] }
-  copied_by_hand: { say: you have copied the log by hand, text: "{{ inputs.survivor }}", is: [copied] }
+  # `plan_at_rest` is asked in the step `bring-back`, and `route` in `decide`.
+  writes_recovered_log: { say: you chose to recover the log, text: "{{ inputs.plan_at_rest }}", is: [copy] }
+  copied_by_hand: { say: you have copied the log by hand, text: "{{ inputs.plan_at_rest }}", is: [copied] }
   keeps_recovered_log:
     say: the log is recovered
     any:
@@ -144,10 +144,12 @@ conditions:
   trains_on_healthy_log: { all: [{ mode: training }, { say: the log is healthy, text: "{{ outputs.verdict.decision }}", is: [healthy] }] }
   log_is_first: { text: "{{ outputs.plans.first.way }}", is: [log] }
   a_host_is_excluded: { not: { text: "{{ session.left_out }}", is: [none] } }
-  wants_other_backup: { say: you chose another backup, text: "{{ inputs.course }}", is: [another backup, before the kills] }
-  # For an answers file, `restore` alone names no plan: its `survivor` and `backup` do.
-  names_a_plan: { any: [{ not: { text: "{{ inputs.course }}", is: [restore] } }, { text: "{{ inputs.pause_updates }}", is: ["yes"] }] }
-  kills_no_other_task: { text: "{{ inputs.backup.counts.own.total }}", is: ["{{ outputs.doomed.total }}"] }
+  # Only an answers file states a limit.
+  has_limit: { say: an answers file runs the session, not: { text: "{{ inputs.kills_at_most }}", is: [""] } }
+  names_backup: { say: the answers file names a backup, not: { text: "{{ inputs.named_backup }}", is: [""] } }
+  wants_other_backup:
+    say: you chose another backup
+    all: [{ text: "{{ inputs.course }}", is: [another backup, before the kills] }, { not: names_backup }]
   leaves_orphans:
     say: the backup orphans tasks
     all: [{ text: "{{ outputs.doomed.orphans_text }}", known: true }, { not: { text: "{{ outputs.doomed.orphans_text }}", is: [""] } }]
@@ -155,10 +157,9 @@ conditions:
     say: you chose the log
     all:
       - seems_recoverable
+      - { not: names_backup }
       - { text: "{{ outputs.plans.first.way }}", known: true }
       - any: [{ text: "{{ inputs.course }}", is: [log] }, { all: [{ text: "{{ inputs.course }}", is: [restore] }, log_is_first] }]
-  # An answers file with `restore` chooses between the log and a backup only after the stop.
-  may_keep_log: { say: your plan could recover the log, all: [seems_recoverable, { text: "{{ inputs.course }}", is: [restore, log] }] }
   installs_log:
     say: a whole log was built for the hosts
     any: [writes_recovered_log, { all: [chose_direct_route, { not: { text: "{{ inputs.backup.path }}", is: [""] } }] }]
@@ -181,34 +182,13 @@ conditions:
   starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
   has_restored: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
   starts_direct_log: { say: the backup was written directly, all: [chose_direct_route, has_restored] }
-  # Only for `planned`, where `survivor` and `backup` are what the answers file says.
-  survivor_is_open: { text: "{{ inputs.survivor }}", is: [""] }
-  plans_the_log: { all: [may_keep_log, { any: [writes_recovered_log, { all: [survivor_is_open, { text: "{{ inputs.course }}", is: [log] }] }] }] }
-  plans_a_backup:
-    any:
-      - { not: seems_recoverable }
-      - { text: "{{ inputs.survivor }}", is: [restore] }
-      - { all: [survivor_is_open, { not: may_keep_log }] }
-  plans_a_commit: { any: [plans_a_backup, { text: "{{ inputs.survivor }}", is: [repair] }] }
-  plans_unchanged_file:
-    all:
-      - plans_a_backup
-      - { not: names_a_plan }
-      - { not: { text: "{{ inputs.new_backup }}", is: ["yes"] } }
-      - { text: "{{ inputs.delete_tasks }}", is: [""] }
-  plans_backup_alone: { all: [{ mode: recovery }, plans_unchanged_file, { text: "{{ inputs.backup }}", is: [""] }] }
-  plans_listed_state:
-    all:
-      - { mode: recovery }
-      - { not: may_keep_log }
-      - any: [names_a_plan, { text: "{{ inputs.backup }}", is: [recommended] }]
   # Only for `outline`.
   plans_with_log:
     say: your plan recovers the log
     any:
       - keeps_recovered_log
       - all: [chose_log, { not: { text: "{{ outputs.final.decision }}", known: true } }]
-      - all: [chose_log, can_recover_log, { not: { text: "{{ inputs.survivor }}", known: true } }]
+      - all: [chose_log, can_recover_log, { not: { text: "{{ inputs.plan_at_rest }}", known: true } }]
   plans_whole_log: { say: a whole log is written, any: [plans_with_log, chose_direct_route] }
 
 # Gates that several files use.
@@ -270,6 +250,9 @@ needs:
   services: [scheduler]
 
 inputs:
+  - id: kills_at_most
+    title: The most tasks that the recovery may kill
+    type: limit
   - id: max_backup_age
     title: How old may the backup be?
     help: An older one needs an extra confirmation.
@@ -310,7 +293,13 @@ defaults:
     user: "{{ cluster.scheduler_user }}"
     version: "{{ cluster.version }}"
     isolated: "{{ cluster.prepared_master_address }}"
-  chosen_plan: { plans: plans, backups: early, replicas: replicas, master: "{{ cluster.master_url }}", frameworks: frameworks }
+  chosen_plan:
+    plans: plans
+    backups: early
+    replicas: replicas
+    master: "{{ cluster.master_url }}"
+    max_age: "{{ inputs.max_backup_age }}"
+    frameworks: frameworks
   config_management: { among: schedulers }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
   first_start: { log_var: log_file, url_var: api_url }
@@ -325,7 +314,7 @@ defaults:
     log: "{{ host.log_file }}"
     path: "{{ host.log_dir }}"
     user: "{{ cluster.scheduler_user }}"
-  kill_forecast: { backups: early, master: "{{ cluster.master_url }}", frameworks: frameworks }
+  kill_limit: { at_most: "{{ inputs.kills_at_most }}" }
   leader:
     among: schedulers
     url_var: api_url
@@ -353,8 +342,7 @@ defaults:
   port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
   process: { running: { service: scheduler, locks: "{{ host.log_dir }}" } }
   rebuilt_log: { backups: early, frameworks: frameworks }
-  recovery_plans:
-    { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks, deleted: true, unattended: "{{ session.unattended }}" }
+  recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks, deleted: true }
   replica: { path: "{{ host.log_dir }}" }
   scheduler_dirs: { log: "{{ host.log_dir }}", backups: "{{ host.backup_dir }}", user: "{{ cluster.scheduler_user }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
@@ -429,7 +417,7 @@ outline:
         without: The hosts would get a log with holes.
       - title: Give up the log
         from: copies-fail
-        when: { say: you prefer a backup to the recovered log, text: "{{ inputs.survivor }}", is: [restore] }
+        when: { say: you prefer a backup to the recovered log, text: "{{ inputs.plan_at_rest }}", is: [restore] }
         why: A backup is older than a log that can still be read.
         without: Nobody would notice that a better state is given up.
       - title: Isolate from Mesos

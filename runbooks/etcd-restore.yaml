@@ -73,7 +73,7 @@ conditions:
       - { text: "{{ outputs.seen.quorum }}", is: "no" }
       - { text: "{{ session.stopped }}", is: "no" }
       - { not: keeps-restored-data }
-  has-v2-keys: { text: "{{ outputs.diagnosis.v2_keys }}", is: "yes" }
+  has-v2-keys: { say: the cluster has keys of the v2 API, text: "{{ outputs.diagnosis.v2_keys }}", is: "yes" }
   has-only-v2-keys:
     say: "there are only v2 keys, and no snapshot"
     all: [{ text: "{{ outputs.diagnosis.only_v2_keys }}", is: "yes" }, { text: "{{ outputs.early.some }}", is: "no" }]
@@ -353,6 +353,29 @@ phases:
             firstlight manual etcd
           refusal: true
 
+      - id: v2-keys
+        title: Lose the keys of the v2 API?
+        why: No snapshot has them, and a restore keeps none, also from a member's own data.
+        expect: Nobody needs them, or you have saved them.
+        by_hand: follow “Keys of the v2 API” in firstlight manual etcd
+        when: has-v2-keys
+        decision:
+          headline: A restore deletes every key of the v2 API
+          warns: true
+          means: “Keys of the v2 API” in firstlight manual etcd says how to keep them.
+        danger: reads
+        confirm: key
+        inputs:
+          - id: v2_keys
+            title: What happens to them?
+            type: choice
+            choices:
+              - { choice: keep them, means: ends without a change, advised: has-v2-keys }
+              - { choice: lose them, means: the restored cluster has only the keys of the v3 API }
+        ends:
+          when: { text: "{{ inputs.v2_keys }}", is: keep them }
+          outcome: "nothing was changed, so that the v2 keys stay. Follow “Keys of the v2 API” in firstlight manual etcd"
+
       - id: none-runs
         title: Check that no other member runs
         why: The restored members form a new cluster. The others would go on with the old one.
@@ -410,9 +433,8 @@ phases:
             list: files
             value: id
             show: [file, age, brings_back, removes, sets_back]
-            # An answers file chooses with `source`.
+            # It gets an answers file's `source`.
             optional: true
-            ahead_of: source
             agreed: { answer: "{{ outputs.early.agreed }}" }
         do:
           - etcd_plan: { choose: { sources: early, file: "{{ inputs.planned }}" } }
@@ -681,7 +703,6 @@ phases:
             agreed:
               answer: "{{ outputs.found.agreed }}"
               when: { text: "{{ outputs.found.stands }}", is: "yes" }
-              unattended: { not: { text: "{{ inputs.planned }}", is: "" } }
         gates:
           - etcd_restore:
               fits:

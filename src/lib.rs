@@ -96,6 +96,7 @@
 //! | session lock | a directory on each host that keeps other sessions out, with a copy of the journal. Options say `mark` |
 //! | prepared | a scheduler that is isolated from the Mesos master by its flags, so that it kills no tasks |
 //! | staged | a backup that the leader has loaded into memory, but not committed |
+//! | limit | the most that an answers file accepts, such as a number of kills. It replaces a phrase with a number |
 //! | survivor | the last good copy of the replicated log |
 //! | point | a place in a runbook for a team's own steps. Those of `on_pause` are in no phase, and run after the session was left |
 //! | sweep | Aurora's first implicit reconciliation after a restore. It kills running tasks that Aurora does not know |

@@ -7,22 +7,13 @@ acknowledge: { all: true }
 run: { all: true }
 tick: { all: true }
 inputs:
+  kills_at_most: 7
   block_traffic: "yes"
   keep_old_log: "no"
-  flapping: unsure
-  messages: unsure
-  damaged: unsure
-  course: restore
-  course_at_rest: restore
-  other_restore: keep it
-  survivor: restore
 type:
-  set-lost-aside: copy the log of s1
   stop-schedulers: stop practice
   move-aside: move the log of practice aside
-  copy-survivor: restore a backup although a survivor exists
   old-backup: restore an old backup of practice
-  commit: overwrite practice and kill 6 tasks
   start-normal: start practice
   purge: remove the old logs of practice
 retries: 2

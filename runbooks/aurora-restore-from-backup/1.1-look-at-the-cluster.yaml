@@ -231,11 +231,11 @@ steps:
   danger: reads
   timeout: 30s
   do:
-    - possible: { plan: { route: official, survivor: restore } }
+    - possible: { plan: { route: official, plan_at_rest: restore }, steps: [start-normal] }
       may_fail: true
       register: official_steps
     - { aurora_login: {}, may_fail: true, register: login }
-    - possible: { plan: { route: direct, survivor: restore, backup: first } }
+    - possible: { plan: { route: direct, plan_at_rest: restore, backup: first }, steps: [start-normal] }
       may_fail: true
       register: direct_steps
     - flags:

@@ -82,6 +82,8 @@ steps:
           cells: ["{{ outputs.plans.first.row.kills }}", "{{ outputs.plans.first.row.also }}"]
           does: "{{ outputs.plans.first.does }}"
           details: "{{ outputs.plans.first.details }}"
+          # A person sees which plan this is. An answers file has to name one that is not the best.
+          when: { say: a plan is recommended, any: [{ not: has_limit }, has_best_plan] }
           # A dead host may still have what the others lost: only the engineer can weigh that.
           advised:
             all:
@@ -135,7 +137,7 @@ steps:
         - choice: do not restore
           shown: end without changes
           means: leaves the cluster as it is
-          because: "{{ outputs.verdict.advice }}"
+          because: "no restore is needed; {{ outputs.verdict.advice }}"
           advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }, { not: most_were_killed }] }
         - choice: simulate
           shown: simulate a lost log
@@ -164,6 +166,29 @@ steps:
 - include: rare/a-simulation.yaml
   when: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
 
+- id: named-backup
+  title: Find the backup that the answers file names
+  why: A file that names a backup restores it as it is, without the log's later changes.
+  expect: It is usable, and its costs are known before the stop.
+  by_hand: firstlight backup list --cluster {{ cluster.name }}
+  when: has_limit
+  danger: reads
+  confirm: key
+  timeout: 30min
+  inputs:
+    # It gets the file's answer to `backup`.
+    - id: named_backup
+      title: Which backup does the answers file name?
+      type: pick
+      from: early
+      list: backups
+      value: path
+      show: [age, host, fit, impact, name]
+      only_fit: true
+      optional: true
+  do:
+    - { chosen_plan: { backup: "{{ inputs.named_backup.sha256 }}" }, when: names_backup, register: plan }
+
 - id: backup-accepted
   title: Check that the master accepts a backup
   why: >-
@@ -183,6 +208,7 @@ steps:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
 
 - include: rare/an-earlier-state.yaml
+  unless: names_backup
 
 - id: plan
   title: Record the chosen plan
@@ -190,10 +216,28 @@ steps:
   expect: The plan and its costs.
   by_hand: Write down the plan and its costs.
   when: { say: you chose a listed plan, text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }
+  unless: names_backup
   danger: reads
   warning: "{{ outputs.routes.obstacle }}"
   do:
     - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
+
+- id: within-limit
+  title: Compare the kills with the limit of the answers file
+  why: A run that would end at its limit must end before the stop. The guards of the later steps compare it again.
+  expect: The plan kills no more tasks than `kills_at_most`.
+  by_hand: firstlight backup impact BACKUP --cluster {{ cluster.name }}
+  when: has_limit
+  danger: reads
+  may_skip: true
+  holds_until: stop-schedulers
+  # The action ends the run at once. The gate is checked again after a resume.
+  do:
+    - kill_limit: { plan: plan, master: "{{ cluster.master_url }}" }
+  gates:
+    - kill_limit: { plan: plan, master: "{{ cluster.master_url }}" }
+      say: the kills are within the limit
+      within: 10s
 
 - include: rare/a-new-host.yaml
   when: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }

@@ -17,8 +17,7 @@ steps:
   holds_until: stop-schedulers
   warning: "{{ outputs.starts.warning }}"
   gates:
-    # An answers file accepts a wrong flag with an override of the next step, and one broken host with an override of the start.
-    - can_start: { overridden_with: way-is-open, started_by: start-normal }
+    - can_start: {}
       register: starts
       say: each scheduler can start
       needs_repair: host
@@ -38,7 +37,7 @@ steps:
   on: schedulers
   danger: reads
   gates:
-    - possible: { plan: { route: official, survivor: restore } }
+    - possible: { plan: { route: official, plan_at_rest: restore }, steps: [start-normal] }
       say: each host has what the later steps need
       when: chose_official_route
       needs_repair: host
@@ -85,15 +84,15 @@ steps:
       needs_repair: host
       every: 5s
       within: 30s
-    - possible: { plan: { route: direct, survivor: restore, backup: first } }
+    - possible: { plan: { route: direct, plan_at_rest: restore, backup: first }, steps: [start-normal] }
       say: each host has what the direct route needs
       when: chose_direct_route
       needs_repair: host
       every: 5s
       within: 30s
-    - possible: { plan: { survivor: copy } }
+    - possible: { plan: { plan_at_rest: copy }, steps: [start-normal] }
       say: each host has what a recovered log needs
-      when: { all: [chose_log, { not: chose_direct_route }] }
+      when: chose_log
       needs_repair: host
       every: 5s
       within: 30s
@@ -104,13 +103,19 @@ steps:
       within: 30s
     - scheduler_dirs: { readable: { listed: early } }
       say: nothing is known to keep it from its backups
-      when: { not: { any: [chose_direct_route, may_keep_log] } }
+      when: chose_official_route
       needs_repair: host
       every: 5s
       within: 30s
     - scheduler_dirs: { readable: { chosen: "{{ inputs.other_backup.path }}" } }
       say: no problem with the scheduler's access to the chosen backup is known
       when: { all: [wants_other_backup, chose_official_route] }
+      needs_repair: host
+      every: 5s
+      within: 30s
+    - scheduler_dirs: { readable: { chosen: "{{ inputs.named_backup.path }}" } }
+      say: no problem with the scheduler's access to the named backup is known
+      when: { all: [names_backup, chose_official_route] }
       needs_repair: host
       every: 5s
       within: 30s

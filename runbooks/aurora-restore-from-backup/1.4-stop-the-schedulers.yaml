@@ -48,6 +48,7 @@ steps:
       {{ outputs.plan.stays_dead }}
     evidence:
       - { step: plan, as: plan }
+      - { step: named-backup, as: plan }
       - { step: other-backup, as: plan }
       - { step: choose-moment, as: plan }
       - { step: write-risks, as: route }

@@ -1,6 +1,6 @@
 # Assess log damage: the replicas still have the data. Build one log from them, and choose between it and a backup.
 #
-# No host is changed. The answer `survivor` decides whether the session takes the route `recovered-log`.
+# No host is changed. The answer `plan_at_rest` decides whether the session takes the route `recovered-log`.
 
 conditions:
   log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
@@ -91,7 +91,7 @@ steps:
     evidence: [{ step: replicas-stopped, as: log }]
   danger: reads
   inputs:
-    - id: survivor
+    - id: plan_at_rest
       title: The log was checked again after the stop. What do you want to do?
       type: choice
       choices:
@@ -116,12 +116,10 @@ steps:
       agreed:
         answer: "{{ outputs.repaired.survivor }}"
         when: { text: "{{ outputs.repaired.stands }}", is: ["yes"] }
-        unattended: names_a_plan
   confirm: key
   with: stop-schedulers
-  planned: [{ when: seems_recoverable }]
   ends:
-    when: { text: "{{ inputs.survivor }}", is: [stop here] }
+    when: { text: "{{ inputs.plan_at_rest }}", is: [stop here] }
     outcome: >-
       stopped by you: the log can still be recovered from {{ outputs.rebuilt.from }}. Until then, do not
       initialize a log or start a scheduler

@@ -157,7 +157,6 @@ steps:
   with: [move-aside, stop-schedulers]
   holds_until: commit
   again_from: list-backups
-  planned: [{ when: { all: [plans_a_backup, { not: { text: "{{ inputs.new_backup }}", is: ["yes"] } }] } }]
   warning: "{{ outputs.replayed.other_base }}"
   watch:
     no_new_facts: { since: replayed, back: "{{ session.back }}" }
@@ -179,7 +178,6 @@ steps:
         sha256: "{{ outputs.replayed.sha256 }}"
         when: { text: "{{ outputs.replayed.stands }}", is: ["yes"] }
         ask_if: { text: "{{ outputs.replayed.other_base }}", known: true }
-        unattended: names_a_plan
   do:
     - backup:
         path: "{{ inputs.backup.path }}"
@@ -223,7 +221,12 @@ steps:
     If there is a newer backup that can be restored, take that one. If not, tell the owners of the jobs before you
     go on.
   by_hand: Compare it with the other backups, and ask for a second opinion.
-  when: { say: the backup is older than your limit, text: "{{ outputs.chosen.stale }}", is: ["yes"] }
+  when:
+    say: the backup is older than your limit
+    any:
+      - { text: "{{ outputs.chosen.stale }}", is: ["yes"] }
+      # This is known before the stop, so an answers file without the phrase ends there.
+      - { all: [has_limit, { text: "{{ outputs.plan.stale }}", is: ["yes"] }] }
   decision:
     headline: The newest data to restore is {{ outputs.chosen.age }} old, past your limit of {{ inputs.max_backup_age }}
     means: "Later changes from the log count for this age. {{ outputs.impact.kills_text }}. To choose another backup, go back."

@@ -56,9 +56,10 @@
     evidence: [{ step: replicas-stopped, as: log }]
   danger: destroys
   confirm: { type: "copy the log of {{ outputs.final.host }}" }
-  planned: [{ when: plans_the_log }]
   undo: inverse
   guard:
+    - kill_limit: { predicted: rebuilt }
+      say: the kills are within the limit of an answers file
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
       say: no scheduler runs on any host
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }
@@ -116,17 +117,10 @@
     - { id: orphans, text: I accept that no scheduler will manage the orphaned tasks., when: leaves_orphans, in_person: true }
   danger: destroys
   confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }
-  former_phrase: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks"
-  wider_phrases:
-    - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.total }}", when: kills_no_other_task }
-    - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
-  planned:
-    - { when: plans_backup_alone, numbers: "{{ outputs.plan.backup_kills }}", count: { kill_forecast: { backup: "" } } }
-    - { when: plans_listed_state, numbers: "{{ outputs.plan.kills }} {{ outputs.plan.backup_kills }}", count: { kill_forecast: {} } }
-    - { when: plans_unchanged_file, count: { kill_forecast: { backup: "{{ inputs.backup }}" } } }
-    - { when: plans_a_commit, count: { kill_forecast: {} } }
   undo: inverse
   guard:
+    - kill_limit: { predicted: doomed }
+      say: the kills are within the limit of an answers file
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }
       say: no scheduler runs on any host
     - flags: { file: { where_given: { cluster_name: "{{ cluster.name }}", native_log_file_path: "{{ host.log_dir }}" } } }

@@ -25,7 +25,6 @@
     evidence: [{ step: logs-at-rest, as: log }, { step: copy-damaged-logs, as: copy }]
   danger: changes
   confirm: { type: "start {{ cluster.name }}" }
-  planned: [{ when: runs_to_the_end }]
   idempotent: true
   holds_until: no-orphans
   undo: { unneeded: "a cluster needs its schedulers" }

@@ -37,6 +37,9 @@ pub struct ResumeArgs {
     /// With --answers: print events as lines of JSON.
     #[arg(long, requires = "answers")]
     json: bool,
+    /// With --answers: print every action and check.
+    #[arg(long, requires = "answers")]
+    verbose: bool,
     /// Take over a session whose machine is lost. Name a host of its cluster: its name in an inventory, or an ssh
     /// destination.
     #[arg(long, value_name = "HOST", conflicts_with = "id")]
@@ -86,10 +89,11 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
         return resume_in_wizard(&sessions, session);
     };
     ensure_same_plan(&answers, &session.state)?;
-    ensure_complete(&session.state, &answers)?;
+    ensure_complete(&session.state, &answers, args.verbose)?;
     let mut options = vec!["--answers".into()];
     options.extend(args.answers.clone().map(PathBuf::into_os_string));
     options.extend(args.json.then(|| "--json".into()));
+    options.extend(args.verbose.then(|| "--verbose".into()));
     drills::enter_isolation(&session, options, &DRILLS)?;
     print_notices(late_answers(&session.state, &answers));
     drills::resume(session, &DRILLS, |session| {
@@ -97,7 +101,7 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
             &sessions,
             session,
             answers,
-            EventFormat::trace_or_json(args.json),
+            EventFormat::of_options(args.json, args.verbose),
             &HOOKS,
         )
     })

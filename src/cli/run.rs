@@ -20,6 +20,7 @@ use engine::journal::SessionStore;
 use runbook::inventory::Inventory;
 
 #[derive(clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub struct RunArgs {
     /// The name of a runbook (`firstlight runbooks` lists them), or a file.
     runbook: String,
@@ -34,7 +35,10 @@ pub struct RunArgs {
     /// Print events as lines of JSON.
     #[arg(long)]
     json: bool,
-    /// Predict every action, and change nothing.
+    /// Print every action and check. With --dry-run: every predicted action.
+    #[arg(long)]
+    verbose: bool,
+    /// Print what the run would do, and change nothing.
     #[arg(long)]
     dry_run: bool,
     /// Start although an unfinished session of yours left changes on the cluster. This session then takes the
@@ -56,11 +60,11 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         if args.json {
             tell!("firstlight: --json has no effect with --dry-run");
         }
-        return dry_run(setup, &answers);
+        return dry_run(setup, Some(&answers), args.verbose);
     }
     let state = setup.initial_state()?;
     ensure_same_plan(&answers, &state)?;
-    ensure_complete(&state, &answers)?;
+    ensure_complete(&state, &answers, args.verbose)?;
     let sessions = locate::sessions()?;
     let policy = if args.beside {
         UnfinishedPolicy::AllowAll
@@ -72,7 +76,7 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         &sessions,
         setup.open(&sessions, policy)?,
         answers,
-        EventFormat::trace_or_json(args.json),
+        EventFormat::of_options(args.json, args.verbose),
         &HOOKS,
     )
 }

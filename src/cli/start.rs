@@ -61,11 +61,19 @@ pub struct StartArgs {
     /// `recovery`, or `training` on a healthy cluster.
     #[arg(long, default_value = "recovery", value_parser = parse_mode)]
     mode: Mode,
+    /// Print on one page what the recommended answers would do, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// With --dry-run: also print every predicted action.
+    #[arg(long, requires = "dry_run")]
+    verbose: bool,
 }
 
 /// Starts a session on a cluster. Offers unfinished ones first.
 pub fn run(args: &StartArgs) -> Result<Exit> {
-    require_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
+    if !args.dry_run {
+        require_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
+    }
     let sessions = locate::sessions()?;
     let runbook = args.runbook.as_deref().unwrap_or(DEFAULT_RUNBOOK);
     let (mut hosts, mut cluster, mut connections) =
@@ -87,6 +95,7 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
             args.ssh_config.clone(),
             args.runbook.as_deref(),
             COLD_STARTS,
+            args.dry_run && !plain::has_person(),
         )?
         else {
             return Ok(Exit::Left);
@@ -99,7 +108,7 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
     };
     let (same, others): (Vec<_>, Vec<_>) = list_unfinished(&sessions)?
         .into_iter()
-        .filter(|session| session.opened.inventory.cluster == inventory.cluster)
+        .filter(|session| !args.dry_run && session.opened.inventory.cluster == inventory.cluster)
         .partition(|session| cluster_identity::may_be_same(&session.opened.inventory, &inventory));
     if let Some(other) = others.first() {
         tell!(
@@ -131,6 +140,9 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
         &setup.inventory,
     )?;
     args.backups.add_to(&mut setup)?;
+    if args.dry_run {
+        return super::dry_run::dry_run(setup, None, args.verbose);
+    }
     let session = setup.open_over(
         &sessions,
         UnfinishedPolicy::AllowUnchanged,

@@ -15,7 +15,7 @@ use runbook::{
     shipped::RUNBOOKS,
     template,
 };
-use session::{Basis, Later, RenderContext, State, Turn, Walk};
+use session::{Later, RenderContext, State, Turn, Walk};
 
 /// A check of a runbook, with its texts rendered for one host.
 pub struct RunbookCheck {
@@ -142,6 +142,22 @@ pub fn before_first_stop(target: &CheckedHost) -> Vec<RunbookCheck> {
         .collect()
 }
 
+/// The values that need no session.
+struct OfInventory<'a>(RenderContext<'a>);
+
+impl template::Lookup for OfInventory<'_> {
+    fn is_data_directory(&self, var: &str) -> bool {
+        self.0.is_data_directory(var)
+    }
+
+    fn get(&self, path: &[&str]) -> Result<serde_json::Value, template::LookupError> {
+        match path {
+            ["cluster" | "host" | "hosts", ..] => self.0.get(path),
+            _ => Err(template::LookupError::NotYet),
+        }
+    }
+}
+
 /// Returns the checks of the steps that runbooks run on a host of this group before their first change, and at their
 /// end. Leaves out checks that need results of other steps.
 pub fn first_and_last(
@@ -151,9 +167,9 @@ pub fn first_and_last(
 ) -> Vec<RunbookCheck> {
     let mut checks: Vec<RunbookCheck> = Vec::new();
     for state in unbegun {
-        let mut walk = Walk::new(state, Basis::Answers, Later::Unknown);
+        let mut walk = Walk::new(state, Later::Unknown);
         let turns: Vec<_> = walk.by_ref().collect();
-        let names = RenderContext::new(walk.state(), &target.name).certain();
+        let names = OfInventory(RenderContext::new(state, &target.name));
         let first = turns
             .iter()
             .take_while(|turn| turn.step.danger == Danger::Reads)

@@ -1,12 +1,12 @@
 //! Predicts all later actions right before a session's first change, when the results of its reading steps are known.
 
-use std::{cell::RefCell, collections::BTreeMap, sync::Arc, time::Duration};
+use std::{cell::RefCell, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 
 use crate::{predict, run::RunningSession};
 use engine::Executor;
-use session::{ActionPrediction, Basis, Command, Finding, Later, Need, State, Turn, Walk};
+use session::{ActionPrediction, Command, Finding, Later, Need, State, Turn, Walk};
 
 /// The first change waits no longer.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -35,8 +35,8 @@ pub async fn serve(running: &RunningSession) -> std::convert::Infallible {
 async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
     let found = RefCell::new(Vec::new());
     let all = async {
-        let (no_answers, mut earlier) = (BTreeMap::new(), predict::EarlierActions::default());
-        let mut walk = Walk::new(state, Basis::Steps, Later::Plan(&no_answers));
+        let mut earlier = predict::EarlierActions::default();
+        let mut walk = Walk::new(state, Later::Person);
         while let Some(Turn { step, need, .. }) = walk.next() {
             if !need.is_expected() {
                 continue;
@@ -69,7 +69,7 @@ async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
     let mut warnings = found.into_inner();
     if !is_complete || warnings.len() > WARNINGS_MAX {
         warnings.truncate(WARNINGS_MAX);
-        warnings.push("This prediction of the later steps is incomplete. `firstlight run --dry-run` has all of it".to_owned());
+        warnings.push("This prediction of the later steps is incomplete. `firstlight start --dry-run` has all of it".to_owned());
     }
     warnings
 }

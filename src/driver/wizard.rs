@@ -1,6 +1,6 @@
 //! Runs the wizard for a session: in its own thread, until it is left, the session is over, or a signal arrives.
 
-use std::{collections::BTreeMap, os::unix::process::CommandExt as _, sync::Arc};
+use std::{os::unix::process::CommandExt as _, sync::Arc};
 
 use anyhow::Context as _;
 use rustix::process::Signal;
@@ -15,7 +15,7 @@ use crate::{exit::Exit, headless::final_exit, run::RunningSession};
 use actions::EvidenceStore;
 use engine::{Executor, journal::SessionDir, system_clock};
 use runbook::{Mode, inventory::scalar_text};
-use session::{Basis, Later, Walk};
+use session::{Later, Walk};
 use ui::{TuiExit, TuiOptions};
 
 /// Runs the wizard until it is left, the session is over, or the terminal is gone. Returns `None` if this process has
@@ -151,8 +151,8 @@ fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
         let Some(step) = state.runbook_step(id) else {
             return Vec::new();
         };
-        let (no_answers, mut before) = (BTreeMap::new(), predict::EarlierActions::default());
-        let mut walk = Walk::new(state, Basis::Steps, Later::Plan(&no_answers));
+        let mut before = predict::EarlierActions::default();
+        let mut walk = Walk::new(state, Later::Person);
         if state.step(id).is_some_and(|step| !step.is_closed()) {
             walk.find(|turn| turn.step.id == *id);
         }

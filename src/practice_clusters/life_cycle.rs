@@ -13,7 +13,6 @@ use super::{
 use driver::{
     cluster_locks::UnfinishedPolicy,
     exit::{Exit, bad_input},
-    headless::EventFormat,
     locate::RunbookSource,
     output::prompt,
     page::TextPage,
@@ -22,15 +21,6 @@ use driver::{
 };
 use engine::journal::{SessionListing, SessionStore, StoredStatus};
 use runbook::{Mode, inventory::load_inventory};
-
-/// Returns what a practice without a person prints.
-pub fn event_format(is_json: bool, is_verbose: bool) -> EventFormat {
-    if is_json || is_verbose {
-        EventFormat::trace_or_json(is_json)
-    } else {
-        EventFormat::Story
-    }
-}
 
 /// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does.
 pub fn with_practice_cluster(

@@ -279,9 +279,7 @@ impl Groups {
         change_text(step, "title", |title| {
             format!("{title} ({host}, {number} of {count})")
         });
-        for path in ["inputs/*/id", "inputs/*/ahead_of"] {
-            change_text(step, path, |id| self.input_id(id, turn));
-        }
+        change_text(step, "inputs/*/id", |id| self.input_id(id, turn));
         self.fill_placeholders(step, turn);
     }
 

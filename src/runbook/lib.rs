@@ -26,7 +26,6 @@ pub mod need;
 pub mod output;
 pub mod overview;
 mod pasted;
-pub mod phrase_forms;
 pub mod plan;
 mod plan_digest;
 mod plan_outline;

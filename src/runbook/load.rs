@@ -600,11 +600,6 @@ impl Checker<'_> {
         for (path, kind) in path.list("guard", step.guards()) {
             self.require_read_only(kind, &path, "a guard");
         }
-        for (path, plan) in path.list("planned", &step.planned) {
-            if let Some(count) = &plan.count {
-                self.require_read_only(count, &path.key("count"), "`count`");
-            }
-        }
         self.check_confirm(step, path);
         if let Some(decision) = &step.decision {
             self.require_non_empty(&decision.headline.0, &path.key("decision").key("headline"));

@@ -177,7 +177,7 @@ pub struct ChecklistItem {
     pub text: Text,
     /// The item of a checklist is left out unless this is true. A consequence always applies.
     pub when: Option<Condition>,
-    /// For the item of a checklist: true if only a person is asked. A run with an answers file ticks it by itself.
+    /// For the item of a checklist: true if only a person is asked. A run with an answers file goes on without it.
     #[serde(default)]
     pub in_person: bool,
 }
@@ -203,31 +203,6 @@ pub struct Phase {
     /// `order: one_at_a_time`, all of their steps finish on one host before the next host begins, and `last` can name
     /// the last host.
     pub steps: Vec<Step>,
-}
-
-/// A phrase of an answers file that counts in place of the step's own.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct WiderPhrase {
-    /// The phrase.
-    pub phrase: Text,
-    /// It counts only if this is known to be true.
-    pub when: Condition,
-}
-
-/// A plan that certainly gets to a step.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PlannedPhrase {
-    /// It counts only if this is known to be true. A later question has the answer of the file here, or is empty.
-    pub when: Condition,
-    /// The numbers that the phrase will probably accept, the best one first. A file with another number gets a warning.
-    /// `none` refuses a file whose phrase has any number.
-    pub numbers: Option<Text>,
-    /// A check that runs on this machine before the first change and the first stop of an unattended run. Its output
-    /// `forms` lists how the count in the phrase can begin, such as `at least N`. A file with another form is refused.
-    /// Its output `total` has the whole count, if it is known.
-    pub count: Option<Kind>,
 }
 
 /// A step.
@@ -281,8 +256,8 @@ pub struct Step {
     /// ready for it.
     pub unless: Option<Condition>,
     /// The ids of steps whose part this one plays on another route. If their `route` or `unless` leaves them out, a
-    /// `holds_until` or a watch that names them lasts until this step. If one has the same phrase, it is typed only here. An answers
-    /// file's `type` for that phrase counts here, too, and so does its `override` if this step only reads.
+    /// `holds_until` or a watch that names them lasts until this step. If one has the same phrase, it is typed only here, and an
+    /// answers file's `type` for it counts here, too.
     #[serde(default)]
     pub stands_for: Vec<StepId>,
     /// The danger for the cluster. Needed if an action changes something. Without it, `changes` for the work of a
@@ -301,15 +276,6 @@ pub struct Step {
     /// How the engineer confirms the step. Needed if an action changes something. A step that a person does has `key`.
     #[serde(default)]
     pub confirm: Confirm,
-    /// Another wording of the phrase, which is accepted too. Answers files then stay valid if you reword it.
-    pub former_phrase: Option<Text>,
-    /// Phrases that agree to more harm than the step does. An answers file may have one instead; a person cannot.
-    #[serde(default)]
-    pub wider_phrases: Vec<WiderPhrase>,
-    /// For a step whose condition is decided late: the plans that need its phrase. If an answers file chooses one and has a
-    /// wrong phrase, the run ends before the first change.
-    #[serde(default)]
-    pub planned: Vec<PlannedPhrase>,
     /// What a person can do while this step waits. Hidden while one of its values is unknown.
     pub meanwhile: Option<Text>,
     /// An action that a person can choose while this step waits.
@@ -620,9 +586,6 @@ pub struct Input {
     pub default: Option<Text>,
     /// The answer that follows from an earlier decision.
     pub agreed: Option<AgreedAnswer>,
-    /// For an optional `pick`: the id of a later question with the same list. If an answers file answers that one, this
-    /// one gets the same entry, or none if the list does not have it yet.
-    pub ahead_of: Option<InputId>,
     /// True if the step can run without an answer.
     #[serde(default)]
     pub optional: bool,
@@ -641,9 +604,10 @@ pub struct Input {
 pub struct AgreedAnswer {
     /// The answer. It is selected if it is known and offered.
     pub answer: Text,
-    /// It stands only if this is true. Otherwise the engineer is asked.
+    /// It stands only if this is true. Otherwise the engineer is asked, and a run with an answers file ends.
     pub when: Option<Condition>,
-    /// If this is true, it also replaces `default` for an answers file. The run ends if the answer does not stand.
+    /// If this is true, an answers file takes this answer although the question has another `default`. Otherwise the run
+    /// ends, and asks which of them is meant.
     pub unattended: Option<Condition>,
     /// For a pick: only an entry with this `sha256` is the answer.
     pub sha256: Option<Text>,
@@ -704,6 +668,8 @@ pub enum InputKind {
     },
     /// A duration, such as `2h`.
     Duration,
+    /// A whole number, or `any`. Only an answers file states it; for a person it is empty.
+    Limit,
     Path,
     /// A host of this group.
     Host(GroupName),
@@ -736,7 +702,7 @@ pub struct Choice {
     /// If this is true, no list shows it, but an answers file can still name it.
     pub hidden: Option<Condition>,
     /// Recommended if this is true. The first recommended answer is selected, and used if the engineer continues.
-    /// Without a terminal, only `default` counts.
+    /// An answers file that leaves the question open takes it, too.
     pub advised: Option<Condition>,
     /// Why it is recommended.
     pub because: Option<Text>,
@@ -748,6 +714,9 @@ pub struct Choice {
     #[serde(default)]
     pub takes_in: bool,
 }
+
+/// The answer to a [`InputKind::Limit`] that allows everything.
+pub const NO_LIMIT: &str = "any";
 
 impl From<&str> for Choice {
     fn from(value: &str) -> Self {

@@ -611,6 +611,7 @@ impl<'a> RowContext<'a> {
             InputKind::Pick { from, list, .. } => format!("one of outputs.{from}.{list}"),
             InputKind::Rows { from, table } => format!("rows of outputs.{from}.{table}"),
             InputKind::Duration => "a time".to_owned(),
+            InputKind::Limit => "a number or `any`, only in an answers file".to_owned(),
             InputKind::Path => "a path".to_owned(),
             InputKind::Host(group) => format!("a host of {group}"),
             InputKind::Secret => "a secret".to_owned(),

@@ -16,6 +16,14 @@ const LEGEND: &str = "- reads   ? you decide   * changes   ! replaces or deletes
 
 /// Returns the outline. It leaves out the steps that cannot run with this inventory and in this mode.
 pub fn outline(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> String {
+    // It shows what a person is asked, and a person states no limit.
+    let mut known = known.clone();
+    for (_, input) in runbook.all_inputs() {
+        if input.kind == crate::model::InputKind::Limit {
+            known.inputs.insert(input.id.clone(), "".into());
+        }
+    }
+    let known = &known;
     let context = RowContext::new(runbook, inventory, known);
     let column = if runbook.outline.is_empty() {
         2

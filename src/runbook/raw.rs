@@ -127,6 +127,9 @@ enum InputType {
     Rows,
     /// A duration, such as `2h`.
     Duration,
+    /// A whole number, or `any`, which only an answers file states. For a person it is empty. If a guard of a step uses
+    /// it, the file needs it in place of that step's phrase.
+    Limit,
     /// A path.
     Path,
     /// A host of `group`.
@@ -162,7 +165,8 @@ pub(crate) struct InputKeys {
     /// `etcd_sources` does that anyway.
     drop_excluded: Option<bool>,
     /// For `pick`: a register that has the list earlier. If an answers file can choose nothing from it, the run stops
-    /// before its first change. The register's output `later` may list entries that are still to come.
+    /// before its first change. The register's output `later` may list entries that are still to come. If this question
+    /// has `agreed`, and an earlier one offers that list, the file's answer counts there.
     preview_from: Option<Register>,
     /// For `rows`: the output that names the saved table.
     table: Option<String>,
@@ -208,6 +212,7 @@ impl From<InputKeys> for InputKind {
                 table: keys.table.unwrap_or_default(),
             },
             InputType::Duration => Self::Duration,
+            InputType::Limit => Self::Limit,
             InputType::Path => Self::Path,
             InputType::Host => Self::Host(keys.group.unwrap_or_default()),
             InputType::Secret => Self::Secret,

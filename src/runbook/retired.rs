@@ -38,6 +38,20 @@ pub enum Part {
 
 inventory_registry::collect!(Retired);
 
+const fn since_0_10(of: &'static str, name: &'static str, instead: &'static str) -> Retired {
+    Retired {
+        name,
+        part: Part::Key { of },
+        last_release: "0.9.0",
+        instead,
+    }
+}
+
+inventory_registry::submit! { since_0_10("steps", "former_phrase", "delete this line, and write the step's own phrase into your answers files") }
+inventory_registry::submit! { since_0_10("steps", "wider_phrases", "delete this line; a question of the type `limit` can replace it") }
+inventory_registry::submit! { since_0_10("steps", "planned", "delete this line") }
+inventory_registry::submit! { since_0_10("inputs", "ahead_of", "delete this line, and give the later question `preview_from` and `agreed`") }
+
 impl Retired {
     pub fn key(of: &str, name: &str) -> Option<&'static Self> {
         let mut all = inventory_registry::iter::<Self>.into_iter();

@@ -57,7 +57,6 @@ pub use values::context::{RenderContext, is_advised, is_usable};
 pub use values::shared_outputs;
 
 pub use asking::namesakes::exact_answer;
-pub use asking::picks::last_resort_warning;
 pub use changes::happened::{Extent, Happened};
 pub use changes::irreversible::IrreversibleChange;
 pub use changes::service_changes::ServiceChange;
@@ -86,7 +85,7 @@ pub use state::{
 };
 pub use stored::Upgrader;
 pub use text::units::Stamp;
-pub use values::foresight::{Basis, Foresight};
+pub use values::foresight::Foresight;
 pub use values::later_actions::needed_programs;
 pub use values::missing_values::MissingValue;
 pub use values::prediction::{ActionPrediction, Forecast};

@@ -32,20 +32,10 @@ pub fn run(peers: &[String]) -> Result<(), Box<dyn Error>> {
             zookeeper: false,
             ..Options::new(PROGRAM)
         })?;
-        // The plain backup lacks 6 tasks, and every 50th job with its 25. Older builds do not know `other_restore`.
-        let answers = ANSWERS
-            .replace(
-                "kill 6 ",
-                &format!("kill {} ", 6 + tasks.saturating_sub(50) / 1250 * 25),
-            )
-            .replace(
-                "  other_restore: keep it\n",
-                if route == "direct" {
-                    "  route: direct\n"
-                } else {
-                    ""
-                },
-            );
+        let inputs = format!(
+            "kills_at_most: any\n  course: backup\n  pause_updates: \"no\"\n  route: {route}"
+        );
+        let answers = ANSWERS.replace("kills_at_most: 3", &inputs);
         fs::write(dir.path().join("answers.yaml"), answers)?;
         let mut command = Command::new(program);
         command.args("run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml".split(' ')).current_dir(&dir).env("XDG_STATE_HOME", dir.path());

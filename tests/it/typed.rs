@@ -26,6 +26,6 @@ typed! {
     actions::kinds => Command Service Firewall Files Edit Http Zookeeper Wait Process Port OneOf Tally Possible Undo ConfigManagement;
     aurora_kinds => Flags Isolation LogLines StartLog Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
         Elections Leadership Quorum LogGroup LogBegin RebuiltLog LogFits OtherRestore InitializeLog Impact Outcome LostTasks Sweep UnknownTasks NewestBackup ReplayedBackup
-        RecoveryPlans ChosenPlan NoNewFacts KillForecast ServingLeader SameState Frameworks UnlistedSchedulers
+        RecoveryPlans ChosenPlan NoNewFacts KillLimit ServingLeader SameState Frameworks UnlistedSchedulers
         RestoreRoutes WriteRisks BackupLog NewLog LogsUnchanged FirstStart RecoveryMemory SchedulerDirs LogPath CanStart;
 }

@@ -30,12 +30,13 @@
     evidence: [{ step: copies, as: log }]
   danger: point_of_no_return
   confirm: { type: "start {{ cluster.name }}" }
-  planned: [{ when: plans_a_backup }]
   idempotent: true
   undo: { none: "a scheduler may have registered with the new log. To go back, restore another backup" }
   settles: [set-old-aside, copy-log]
   outcome: restored directly from {{ inputs.backup.name }}
   guard:
+    - kill_limit: { predicted: unknown }
+      say: the kills are within the limit of an answers file
     - new_log: { installed_everywhere: {} }
       say: every host has the new log
   do:

@@ -26,7 +26,6 @@
     costs: "{{ session.unread }} is back. Before the commit, Firstlight reads its log, and offers the changes that it has."
   danger: destroys
   confirm: { type: "move the log of {{ cluster.name }} aside" }
-  planned: [{ when: { all: [plans_a_backup, replaces_log] } }]
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }

@@ -189,15 +189,6 @@
     - { id: orphans, text: I accept that no scheduler will manage the orphaned tasks., when: leaves_orphans, in_person: true }
   danger: point_of_no_return
   confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }
-  former_phrase: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks"
-  wider_phrases:
-    - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.total }}", when: kills_no_other_task }
-    - { phrase: "overwrite {{ cluster.name }} and kill {{ inputs.backup.counts.plain.kills }} tasks", when: kills_no_other_task }
-  planned:
-    - { when: plans_backup_alone, numbers: "{{ outputs.plan.backup_kills }}", count: { kill_forecast: { backup: "" } } }
-    - { when: plans_listed_state, numbers: "{{ outputs.plan.kills }} {{ outputs.plan.backup_kills }}", count: { kill_forecast: {} } }
-    - { when: plans_unchanged_file, count: { kill_forecast: { backup: "{{ inputs.backup }}" } } }
-    - { when: plans_a_commit, count: { kill_forecast: {} } }
   timeout: 300s
   undo: { none: "the log is overwritten. To go back, restore another backup, or the old log by hand" }
   # The copy stays until Aurora deletes it with its older backups: no other file may have the restored state.
@@ -217,8 +208,10 @@
         sha256: "{{ inputs.backup.sha256 }}"
         staged: "{{ host.api_url }}"
         cluster: "{{ cluster.name }}"
-        kills_at_most: "{{ outputs.doomed.kills }}"
+        kills_at_most: "{{ outputs.doomed.total }}"
       say: it kills no more tasks than you confirm
+    - kill_limit: { predicted: doomed }
+      say: the kills are within the limit of an answers file
     - aurora: { staged: { tasks: "{{ outputs.staged.tasks }}", digest: "{{ outputs.staged.digest }}" } }
       say: the staged tasks have not changed
   in_doubt:

@@ -18,7 +18,7 @@ steps:
     framework and orphan every task.
   by_hand: Decide, and write down why.
   when:
-    all: [{ say: you did not stop before recovering the log, not: { text: "{{ inputs.survivor }}", is: [stop here] } }, start_is_unsafe]
+    all: [{ say: you did not stop before recovering the log, not: { text: "{{ inputs.plan_at_rest }}", is: [stop here] } }, start_is_unsafe]
   decision:
     headline: "{{ cluster.name }} IS DOWN: {{ outputs.meant.headline }}"
     warns: true

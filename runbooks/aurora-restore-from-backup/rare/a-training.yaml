@@ -26,7 +26,6 @@ steps:
         - { choice: "no", means: "renames and keeps it, and initializes a new one, as after a loss" }
       default: "no"
 
-# An answers file has to ask for it, because a new backup would change which one it restores.
 - id: training-leader
   title: Find the leader for a new backup
   why: With a new backup, a training loses nothing even if the log's later changes cannot be added.

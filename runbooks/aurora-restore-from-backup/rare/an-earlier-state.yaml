@@ -23,7 +23,7 @@
       agreed:
         answer: "{{ outputs.plans.before_kills.path }}"
         sha256: "{{ outputs.plans.before_kills.sha256 }}"
-        unattended: { text: "{{ inputs.course }}", is: [before the kills] }
+        when: { text: "{{ inputs.course }}", is: [before the kills] }
   timeout: 30min
   do:
     - { chosen_plan: { backup: "{{ inputs.other_backup.sha256 }}" }, register: plan }

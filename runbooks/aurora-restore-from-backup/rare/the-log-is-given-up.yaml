@@ -1,7 +1,7 @@
 # The log could be recovered, or seemed so before the stop, but the session restores a backup.
 
 conditions:
-  repairs_log: { text: "{{ inputs.survivor }}", is: [repair] }
+  repairs_log: { text: "{{ inputs.plan_at_rest }}", is: [repair] }
 
 steps:
 - id: copies-fail
@@ -54,13 +54,11 @@ steps:
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers
   route: official
-  when: may_keep_log
-  stands_for: [way-is-open]
+  when: chose_log
   danger: reads
   gates:
     - possible: { steps: [block-traffic, set-flags, move-aside, initialize, start-initialized, copy-backup] }
       say: each host has what the later steps need
-      when: chose_log
       needs_repair: host
       every: 5s
       within: 30s

@@ -12,9 +12,7 @@ use crate::{
     drills::{self, DrillSetup},
     practice_clusters::{
         PracticeCluster, SurpriseKind,
-        life_cycle::{
-            confirm_resume, event_format, mode_for, print_resume_hint, resumable_in, run_new,
-        },
+        life_cycle::{confirm_resume, mode_for, print_resume_hint, resumable_in, run_new},
     },
 };
 use driver::{
@@ -50,13 +48,8 @@ pub fn run(args: &PracticeArgs, setup: &DrillSetup) -> Result<Exit> {
             return run_and_print_paths(&sessions, session, Frontend::Wizard, hooks)
                 .inspect(|exit| print_resume_hint(*exit, &id));
         }
-        let mut answers = scenario_answers(options.scenario)?;
-        answers
-            .inputs
-            .insert("backup".into(), "recommended".to_owned());
-        // The number of tasks in the commit's phrase depends on what the replay saves.
-        answers.copies_phrases = true;
-        let format = event_format(args.json, args.verbose);
+        let answers = scenario_answers(options.scenario)?;
+        let format = driver::headless::EventFormat::of_options(args.json, args.verbose);
         headless::run_with_answers(&sessions, session, answers, format, hooks)
     };
     let dir = match &options.dir {

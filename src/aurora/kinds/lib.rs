@@ -65,7 +65,7 @@ actions::kinds! {
     "serving_leader" = ServingLeader in leaders::serving_leader: "Wait for a leader that can write a backup.",
     "same_state" = SameState in backup_files::same_state: "Compare the state after a training with that before.",
     "master" = Master in tasks::master: "Ask the Mesos master for Aurora's running tasks.",
-    "kill_forecast" = KillForecast in tasks::kill_forecast: "Predict how the commit's phrase will count the killed tasks.",
+    "kill_limit" = KillLimit in tasks::kill_limit: "Compare the predicted kills with the limit of an answers file.",
     "frameworks" = Frameworks in tasks::frameworks: "Compare the framework ids, and find orphaned tasks.",
     "verdict" = Verdict in log::verdict: "Judge the replicated log from the results of earlier steps.",
     "elections" = Elections in leaders::elections: "Show who led when, from the logs of all hosts.",
@@ -93,8 +93,24 @@ actions::kinds! {
     "newest_backup" = NewestBackup in backup_files::newest_backup: "Compare the age of the newest usable backup with a limit.",
 }
 
+use runbook::retired::{Part, Retired};
+
+const fn retired(name: &'static str, part: Part, instead: &'static str) -> Retired {
+    Retired {
+        name,
+        part,
+        last_release: "0.9.0",
+        instead,
+    }
+}
+
+runbook::kind::register! { retired("kill_forecast", Part::Check, "use `kill_limit`") }
+runbook::kind::register! { retired("overridden_with", Part::Key { of: "can_start" }, "delete it, and override the step of this check") }
+runbook::kind::register! { retired("started_by", Part::Key { of: "can_start" }, "delete it, and override the step of this check") }
+runbook::kind::register! { retired("unattended", Part::Key { of: "recovery_plans" }, "delete it") }
+
 runbook::ship! {
-    "aurora-restore-from-backup.yaml" revision 1;
+    "aurora-restore-from-backup.yaml" revision 2;
     "aurora-restore-from-backup/1.1-look-at-the-cluster.yaml",
     "aurora-restore-from-backup/1.2-choose-how-to-recover.yaml",
     "aurora-restore-from-backup/1.3-check-before-the-stop.yaml",

@@ -44,6 +44,16 @@ pub(super) fn choose(situation: &str, choices: &[String]) -> Result<usize> {
     }
 }
 
+/// For a dry run without a terminal, which can go on only if every value was found.
+pub(super) fn accept_unasked(form: &Form) -> Result<FormAnswer> {
+    match form.fields.iter().find_map(|field| field.question.as_ref()) {
+        Some(question) => Err(Exit::Usage.error(format!(
+            "Firstlight has to ask: {question} Run this in a terminal, or name an inventory with --cluster"
+        ))),
+        None => Ok(FormAnswer::Accept),
+    }
+}
+
 pub(super) fn ask(form: &Form) -> Result<FormAnswer> {
     if !plain::is_enabled() {
         return Ok(form.ask(driver::appearance::theme())?);

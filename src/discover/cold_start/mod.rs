@@ -74,6 +74,7 @@ pub fn find(
     ssh_config: Option<PathBuf>,
     runbook: Option<&str>,
     systems: &[&'static dyn ColdStart],
+    is_unattended: bool,
 ) -> Result<Option<SavedSite>> {
     let (user, first_hosts) = parse_hosts(&named.join(" ")).map_err(bad_input)?;
     let first = first_hosts
@@ -85,7 +86,7 @@ pub fn find(
         user,
         ..DiscoverArgs::default()
     };
-    if let Some(file) = offer_known_inventory(&args, &first)? {
+    if let Some(file) = offer_known_inventory(&args, &first, is_unattended)? {
         return Ok(Some(SavedSite {
             file,
             connections: Vec::new(),
@@ -115,7 +116,12 @@ pub fn find(
         let site = system.search(&mut search)?;
         loop {
             let (form, yaml) = form::build(system, &site, &runbook, &typed.values);
-            match dialogue::ask(&form)? {
+            let answer = if is_unattended {
+                dialogue::accept_unasked(&form)?
+            } else {
+                dialogue::ask(&form)?
+            };
+            match answer {
                 FormAnswer::Accept => {
                     let file = save(&yaml)?;
                     typed.forget();
@@ -211,7 +217,11 @@ impl SiteSearch {
 }
 
 /// During a recovery, the hosts' flags are not their own, so the inventory from before is the better source.
-fn offer_known_inventory(args: &DiscoverArgs, place: &str) -> Result<Option<String>> {
+fn offer_known_inventory(
+    args: &DiscoverArgs,
+    place: &str,
+    is_unattended: bool,
+) -> Result<Option<String>> {
     let name = connect::split_host_port(place).0;
     let has_host = |inventory: &Inventory| {
         inventory.all_hosts().any(|known| match &known.reach {
@@ -223,6 +233,9 @@ fn offer_known_inventory(args: &DiscoverArgs, place: &str) -> Result<Option<Stri
     known.retain(|(_, inventory)| has_host(inventory));
     if known.is_empty() {
         return Ok(None);
+    }
+    if is_unattended && let [(file, _)] = &known[..] {
+        return Ok(Some(file.clone()));
     }
     let uses = known.iter().map(|(file, inventory)| {
         format!(

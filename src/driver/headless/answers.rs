@@ -9,7 +9,7 @@ use runbook::{
     Mode, Problems,
     checker::Checker,
     load::{Document, merge_problems, read_document},
-    model::{ConfirmedWith, Danger, HostName, InputId, StepId},
+    model::{ConfirmedWith, HostName, InputId, NO_LIMIT, Step, StepId},
     parse_duration_ms,
     problem::DocPath,
 };
@@ -32,7 +32,7 @@ The format:
   plan: DIGEST                from `firstlight plan --digest --mode MODE`
   acknowledge: { all: true }  or { only: [id, …] }
   run: { all: true }          steps that may run without a phrase
-  inputs: { input: answer }
+  inputs: { input: answer }   without one, the recommendation counts
   secrets: { input: { env: VARIABLE } }  or { file: PATH }, with mode 600
   tick: { all: true }         checklist items that are true
   type: { step: the phrase that it asks for }
@@ -58,9 +58,9 @@ pub const ANSWERS_SCHEMA: &str = include_str!("../assets/answers.schema.json");
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnswersFile {
-    /// True if the phrases are copied from the questions. No file can say that, and it counts only for practice.
+    /// True for the answers of a dry run without a file. They give every phrase, so no session may use them.
     #[serde(skip)]
-    pub copies_phrases: bool,
+    pub(super) is_preview: bool,
     /// Version of this format: 1.
     format: u64,
     /// The id of the runbook.
@@ -75,10 +75,12 @@ pub struct AnswersFile {
     /// The answer to each question, by its id. An empty text is no answer.
     #[serde(default)]
     #[schemars(with = "Texts")]
+    #[schemars(extend("mayBeBlank" = true))]
     pub inputs: BTreeMap<InputId, String>,
     /// The place of the secret for each question, by its id.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, SecretSource>")]
+    #[schemars(extend("mayBeBlank" = true))]
     pub secrets: BTreeMap<InputId, SecretSource>,
     /// Steps that may run without a phrase: `all`, or their ids.
     #[serde(default)]
@@ -86,6 +88,7 @@ pub struct AnswersFile {
     /// The phrase for each step that asks for one, by its id. An empty text is no phrase.
     #[serde(default, rename = "type")]
     #[schemars(with = "Texts")]
+    #[schemars(extend("mayBeBlank" = true))]
     pub phrases: BTreeMap<StepId, String>,
     /// Checklist items that are true: `all`, or their ids.
     #[serde(default)]
@@ -148,6 +151,10 @@ impl PreparedAnswers for AnswersFile {
         self.secrets.contains_key(input)
     }
 
+    fn is_preview(&self) -> bool {
+        self.is_preview
+    }
+
     fn skips(&self, step: &StepId) -> bool {
         self.skip.contains_key(step)
     }
@@ -172,6 +179,7 @@ pub struct IdSelection {
     all: bool,
     /// Only these.
     #[serde(default)]
+    #[schemars(extend("mayBeBlank" = true))]
     pub(super) only: Vec<String>,
 }
 
@@ -182,7 +190,7 @@ impl IdSelection {
 
     /// Returns the entries that are named one by one.
     pub(super) fn listed_ids(&self) -> impl Iterator<Item = &String> {
-        self.only.iter().filter(|_| !self.all)
+        self.only.iter()
     }
 }
 
@@ -255,26 +263,72 @@ impl AnswersFile {
             if self.abort_after.is_some() && step.with.contains(&ConfirmedWith::Abandon) {
                 fitted.to_mut().run.only.push(step.id.0.clone());
             }
-            for usual in step
+            let usual = step
                 .stands_for
                 .iter()
-                .filter_map(|id| state.runbook_step(id))
-            {
-                if let Some(phrase) = self.phrases.get(&usual.id)
-                    && step.has_phrase_of(usual)
-                {
-                    let phrases = &mut fitted.to_mut().phrases;
-                    phrases.entry(step.id.clone()).or_insert(phrase.clone());
-                }
-                if let Some(why) = self.overrides.get(&usual.id)
-                    && step.danger == Danger::Reads
-                {
-                    let overrides = &mut fitted.to_mut().overrides;
-                    overrides.entry(step.id.clone()).or_insert(why.clone());
-                }
+                .filter_map(|id| state.runbook_step(id));
+            let mut phrases = usual
+                .filter(|usual| step.has_phrase_of(usual))
+                .filter_map(|usual| self.phrases.get(&usual.id));
+            if let Some(phrase) = phrases.next().filter(|_| state.limit_of(step).is_none()) {
+                fitted
+                    .to_mut()
+                    .phrases
+                    .entry(step.id.clone())
+                    .or_insert(phrase.clone());
             }
         }
         fitted
+    }
+
+    /// Answers that accept everything, for a dry run without a file.
+    pub fn preview(state: &State) -> Self {
+        let all = IdSelection {
+            all: true,
+            only: Vec::new(),
+        };
+        let limits = state
+            .limits()
+            .map(|limit| (limit.id.clone(), NO_LIMIT.to_owned()));
+        Self {
+            is_preview: true,
+            format: 1,
+            runbook: state.runbook().id.clone(),
+            mode: state.session.opened.mode,
+            plan: String::new(),
+            acknowledge: all.clone(),
+            inputs: limits.collect(),
+            secrets: BTreeMap::new(),
+            run: all.clone(),
+            phrases: BTreeMap::new(),
+            tick: all,
+            skip: BTreeMap::new(),
+            overrides: BTreeMap::new(),
+            leave_out: BTreeMap::new(),
+            kill: BTreeMap::new(),
+            abort_after: None,
+            before_abort: None,
+            retries: 0,
+            wait_text: String::new(),
+            wait: None,
+        }
+    }
+
+    /// Says why the file does not allow a step that has no phrase. For a shipped runbook, `all` is in every file, so it
+    /// cannot say that a person has done a team's step.
+    pub(super) fn why_not_allowed(&self, state: &State, step: &Step) -> Option<String> {
+        let (id, title) = (&step.id, &step.title);
+        if self.is_preview || self.run.only.contains(&id.0) {
+            None
+        } else if !self.run.all {
+            Some(format!(
+                "step `{id}` is not allowed to run (`run:`): {title}"
+            ))
+        } else {
+            (state.has_shipped_runbook() && id.is_of_team() && is_unproven_work(step)).then(|| {
+                format!("a person has to do step `{id}`: {title}. Once that is done, write `only: [{id}]` under `run:`")
+            })
+        }
     }
 
     /// Checks what the schema cannot, and brings the values into their normal form.
@@ -306,6 +360,11 @@ impl AnswersFile {
         drop_empty(&mut self.leave_out);
         drop_empty(&mut self.kill);
     }
+}
+
+/// True if a person does the step, and no gate shows that.
+pub(super) fn is_unproven_work(step: &Step) -> bool {
+    step.is_manual() && step.gates.is_empty()
 }
 
 /// An empty text is no answer.

@@ -9,17 +9,17 @@ use std::{
 use super::{
     AnswersFile,
     answers::WAIT_DEFAULT,
-    counts::Counts,
-    phrases,
-    validate::{is_different, recorded_answer},
+    validate::{
+        describe_unticked, foreseen_end, is_different, recorded_answer, why_limit_is_missing,
+    },
 };
 use crate::exit::Exit;
-use engine::{EngineHandle, Executor, WriteAccess, system_clock};
+use engine::{EngineHandle, WriteAccess, system_clock};
 use runbook::model::{ChecklistItem, Confirm, Danger, Gate, HostName, Input, Step, StepId, Target};
 use session::{
-    AttemptId, Availability, Basis, CheckRequest, Command, EndReason, Event, GateState,
-    GivenAnswer, Later, OpenInput, Question, RenderContext, Report, RowStatus, SessionLifecycle,
-    State, StepQuestion, StepRow, StepState, StepStatus, Turn, Walk, block_reasons, row_gates,
+    AttemptId, Availability, Cause, Command, EndReason, Event, GateState, GivenAnswer, OpenInput,
+    Question, RenderContext, RowStatus, SessionLifecycle, State, StepQuestion, StepRow, StepState,
+    StepStatus, block_reasons, row_gates,
 };
 use text::units::Stamp;
 
@@ -51,7 +51,6 @@ struct RetryState {
     killed: BTreeSet<RowKey>,
     /// When the checks of a host started, and when this process first saw them fail.
     waits: BTreeMap<RowKey, (Stamp, Stamp)>,
-    counts: Counts,
 }
 
 impl RetryState {
@@ -81,8 +80,6 @@ pub enum DriverMove {
     Send(Command),
     /// Send it after a pause, unless the session has moved on by then.
     SendAfter(Duration, Command),
-    /// Run this check, and give its result to [`AnswersDriver::counted`].
-    Count(Box<CheckRequest>),
     Wait,
     End(Exit, String),
 }
@@ -126,6 +123,8 @@ impl<'a> AnswersDriver<'a> {
         let answers = &*self.answers;
         if let SessionLifecycle::Ended { outcome, .. } = &state.lifecycle {
             DriverMove::End(final_exit(state), outcome.clone())
+        } else if let Some(next) = state_limit(state, answers) {
+            next
         } else if let Some(next) = answers.planned_abort(state) {
             next
         } else if let Some(next) = exclude_dead(state, answers) {
@@ -141,10 +140,6 @@ impl<'a> AnswersDriver<'a> {
                 .or_else(|| next_in_step(state, &self.answers, now, &mut self.tried))
                 .unwrap_or(DriverMove::Wait)
         }
-    }
-
-    pub fn counted(&mut self, report: Report) {
-        self.tried.counts.record(report);
     }
 
     /// Ends the run if the service of an excluded host blocks the step for longer than the file allows.
@@ -163,7 +158,6 @@ impl<'a> AnswersDriver<'a> {
 /// event with its number and time, and the state after it.
 pub async fn drive(
     mut handle: EngineHandle,
-    executor: Option<&dyn Executor>,
     answers: &AnswersFile,
     mut on_event: impl FnMut(&(u64, Stamp, Event), &State),
 ) -> (Exit, String) {
@@ -197,11 +191,6 @@ pub async fn drive(
                 }
             }
             DriverMove::SendAfter(pause, command) => send_after(&handle, pause, command).await,
-            DriverMove::Count(request) => {
-                if let Some(executor) = executor {
-                    driver.counted(executor.check(*request).await);
-                }
-            }
         }
     }
 }
@@ -266,6 +255,16 @@ pub fn final_exit(state: &State) -> Exit {
     }
 }
 
+/// Gives the session the limits of this file, which a resume may have changed.
+fn state_limit(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
+    state.limits().find_map(|limit| {
+        let text = answers.inputs.get(&limit.id)?;
+        let is_new =
+            recorded_answer(state, &limit.id).is_none_or(|given| is_different(limit, text, given));
+        is_new.then(|| send_answer(limit, GivenAnswer::Text(text.clone())))
+    })
+}
+
 /// Excludes a host that is dead according to the file, once no action is running there.
 fn exclude_dead(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
     let (host, reason) = answers
@@ -307,55 +306,17 @@ fn next_before_begin(
     });
     inputs
         .iter()
-        .find_map(|open| answer_input(state, *open, "", answers))
+        .find_map(|open| answer_input(state, *open, answers))
         .or_else(|| Some(send_answer(secret?, GivenAnswer::Secret)))
         .unwrap_or(DriverMove::Send(Command::Begin))
 }
 
-/// Answers a question that is still open. `of_step` names its step in messages.
-fn answer_input(
-    state: &State,
-    open: OpenInput<'_>,
-    of_step: &str,
-    answers: &AnswersFile,
-) -> Option<DriverMove> {
-    match state.prepared_answer(open, answers, of_step) {
+/// Answers a question that is still open.
+fn answer_input(state: &State, open: OpenInput<'_>, answers: &AnswersFile) -> Option<DriverMove> {
+    match state.prepared_answer(open, answers) {
         Ok(given) => Some(send_answer(open.input, given?)),
         Err(why) => Some(missing_answer(why)),
     }
-}
-
-/// Ends the run before a change, if a later step will certainly refuse what the file chooses from its list.
-fn refuse_later_pick(state: &State, answers: &AnswersFile) -> Option<DriverMove> {
-    let walk = Walk::new(state, Basis::Steps, Later::File(answers));
-    let ahead = walk.filter(|turn| phrases::sure_need(state, turn).is_expected());
-    let mut inputs = ahead.flat_map(|Turn { step, plan, .. }| {
-        let is_planned = step.planned.is_empty() || plan.is_some();
-        step.inputs
-            .iter()
-            .map(move |input| (&step.id, is_planned, input))
-    });
-    inputs.find_map(|(step, is_planned, input)| {
-        let given = answers.inputs.get(&input.id).cloned();
-        let text = given.or_else(|| state.default_of_pick(input).filter(|_| !state.is_agreed_unattended(input)));
-        let text = text.filter(|_| state.is_asked(input))?;
-        let (id, text) = (&input.id, text.trim());
-        if let Some(why) = state.why_none_is_recommended(input, text) {
-            return Some(missing_answer(format!("input `{id}`: {why} Name an entry, or write `{id}: first`")));
-        }
-        if !is_planned {
-            return None;
-        }
-        if let Some(why) = state.foreseen_refusal(input, text) {
-            return Some(missing_answer(format!(
-                "input `{id}`: {why}. Write an entry as `{id}` under `inputs:`, or bring a file with --backup"
-            )));
-        }
-        let why = state.foreseen_failure(input, text).filter(|_| !answers.overrides.contains_key(step))?;
-        Some(missing_answer(format!(
-            "input `{id}`: {why}. Correct that or choose another one, or accept it with `override: {{ {step}: WHY }}`"
-        )))
-    })
 }
 
 /// Returns `None` if the current step needs nothing now.
@@ -376,7 +337,7 @@ fn next_in_step(
         now,
     };
     match state.question() {
-        Some(Question::Step(question)) => Some(current.when_ready(&question, &mut tried.counts)),
+        Some(Question::Step(question)) => Some(current.when_ready(&question)),
         _ if step.status != StepStatus::Active => None,
         Some(Question::Secrets(_, lost)) => current.when_active(&lost, tried),
         _ => current.when_active(&[], tried),
@@ -419,19 +380,15 @@ impl CurrentStep<'_> {
     /// Sends an answer that has changed in the file, if only checks have used the old one.
     fn correct_answer(&self) -> Option<DriverMove> {
         self.state.questions_of(self.model).find_map(|input| {
-            let mut later = input.ahead_of.iter();
-            if later.any(|later| self.answers.inputs.contains_key(later)) {
-                return None;
-            }
-            let text = self.answers.inputs.get(&input.id)?;
+            let text = self.state.written_answer(input, self.answers)?;
             let given = recorded_answer(self.state, &input.id)?;
             let is_corrected = is_different(input, text, given)
                 && self.state.why_answer_is_final(&input.id).is_none();
-            is_corrected.then(|| send_answer(input, GivenAnswer::Text(text.clone())))
+            is_corrected.then(|| send_answer(input, GivenAnswer::Text(text.to_owned())))
         })
     }
 
-    fn when_ready(&self, question: &StepQuestion<'_>, counts: &mut Counts) -> DriverMove {
+    fn when_ready(&self, question: &StepQuestion<'_>) -> DriverMove {
         let Self {
             state,
             model,
@@ -442,49 +399,35 @@ impl CurrentStep<'_> {
             return DriverMove::Wait;
         }
         let step = model.id.clone();
-        let of_step = format!(" of step `{step}`");
+
         if let Some(next) = self
             .skip_command()
             .map(DriverMove::Send)
             .or_else(|| self.correct_answer())
-            .or_else(|| {
-                let is_first_change = model.danger > Danger::Reads && !state.has_changed_anything();
-                is_first_change.then(|| {
-                    answers
-                        .unknown_exclusion(state)
-                        .map(missing_answer)
-                        .or_else(|| refuse_later_pick(state, answers))
-                })?
-            })
-            .or_else(|| self.refuse_later_phrase(counts))
+            .or_else(|| self.end_before_a_change())
             .or_else(|| {
                 question
                     .inputs
                     .iter()
-                    .find_map(|open| answer_input(state, *open, &of_step, answers))
+                    .find_map(|open| answer_input(state, *open, answers))
             })
         {
             return next;
         }
-        match question.unticked.first() {
-            Some(item) if item.in_person || answers.tick.contains(&item.id.0) => {
-                DriverMove::Send(Command::Tick {
-                    step,
-                    item: item.id.clone(),
-                    on: true,
-                })
-            }
-            Some(item) => missing_answer(format!(
-                "checklist item `{}`{of_step} is not ticked",
-                item.id
-            )),
+        match question.unticked.iter().find(|item| !item.in_person) {
+            Some(item) if answers.tick.contains(&item.id.0) => DriverMove::Send(Command::Tick {
+                step,
+                item: item.id.clone(),
+                on: true,
+            }),
+            Some(item) => missing_answer(describe_unticked(state, model, item)),
             None => self.confirm(),
         }
     }
 
-    /// Counts again, and ends the run if a later step will certainly refuse its phrase. That is due before the first
-    /// change and before the first stop, because a training makes its backup before the plan is known.
-    fn refuse_later_phrase(&self, counts: &mut Counts) -> Option<DriverMove> {
+    /// Ends the run if it is known to end later. That is due before the first change and before the first stop, because a
+    /// training makes its backup before the plan is known.
+    fn end_before_a_change(&self) -> Option<DriverMove> {
         let Self {
             state,
             model,
@@ -497,10 +440,14 @@ impl CurrentStep<'_> {
         if !is_due {
             return None;
         }
-        match counts.next_request(state, &model.id, phrases::needed_counts(state, answers)) {
-            Some(request) => Some(DriverMove::Count(request.into())),
-            None => phrases::refusal(state, answers, counts).map(missing_answer),
+        // After a resume, the checks that it relies on come first.
+        if state.is_rechecking() {
+            return Some(DriverMove::Wait);
         }
+        answers
+            .unknown_exclusion(state)
+            .or_else(|| foreseen_end(state, answers))
+            .map(missing_answer)
     }
 
     /// Runs the step, with the phrase from the file.
@@ -513,27 +460,25 @@ impl CurrentStep<'_> {
             ..
         } = self.model;
         let context = RenderContext::local(self.state);
-        if let Some(why) = self.answers.missing_exclusions(self.state, self.model) {
+        let refusal = (self.answers.missing_exclusions(self.state, self.model))
+            .or_else(|| why_limit_is_missing(self.state, self.model, self.answers));
+        if let Some(why) = refusal {
             return missing_answer(why);
         }
         let typed = match (confirm, self.answers.phrases.get(id)) {
-            (Confirm::Phrase(phrase), _) if self.model.excludes.is_some() => {
-                context.render_phrase(phrase).ok()
-            }
-            (Confirm::Key, _) if !self.answers.run.contains(&id.0) => {
-                return missing_answer(format!(
-                    "step `{id}` is not allowed to run (`run:`): {title}"
-                ));
-            }
-            (Confirm::None | Confirm::Key, _) => None,
-            (Confirm::Phrase(phrase), Some(_))
-                if self.answers.copies_phrases && self.state.inventory().practice =>
+            (Confirm::Phrase(_), _) if self.state.limit_of(self.model).is_some() => None,
+            (Confirm::Phrase(phrase), _)
+                if self.model.excludes.is_some() || self.answers.is_preview =>
             {
                 context.render_phrase(phrase).ok()
             }
-            (Confirm::Phrase(_), Some(written)) => {
-                Some(phrases::typed(self.state, self.model, written))
+            (Confirm::Key, _)
+                if let Some(why) = self.answers.why_not_allowed(self.state, self.model) =>
+            {
+                return missing_answer(why);
             }
+            (Confirm::None | Confirm::Key, _) => None,
+            (Confirm::Phrase(_), Some(written)) => Some(written.clone()),
             (Confirm::Phrase(phrase), None) => {
                 let phrase = context.display(phrase);
                 return missing_answer(format!(
@@ -582,7 +527,7 @@ impl CurrentStep<'_> {
             }
             // Earlier results are being checked. If one has changed, its step runs first.
             RowStatus::Stopped { why, .. } if !state.is_busy() && !state.is_rechecking() => {
-                let refusal = self.refuse_later_phrase(&mut tried.counts);
+                let refusal = self.end_before_a_change();
                 Some(refusal.unwrap_or_else(|| self.when_stopped(&row.host, why, tried)))
             }
             RowStatus::Verifying { since } => self.when_verifying(row, *since, tried),
@@ -694,10 +639,15 @@ impl CurrentStep<'_> {
             return DriverMove::Wait;
         }
         let key = (model.id.clone(), host.clone());
-        let hint = if state.row(&model.id, host).and_then(StepRow::stop_cause)
-            == Some(&session::Cause::MissingPrograms)
-            && !tried.is_inherited(&key)
-        {
+        let cause = state.row(&model.id, host).and_then(StepRow::stop_cause);
+        if cause == Some(&Cause::AboveLimit) {
+            // A resume may have raised the limit.
+            if state.resumed_at.is_some() && tried.retries.insert(key.clone(), 1).is_none() {
+                return self.retry(key);
+            }
+            return missing_answer(format!("step `{}`: {why}", model.id));
+        }
+        let hint = if cause == Some(&Cause::MissingPrograms) && !tried.is_inherited(&key) {
             // Another run would ignore the missing programs. Only a person may decide that.
             String::new()
         } else if state.force_stop_action(&model.id, host).is_some() {

@@ -1,18 +1,16 @@
 //! Runs a session without a terminal, with the answers from a file.
 //!
-//! The engine and its rules are the same as in the wizard. If the file has no answer for a question, the session ends
-//! with a specific exit code and says which answer is missing; Firstlight never guesses. Most missing answers are found
-//! before the start. A phrase counts only for the plan for which it was written.
+//! The engine and its rules are the same as in the wizard, and so are its recommendations. Where the wizard recommends
+//! nothing, the session ends with a specific exit code, and says which line goes on. Most missing answers are found before
+//! the start, and the others before the first change. A phrase counts only for the plan for which it was written.
 
 mod abort_after;
 mod answers;
 mod answers_template;
-mod counts;
 mod drive;
 mod event_line;
 mod leave_out;
 mod overrides;
-mod phrases;
 mod printer;
 pub mod run;
 mod same_plan;

@@ -11,14 +11,8 @@ impl AnswersFile {
         if let Some(reason) = self.overrides.get(step) {
             return Some(reason);
         }
-        let ways = match gate.cause()? {
-            Cause::LaterSteps { ways } => ways,
-            Cause::CannotStart {
-                overridden_with, ..
-            } => {
-                return (overridden_with.iter()).find_map(|step| self.overrides.get(step));
-            }
-            _ => return None,
+        let Cause::LaterSteps { ways } = gate.cause()? else {
+            return None;
         };
         let reasons = ways.iter().map(|way| match way {
             WayPast::Skip(step) => self.skip.get(step),

@@ -2,7 +2,7 @@
 
 use super::event_line;
 use crate::output::{print, print_exact};
-use session::{Event, RenderContext, Stamp, State, last_resort_warning};
+use session::{Event, RenderContext, Stamp, State};
 use ui::Story;
 
 /// What is printed on standard output.
@@ -19,8 +19,12 @@ pub enum EventFormat {
 }
 
 impl EventFormat {
-    pub fn trace_or_json(is_json: bool) -> Self {
-        if is_json { Self::Json } else { Self::Trace }
+    pub fn of_options(is_json: bool, is_verbose: bool) -> Self {
+        match (is_json, is_verbose) {
+            (true, _) => Self::Json,
+            (false, true) => Self::Trace,
+            (false, false) => Self::Story,
+        }
     }
 }
 
@@ -42,19 +46,6 @@ impl EventPrinter {
     }
 
     pub fn print_event(&mut self, (seq, at, event): &(u64, Stamp, Event), latest: &State) {
-        if let Event::Answered {
-            answer: Some(answer),
-            ..
-        } = event
-            && let Some(warning) = last_resort_warning(answer)
-        {
-            tell!("firstlight: warning: {warning}");
-        }
-        if let Event::Confirmed { step, .. } = event
-            && let Some(warning) = latest.better_entry_warning(step)
-        {
-            tell!("firstlight: warning: {warning}");
-        }
         for warning in latest
             .excluded_entry_warnings(event)
             .into_iter()
@@ -129,6 +120,9 @@ fn is_incident(event: &Event) -> bool {
             | Event::StepReopened { .. }
             | Event::HostExcluded { .. }
             | Event::HostIncluded { .. }
+            | Event::Forecast { .. }
+            | Event::LockMissing { .. }
+            | Event::ClockJumped { .. }
     )
 }
 

@@ -8,7 +8,7 @@ use crate::{
     Hooks,
     exit::Exit,
     headless::{
-        AnswerProblems, AnswersFile, EventFormat, SecretSource, drive, load_answers, phrases,
+        AnswerProblems, AnswersFile, EventFormat, SecretSource, drive, load_answers,
         printer::EventPrinter, validate_answers,
     },
     live_output::LiveOutput,
@@ -18,8 +18,7 @@ use crate::{
 };
 use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
-use runbook::model::Danger;
-use session::{Event, State};
+use session::State;
 use ui::report::{StatusReport, Subject};
 
 /// Permissions of everybody but the file's owner.
@@ -66,19 +65,8 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
             print_output();
         }
     };
-    let (mut has_warned, executor) = (false, running.executor.as_deref());
-    let driving = drive(running.handle.clone(), executor, answers, |entry, state| {
+    let driving = drive(running.handle.clone(), answers, |entry, state| {
         print_output();
-        if !has_warned
-            && let (.., Event::StepStarted { step, .. }) = entry
-            && state
-                .runbook_step(step)
-                .is_some_and(|model| model.danger > Danger::Reads)
-            && let Some(warning) = phrases::warning(state, &answers.for_session(state))
-        {
-            has_warned = true;
-            tell!("firstlight: warning: {warning}");
-        }
         hosts::lock(&printer).print_event(entry, state);
     });
     let ended = tokio::select! {
@@ -87,8 +75,10 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
     };
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
     let state = running.state();
-    // The story's last page has said all this.
-    if !matches!(format, EventFormat::Story | EventFormat::Quiet) || !state.is_over() {
+    // The story's last page has said the rest.
+    if format == EventFormat::Story && state.is_over() {
+        tell!("firstlight: {why}");
+    } else if format != EventFormat::Quiet || !state.is_over() {
         let account = StatusReport::new(&state, engine::system_clock());
         if state.is_over() {
             print_notices(account.position());
@@ -155,9 +145,16 @@ fn read_secret(source: &SecretSource) -> Result<String> {
     Ok(secret)
 }
 
-/// Refuses answers that are incomplete before anything begins.
-pub fn ensure_complete(state: &State, answers: &AnswersFile) -> Result<()> {
-    let AnswerProblems { certain, possible } = validate_answers(state, answers);
+/// Refuses answers that are incomplete before anything begins. A shipped runbook has many questions that only rare outages
+/// raise, so those get a warning only if `is_verbose`.
+pub fn ensure_complete(state: &State, answers: &AnswersFile, is_verbose: bool) -> Result<()> {
+    let AnswerProblems {
+        certain,
+        mut possible,
+    } = validate_answers(state, answers);
+    if state.has_shipped_runbook() && !is_verbose {
+        possible.clear();
+    }
     for problem in possible {
         tell!("firstlight: warning: the session stops if this is asked: {problem}");
     }

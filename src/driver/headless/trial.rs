@@ -8,7 +8,7 @@ use tokio::{
 };
 
 use super::{
-    AnswersDriver, AnswersFile, DriverMove, counts::Counts, drive::describe_block, phrases,
+    AnswersDriver, AnswersFile, DriverMove, drive::describe_block, validate::foreseen_end,
 };
 use crate::exit::Exit;
 use actions::{Environment, Sink, StopSignal, kinds::Wait};
@@ -32,6 +32,8 @@ pub struct Trial {
     pub next: Option<StepId>,
     pub refusal: Option<Refusal>,
     found: BTreeMap<StepId, Vec<String>>,
+    /// What the last action of each step has reported.
+    reports: BTreeMap<StepId, Report>,
 }
 
 /// Why the run would end.
@@ -60,6 +62,7 @@ impl Trial {
             next: None,
             refusal: None,
             found: BTreeMap::new(),
+            reports: BTreeMap::new(),
         };
         let (env, mut running) = (Arc::new(env), JoinSet::new());
         while !trial.is_blocked(answers) {
@@ -68,10 +71,6 @@ impl Trial {
                 DriverMove::SendAfter(pause, command) => {
                     sleep(pause).await;
                     (command, false)
-                }
-                DriverMove::Count(request) => {
-                    driver.counted(actions::check(&env, &request).await);
-                    continue;
                 }
                 DriverMove::Wait if running.is_empty() => {
                     sleep(POLL_INTERVAL).await;
@@ -105,7 +104,7 @@ impl Trial {
             trial.state = decision.next;
             trial.note_early_end(&decision.events);
             if let Some(step) = trial.first_untried(&decision.events) {
-                trial.check_phrases_behind(&env, &step, answers).await;
+                trial.look_behind(&step, answers);
                 trial.stop_before(&env, step, &decision.effects).await;
                 break;
             }
@@ -145,6 +144,10 @@ impl Trial {
         lines
     }
 
+    pub fn report(&self, id: &StepId) -> Option<&Report> {
+        self.reports.get(id)
+    }
+
     /// The warning of a step that has really run.
     pub fn warning(&self, id: &StepId) -> Option<String> {
         if !self.state.step(id)?.is_done() {
@@ -153,10 +156,6 @@ impl Trial {
         let warning = self.state.runbook_step(id)?.warning.as_ref();
         let warning = RenderContext::local(&self.state).render_if_known(warning)?;
         Some(text::clean::line(warning).to_string())
-    }
-
-    pub fn phrase_warning(&self, answers: &AnswersFile) -> Option<String> {
-        phrases::warning(&self.state, answers)
     }
 
     fn note_result(&mut self, command: &Command) {
@@ -170,6 +169,9 @@ impl Trial {
                 | Outcome::InDoubt { why }
                 | Outcome::Cancelled { why } => (why, &[][..]),
             };
+            if let Outcome::Done(report) = outcome {
+                self.reports.insert(open.step.clone(), report.clone());
+            }
             let lines = self.found.entry(open.step.clone()).or_default();
             lines.push(format!(
                 "{}: would check ({}); now: {seen}",
@@ -219,22 +221,17 @@ impl Trial {
         })
     }
 
-    /// A team's step ends the trial, so it never gets to the step before which a run checks its phrases.
-    async fn check_phrases_behind(
-        &mut self,
-        env: &Environment,
-        step: &StepId,
-        answers: &AnswersFile,
-    ) {
-        let state = &self.state;
-        if self.refusal.is_some() || state.runbook_step(step).is_some_and(Step::is_for_cluster) {
+    /// A team's step ends the trial, so it never gets to the step before which a run looks ahead.
+    fn look_behind(&mut self, step: &StepId, answers: &AnswersFile) {
+        if self.refusal.is_some()
+            || self
+                .state
+                .runbook_step(step)
+                .is_some_and(Step::is_for_cluster)
+        {
             return;
         }
-        let (mut counts, needed) = (Counts::default(), phrases::needed_counts(state, answers));
-        while let Some(request) = counts.next_request(state, step, needed.clone()) {
-            counts.record(actions::check(env, &request).await);
-        }
-        self.refusal = phrases::refusal(state, answers, &counts).map(|why| Refusal {
+        self.refusal = foreseen_end(&self.state, answers).map(|why| Refusal {
             exit: Exit::MissingAnswer,
             why,
         });

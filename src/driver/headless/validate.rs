@@ -4,14 +4,16 @@
 use super::AnswersFile;
 use runbook::{
     kind::ValueFormat,
-    model::{Confirm, Input, InputId, InputKind, Runbook, Step},
+    model::{ChecklistItem, Confirm, Input, InputId, InputKind, NO_LIMIT, Runbook, Step},
     problem::did_you_mean,
     template,
 };
 use session::{
-    Asked, Basis, Command, Later, Need, RecordedAnswer, RenderContext, SessionLifecycle, State,
+    Asked, Command, Later, Need, RecordedAnswer, RenderContext, SessionLifecycle, State,
     StepStatus, Turn, Walk, decide, normalize_answer,
 };
+
+use text::{compose::JoinExt as _, phrase};
 
 /// Descriptions of missing and wrong answers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -24,6 +26,11 @@ pub struct AnswerProblems {
 
 impl AnswerProblems {
     fn add(&mut self, is_needed: Option<bool>, problem: String) {
+        // Several steps can need the same limit.
+        if self.certain.contains(&problem) {
+            return;
+        }
+        self.possible.retain(|other| *other != problem);
         match is_needed {
             Some(true) => self.certain.push(problem),
             Some(false) => {}
@@ -44,15 +51,11 @@ impl AnswerProblems {
         } in questions
         {
             let Input { id, title, .. } = input;
-            let mut agreed = input
-                .agreed
-                .iter()
-                .filter_map(|agreed| agreed.unattended.as_ref());
             let has_answer = answers.inputs.contains_key(id)
                 || state.answers.contains_key(id)
                 || input.optional
                 || input.default.is_some()
-                || agreed.any(|when| !RenderContext::local(state).need(Some(when)).is_no());
+                || state.may_recommend(input);
             if !has_answer {
                 let is_asked = if *is_certain { is_needed } else { None };
                 self.add(is_asked, format!("input `{id}` is not answered: {title}"));
@@ -69,18 +72,12 @@ impl AnswerProblems {
                 .is_some_and(|step| step.ticked.contains(&item.id));
             if !is_ticked && !answers.tick.contains(&item.id.0) {
                 let need = turn.need.clone().and(|| context.need(item.when.as_ref()));
-                let problem = format!(
-                    "checklist item `{}` of step `{}` is not ticked",
-                    item.id, step.id
-                );
+                let problem = describe_unticked(state, step, item);
                 self.add(need.expectation(), problem);
             }
         }
         if let Some(problem) = missing_confirmation(state, step, answers) {
-            // A phrase with open values has always been accepted here, also for a step that the plan leaves out.
-            let is_open = matches!(&step.confirm, Confirm::Phrase(phrase) if template::render(phrase, &context.certain()).is_err());
             let is_needed = match turn.need {
-                Need::Expected(_) if is_open && answers.phrases.contains_key(&step.id) => None,
                 // A file for a resume may take the session only as far as a step of its route.
                 Need::Yes if state.has_run_a_stop() && !step.route.is_empty() => None,
                 _ => turn.need.expectation(),
@@ -98,10 +95,11 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
     }
     let (runbook, answers) = (state.runbook(), &*answers.for_session(state));
     gaps.certain = invalid_entries(runbook, answers);
+    gaps.certain.extend(phrases_of_persons(state, answers));
     gaps.certain.extend(exclusion_refusal(state, answers));
     gaps.certain
         .extend(answers_of_excluded_hosts(state, answers));
-    let mut walk = Walk::new(state, Basis::Answers, Later::File(answers));
+    let mut walk = Walk::new(state, Later::File(answers));
     let is_opening = state.lifecycle == SessionLifecycle::Opening;
     for item in &runbook.consequences {
         if is_opening
@@ -146,6 +144,72 @@ pub fn validate_answers(state: &State, answers: &AnswersFile) -> AnswerProblems 
         }
     }
     gaps
+}
+
+/// Says why a run would end later, by what the session has found so far.
+pub(super) fn foreseen_end(state: &State, answers: &AnswersFile) -> Option<String> {
+    let mut gaps = AnswerProblems::default();
+    let mut walk = Walk::new(state, Later::File(answers));
+    while let Some(turn) = walk.next() {
+        let is_later = state
+            .step(&turn.step.id)
+            .is_some_and(|step| step.status == StepStatus::Locked);
+        // The walk follows a run that does not end early, but this one may. So the results so far have to agree.
+        if !is_later
+            || turn.is_skipped
+            || !turn.need.is_expected()
+            || state.need_so_far(turn.step).is_no()
+        {
+            continue;
+        }
+        let is_overridden = answers.overrides.contains_key(&turn.step.id);
+        for input in turn
+            .step
+            .inputs
+            .iter()
+            .filter(|input| state.is_asked(input))
+        {
+            gaps.certain.extend(state.foreseen_refusal(
+                &turn.step.id,
+                input,
+                answers,
+                is_overridden,
+            ));
+        }
+        gaps.add_confirmations(walk.state(), &turn, answers);
+    }
+    (!gaps.certain.is_empty()).then(|| gaps.certain.join("\n  "))
+}
+
+/// Finds the phrases that a limit replaces.
+fn phrases_of_persons(state: &State, answers: &AnswersFile) -> Vec<String> {
+    let problems = answers.phrases.keys().filter_map(|id| {
+        let limit = state.limit_of(state.runbook_step(id)?)?;
+        Some(format!("only a person types the phrase of step `{id}`. Delete it, and write `{}: NUMBER` under `inputs:`", limit.id))
+    });
+    problems.collect()
+}
+
+pub(super) fn why_limit_is_missing(
+    state: &State,
+    step: &Step,
+    answers: &AnswersFile,
+) -> Option<String> {
+    let limit = state.limit_of(step)?;
+    (!answers.inputs.contains_key(&limit.id)).then(|| {
+        format!(
+            "input `{}` is not answered: {}. Write a number, or `{NO_LIMIT}`. `firstlight start --dry-run` shows what to expect",
+            limit.id, limit.title
+        )
+    })
+}
+
+pub(super) fn describe_unticked(state: &State, step: &Step, item: &ChecklistItem) -> String {
+    let text = template::render_known(&item.text, &RenderContext::local(state).certain());
+    format!(
+        "checklist item `{0}` of step `{1}` is not ticked: \u{201c}{text}\u{201d} If that is true, add `{0}` to `only` under `tick:`",
+        item.id, step.id
+    )
 }
 
 /// Describes each answer that an action of this step could not read, such as a selection of tasks. The session records it
@@ -216,9 +280,10 @@ fn answers_of_excluded_hosts(state: &State, answers: &AnswersFile) -> Vec<String
 
 /// Answers that come too late, because the session has already used others.
 pub fn late_answers(state: &State, answers: &AnswersFile) -> Vec<String> {
-    let late = answers.inputs.iter().filter_map(|(id, text)| {
+    let late = answers.inputs.keys().filter_map(|id| {
         let given = recorded_answer(state, id)?;
         let (_, input) = state.runbook().input(id)?;
+        let text = state.written_answer(input, answers)?;
         let why = state
             .why_answer_is_final(id)
             .filter(|_| !state.is_over() && is_different(input, text, given))?;
@@ -238,32 +303,42 @@ pub(super) fn recorded_answer<'a>(state: &'a State, id: &InputId) -> Option<&'a 
 /// True if the file has another answer than the session. Different spellings of the same value do not count.
 pub(super) fn is_different(input: &Input, text: &str, given: &str) -> bool {
     if matches!(input.kind, InputKind::Pick { .. }) {
-        return !text::phrase::is_same(text, given);
+        return !phrase::is_same(text, given);
     }
     normalize_answer(&input.kind, text).map_or(true, |text| text != given)
 }
 
 /// Why a step would not be allowed to run.
 fn missing_confirmation(state: &State, step: &Step, answers: &AnswersFile) -> Option<String> {
-    let (id, title) = (&step.id, &step.title);
-    match &step.confirm {
-        Confirm::None => None,
-        Confirm::Phrase(_) if step.excludes.is_some() => None,
-        Confirm::Key if answers.run.contains(&id.0) => None,
-        Confirm::Key => Some(format!(
-            "step `{id}` is not allowed to run (`run:`): {title}"
-        )),
-        Confirm::Phrase(phrase) => {
-            let (runbook, known) = (state.runbook(), &RenderContext::local(state).certain());
-            let shown = runbook.shown_phrase(phrase, known);
-            let message = format!("step `{id}` asks for the phrase \u{201c}{shown}\u{201d}");
-            match answers.phrases.get(id) {
-                None => Some(format!("{message}: {title}")),
-                Some(typed) => (!runbook.phrase_may_fit(step, typed, known, None))
-                    .then(|| format!("{message}, not \u{201c}{typed}\u{201d}")),
-            }
+    let phrase = match &step.confirm {
+        _ if state.limit_of(step).is_some() => return why_limit_is_missing(state, step, answers),
+        Confirm::Key => return answers.why_not_allowed(state, step),
+        Confirm::Phrase(phrase) if step.excludes.is_none() && !answers.is_preview => phrase,
+        Confirm::None | Confirm::Phrase(_) => return None,
+    };
+    let known = RenderContext::local(state).certain();
+    let shown = template::render_known(phrase, &known);
+    let message = format!(
+        "step `{}` asks for the phrase \u{201c}{shown}\u{201d}",
+        step.id
+    );
+    let Some(typed) = answers.phrases.get(&step.id) else {
+        return Some(format!("{message}: {}", step.title));
+    };
+    let may_fit = match template::render(phrase, &known) {
+        Ok(whole) => phrase::is_same(typed, &whole),
+        // Only the words before the first unknown value can be compared.
+        Err(_) => {
+            let start = shown.split('<').next().unwrap_or_default();
+            let count = start
+                .split_whitespace()
+                .count()
+                .saturating_sub(usize::from(!start.ends_with(' ')));
+            let words = |text: &str| text.split_whitespace().take(count).joined(" ");
+            phrase::is_same(&words(typed), &words(start))
         }
-    }
+    };
+    (!may_fit).then(|| format!("{message}, not \u{201c}{typed}\u{201d}"))
 }
 
 /// Finds ids that the runbook does not have, and answers that a question does not offer.

@@ -180,10 +180,7 @@ fn chosen_snapshot(context: &Context<'_>, sources: &str, file: &str) -> Option<S
         .first_result::<SourcesOutputs>(sources)?
         .files
         .into_iter();
-    let entry = match file {
-        "" => (entries.next()).filter(|first| !first.never_first || first.last_resort),
-        _ => entries.find(|entry| entry.id == file || entry.name == file),
-    };
+    let entry = entries.find(|entry| entry.id == file || entry.name == file);
     entry.filter(|entry| entry.what != Some(Content::SurvivingData))
 }
 

@@ -374,6 +374,20 @@ impl Choice {
         })
     }
 
+    /// True if it was the best, and another one now is, which loses no more than it did.
+    pub(crate) fn is_outdone(&self, now: &[Self], ranking: &SourceRanking<'_>) -> bool {
+        let best = now
+            .iter()
+            .zip(&ranking.sources)
+            .find(|(one, _)| one.is_best);
+        best.is_some_and(|(best, judged)| {
+            self.is_best
+                && best.snapshot != self.snapshot
+                && best.revision >= self.revision
+                && self.exceeded_by(judged).is_none()
+        })
+    }
+
     /// Returns the entry to go on with, and why the engineer has to be asked again, if so.
     pub(crate) fn revisit<'a>(
         &self,

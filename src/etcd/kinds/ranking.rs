@@ -123,9 +123,6 @@ pub struct SourceRanking<'a> {
     pub ahead: Option<&'a RestoreSource>,
     /// The same, of unknown origin.
     pub perhaps_ahead: Option<&'a RestoreSource>,
-    /// True if an answers file takes the first source with a warning: it loses the v2 keys, or it has other members and there
-    /// is nothing else.
-    pub is_first_a_last_resort: bool,
     /// The highest revision that a client may have seen, as far as is known.
     pub highest: u64,
     /// The members in a snapshot of this cluster that is newer than the data of every member.
@@ -289,11 +286,10 @@ fn rank_whole<'a>(
         .all(|member| member.data != MemberData::Unknown)
         || cluster.has_quorum();
     let perhaps_ahead = unknown_ahead(&with_origin, had);
+    add_v2_loss(&mut judged, members);
     SourceRanking {
         is_split: is_undecided || doubt.as_ref().is_some_and(|one| one.is_among_members),
         doubt,
-        is_first_a_last_resort: add_v2_loss(&mut judged, members)
-            || is_last_resort(&with_origin, members),
         lost_members: lost_members(&with_origin, inventory, had),
         perhaps_ahead: perhaps_ahead.filter(|_| can_go_on && is_known),
         sources: judged,
@@ -329,12 +325,11 @@ fn lost_members<'a>(
     newest.map_or(&[], |(source, _)| &source.database.members)
 }
 
-/// No file has the keys of the v2 API. Returns true if only that loss keeps the first source from being recommended.
-fn add_v2_loss(judged: &mut [JudgedSource<'_>], members: &[EtcdMemberFacts]) -> bool {
+/// No file has the keys of the v2 API.
+fn add_v2_loss(judged: &mut [JudgedSource<'_>], members: &[EtcdMemberFacts]) {
     if !members.iter().any(|member| member.has_v2_keys) {
-        return false;
+        return;
     }
-    let was_default = judged.first().is_some_and(|first| first.may_be_default);
     for one in judged {
         one.loss.has_v2_keys = true;
         one.warnings.insert(
@@ -343,18 +338,6 @@ fn add_v2_loss(judged: &mut [JudgedSource<'_>], members: &[EtcdMemberFacts]) -> 
         );
         (one.lacks, one.may_be_default) = (None, false);
     }
-    was_default
-}
-
-fn is_last_resort(with_origin: &[(&RestoreSource, Origin)], members: &[EtcdMemberFacts]) -> bool {
-    // Members without data can have a leader.
-    members.iter().all(|member| member.data != MemberData::Yes)
-        && with_origin.first().is_some_and(|(first, _)| {
-            // Several hosts may have a copy of it.
-            with_origin.iter().all(|(other, origin)| {
-                *origin == Origin::OtherMembers && other.database.sha256 == first.database.sha256
-            })
-        })
 }
 
 /// Without the data of a member, the snapshot that was written last shows which installation is the current one.

@@ -139,7 +139,6 @@ outputs! {
         name: String,
         rank: usize,
         never_first: bool as Flag,
-        last_resort: bool as Flag,
         unlisted: bool as Flag,
         restore: RestoreValues,
     }
@@ -171,6 +170,7 @@ outputs! {
         agreed: Option<String>,
         stands: bool,
         differs: Option<String>,
+        better: bool as Flag,
         highest: u64,
         members: Vec<ListedMember> as Serde,
         ahead: Option<String>,
@@ -423,7 +423,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
         first
             .warnings
             .insert(0, format!("The NEWER file {problem}"));
-        (first.may_be_default, ranking.is_first_a_last_resort) = (false, true);
+        first.may_be_default = false;
     }
     let choices = Choice::all(&ranking);
     let best = choices.iter().find(|one| one.is_best);
@@ -484,6 +484,8 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
             .unwrap_or_default(),
         agreed: agreed.map(|one| one.id.clone()),
         stands: chosen.is_some() && differs.is_none(),
+        better: differs.is_some()
+            && chosen.is_some_and(|chosen| chosen.is_outdone(&choices, &ranking)),
         differs,
         files: entries(survey, &ranking, &choices, !later.is_empty()),
         unread_on: None,
@@ -554,7 +556,7 @@ fn entries(
     };
     let all = ranking.sources.iter().zip(choices).enumerate();
     all.map(|(rank, (judged, choice))| {
-        let mut entry = entry(rank, judged, choice, ranking.is_first_a_last_resort);
+        let mut entry = entry(rank, judged, choice);
         // The choice comes after the stop, when this data has another id.
         entry.unlisted = (ranking.is_split
             || judged.loss.doubted.is_some() && judged.soundness == Soundness::Unsound)
@@ -571,12 +573,7 @@ fn entries(
     .collect()
 }
 
-fn entry(
-    rank: usize,
-    judged: &JudgedSource<'_>,
-    choice: &Choice,
-    is_last_resort: bool,
-) -> SourceEntry {
+fn entry(rank: usize, judged: &JudgedSource<'_>, choice: &Choice) -> SourceEntry {
     let (source, database) = (judged.source, &judged.source.database);
     let differences = judged.differences.as_ref();
     let brief = |change| judged.brief_count(change);
@@ -678,7 +675,7 @@ fn entry(
         name: source.name.clone(),
         rank,
         never_first: !judged.may_be_default,
-        last_resort: is_last_resort && source.kind != SourceKind::IncompleteRescue,
+
         unlisted: false,
         restore: RestoreValues {
             bump: judged.bump,

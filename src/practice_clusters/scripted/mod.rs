@@ -14,8 +14,7 @@ use super::{
     PracticeCluster as _, PracticeSetup,
     isolation::same_arguments,
     life_cycle::{
-        close_replaced, confirm_resume, event_format, mode_for, print_resume_hint, run_new,
-        unfinished_in,
+        close_replaced, confirm_resume, mode_for, print_resume_hint, run_new, unfinished_in,
     },
 };
 use driver::{
@@ -210,7 +209,7 @@ fn drive_session(
     setup: &PracticeSetup,
 ) -> Result<Exit> {
     if let Some(answers) = answers {
-        let format = event_format(args.json, args.verbose);
+        let format = driver::headless::EventFormat::of_options(args.json, args.verbose);
         return headless::run_with_answers(sessions, session, answers, format, setup.hooks);
     }
     let (id, dir) = (session.id.clone(), session.dir.clone());

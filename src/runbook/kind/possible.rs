@@ -30,7 +30,8 @@ pub struct Possible {
     /// have their defaults. It leaves out a team's steps, steps that depend on a later result, and optional steps of the cleanup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<BTreeMap<String, String>>,
-    /// Instead of `plan`: the ids of the steps. They come after this one and run on the same hosts.
+    /// The ids of the steps. They come after this one and run on the same hosts. With `plan`, only those that the plan
+    /// needs although they depend on a later result.
     #[serde(default)]
     pub steps: Vec<String>,
     /// The actions of these steps on the row's host, in order; set automatically before the check runs.
@@ -223,12 +224,7 @@ impl Spec for Possible {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        if self.plan.is_some() && !self.steps.is_empty() {
-            checker.error(
-                &path.key("steps"),
-                "`plan` finds its steps itself: remove `steps`",
-            );
-        } else if self.plan.is_none() && self.steps.is_empty() {
+        if self.plan.is_none() && self.steps.is_empty() {
             checker.error(
                 &path.key("steps"),
                 "there is no step: add its id to `steps`, or write `plan: {}`",

@@ -209,17 +209,11 @@ impl<'a> NameChecker<'a, '_> {
         for (path, input) in path.list("inputs", inputs) {
             self.check_texts(&input.help, &path.key("help"), &scope);
             self.check_texts(&input.default, &path.key("default"), &scope);
-            if let Some(later) = &input.ahead_of {
-                let mut all = self.steps.iter().flat_map(|step| &step.inputs);
-                if !input.optional || !all.any(|other| other.id == *later && other.id != input.id) {
-                    let why = "an `optional` question can be ahead of another question of a step";
-                    self.checker.error(&path.key("ahead_of"), why);
-                }
-            }
             if let Some(agreed) = &input.agreed {
                 let path = path.key("agreed");
                 self.check_texts([&agreed.answer], &path.key("answer"), &scope);
                 self.check_condition(&agreed.when, &path.key("when"), &scope);
+
                 self.check_condition(&agreed.unattended, &path.key("unattended"), &scope);
                 self.check_texts(&agreed.sha256, &path.key("sha256"), &scope);
                 self.check_condition(&agreed.ask_if, &path.key("ask_if"), &scope);
@@ -323,18 +317,6 @@ impl<'a> NameChecker<'a, '_> {
         }
         if let Confirm::Phrase(phrase) = &step.confirm {
             self.check_texts([phrase], &path.key("confirm").key("type"), &scope);
-        }
-        self.check_texts(&step.former_phrase, &path.key("former_phrase"), &scope);
-        for (path, wider) in path.list("wider_phrases", &step.wider_phrases) {
-            self.check_texts([&wider.phrase], &path.key("phrase"), &scope);
-            self.check_condition([&wider.when], &path.key("when"), &scope);
-        }
-        for (path, plan) in path.list("planned", &step.planned) {
-            self.check_condition([&plan.when], &path.key("when"), &scope);
-            self.check_texts(&plan.numbers, &path.key("numbers"), &scope);
-            if let Some(count) = &plan.count {
-                self.check_kind(count, &path.key("count"), &scope);
-            }
         }
         self.check_texts(&step.meanwhile, &path.key("meanwhile"), &scope);
 

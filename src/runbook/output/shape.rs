@@ -8,8 +8,6 @@ pub enum Shape {
     Any,
     /// Any single value.
     Text,
-    /// A number in one of these forms, in which `N` stands for its digits. The first is the usual one.
-    Count(&'static [&'static str]),
     OneOf {
         words: Vec<String>,
         or_number: bool,
@@ -69,7 +67,7 @@ impl Shape {
     /// True if a comparison with this text can be true.
     pub fn allows(&self, value: &str) -> bool {
         match self {
-            Self::Any | Self::Text | Self::Count(_) => true,
+            Self::Any | Self::Text => true,
             Self::OneOf { words, or_number } => {
                 *or_number && value.parse::<f64>().is_ok()
                     || words.iter().any(|word| meaning::is_same(word, value))

@@ -263,6 +263,10 @@ impl<'a> Walker<'a> {
         } in entries
         {
             match (property(schema, key).or(additional), map.get_mut(key)) {
+                // All its entries may be comments.
+                (Some(schema), Some(Value::Null)) if keyword(schema, "mayBeBlank").is_some() => {
+                    map.remove(key);
+                }
                 (Some(schema), Some(value)) => self.walk(CheckedValue {
                     schema,
                     value,

@@ -49,15 +49,6 @@ impl State {
         })
     }
 
-    /// True if the agreed answer replaces the default for an answers file.
-    pub fn is_agreed_unattended(&self, input: &Input) -> bool {
-        let condition = input
-            .agreed
-            .as_ref()
-            .and_then(|agreed| agreed.unattended.as_ref());
-        condition.is_some_and(|condition| RenderContext::local(self).is_true(condition))
-    }
-
     /// True if the engineer was asked again, or has given another answer than the agreed one.
     pub fn is_decided_anew(&self, model: &Step) -> bool {
         let mut agreed = model.inputs.iter().filter(|input| input.agreed.is_some());

@@ -1,7 +1,7 @@
 //! Converts a typed answer into the form that is recorded.
 
 use runbook::{
-    model::InputKind,
+    model::{InputKind, NO_LIMIT},
     problem::{did_you_mean, one_of},
 };
 use text::units::{duration, yes_no};
@@ -25,6 +25,10 @@ pub fn normalize_answer(kind: &InputKind, text: &str) -> Result<String, String> 
         InputKind::Choice(_) | InputKind::YesNoUnsure => match_choice(&kind.choice_values(), text),
         // Always in lower case.
         InputKind::Duration => duration::parse(text).map(|_| text.to_lowercase()),
+        InputKind::Limit if text == NO_LIMIT || text.parse::<u64>().is_ok() => Ok(text.to_owned()),
+        InputKind::Limit => Err(format!(
+            "`{text}` is neither a whole number nor `{NO_LIMIT}`"
+        )),
         InputKind::Rows { .. } if NO_ROWS.iter().any(|none| text.eq_ignore_ascii_case(none)) => {
             Ok(String::new())
         }

@@ -142,24 +142,6 @@ impl Confirmations {
 }
 
 impl State {
-    /// True if a step that waits now takes this phrase. An answers file can also use the wider ones.
-    pub fn accepts_phrase(&self, model: &Step, typed: &str, unattended: bool) -> bool {
-        let runbook::model::Confirm::Phrase(own) = &model.confirm else {
-            return false;
-        };
-        let context = crate::RenderContext::local(self);
-        let wider = model
-            .wider_phrases
-            .iter()
-            .filter(|wider| unattended && context.applies_if_known(Some(&wider.when)) == Some(true))
-            .filter_map(|wider| context.render_if_known(Some(&wider.phrase)));
-        let phrases = [own].into_iter().chain(&model.former_phrase);
-        phrases
-            .filter_map(|phrase| context.render_phrase(phrase).ok())
-            .chain(wider)
-            .any(|phrase| text::phrase::is_same(typed, &phrase))
-    }
-
     /// True if both steps are one piece of work on one host, such as the leader, and the later one can safely run twice.
     pub(crate) fn repeats_with(&self, earlier: &StepId, later: &Step) -> bool {
         is_safe_to_repeat(later)

@@ -3,6 +3,7 @@
 pub mod agreed;
 pub mod answer;
 pub mod confirmations;
+mod limits;
 pub mod local_backups;
 pub mod namesakes;
 pub mod picks;
@@ -10,3 +11,4 @@ pub mod plans;
 pub mod prepared;
 pub mod questions;
 pub mod sections;
+mod ways_on;

@@ -2,10 +2,10 @@
 
 use super::namesakes;
 use crate::{
-    Cause, Event, RecordedAnswer, RenderContext, State,
+    Cause, Event, PreparedAnswers, RecordedAnswer, RenderContext, State,
     values::{
         context::{is_advised, is_usable, may_be_default, member_text, why_unusable},
-        shared_outputs::{Advice, EntryLimits, EntryMarks, EntryName, EntryNotes, LaterEntries},
+        shared_outputs::{EntryLimits, EntryMarks, EntryName, EntryNotes, LaterEntries},
     },
 };
 use runbook::output::{Output as _, Scalar};
@@ -14,8 +14,8 @@ use serde_json::Value;
 use runbook::model::{Input, InputKind, StepId};
 
 /// The answers that mean an entry without naming it, unless an entry has that name.
-const FIRST: &str = "first";
-const RECOMMENDED: &str = "recommended";
+pub(super) const FIRST: &str = "first";
+pub(super) const RECOMMENDED: &str = "recommended";
 
 /// A refusal names this many entries.
 const NAMES_SHOWN: usize = 5;
@@ -49,9 +49,7 @@ pub(crate) fn choose(
         .iter()
         .filter(|entry| EntryName::read(entry).name.as_deref() == Some(text))
         .collect();
-    let first = entries
-        .first()
-        .filter(|entry| may_be_default(entry) || EntryLimits::read(entry).last_resort);
+    let first = entries.first().filter(|entry| may_be_default(entry));
     let (text, entry) = match (named, first) {
         (Some(named), _) => named,
         (None, Some(first)) if text == FIRST => (text.to_owned(), first),
@@ -116,25 +114,6 @@ pub(super) fn problems_of(entry: &Value) -> String {
     }
 }
 
-/// Returns a warning if an answer has taken a last resort without naming it.
-pub fn last_resort_warning(answer: &RecordedAnswer) -> Option<String> {
-    match answer {
-        RecordedAnswer::Picked { value, entry }
-            if EntryLimits::read(entry).last_resort
-                && [FIRST, RECOMMENDED].contains(&value.as_str()) =>
-        {
-            let name = EntryName::read(entry)
-                .name
-                .unwrap_or_else(|| "the first entry".to_owned());
-            let problems = problems_of(entry);
-            Some(format!(
-                "{name} is taken, because there is nothing else{problems}"
-            ))
-        }
-        _ => None,
-    }
-}
-
 impl State {
     /// Remembers the entry that was chosen last, if the current step cannot use its file.
     pub(crate) fn note_failed_entry(&mut self) {
@@ -190,26 +169,6 @@ impl State {
         entry
     }
 
-    /// Says what the recommended entry would have saved, if a step runs with another one.
-    pub fn better_entry_warning(&self, step: &StepId) -> Option<String> {
-        let context = RenderContext::local(self);
-        self.runbook_step(step)?.inputs.iter().find_map(|input| {
-            let RecordedAnswer::Picked { entry, .. } = context.answer(input)? else {
-                return None;
-            };
-            let better = context
-                .pick_entries(input)
-                .into_iter()
-                .find(is_advised)
-                .filter(|better| *better != entry)?;
-            Some(format!(
-                "`{}: {RECOMMENDED}` would save {}",
-                input.id,
-                EntryNotes::read(&better).saves?.0
-            ))
-        })
-    }
-
     /// Warns if a step starts with an entry of an excluded host, or if the host of an entry in use is excluded.
     pub fn excluded_entry_warnings(&self, event: &Event) -> Vec<String> {
         let context = RenderContext::local(self);
@@ -233,32 +192,59 @@ impl State {
         warnings.collect()
     }
 
-    /// Returns why `recommended` will mean nothing, if a comparison of plans has said so.
-    pub fn why_none_is_recommended(&self, input: &Input, text: &str) -> Option<String> {
-        if text != RECOMMENDED || input.agreed.is_none() {
+    /// Returns why the run would end at a later pick, or at a gate after it, if the preview of its list already shows that.
+    pub fn foreseen_refusal(
+        &self,
+        step: &StepId,
+        input: &Input,
+        file: &dyn PreparedAnswers,
+        is_overridden: bool,
+    ) -> Option<String> {
+        let id = &input.id;
+        let written = self.earlier_answer(input).or(file.text(id)).map(str::trim);
+        let default = RenderContext::local(self).render_if_known(input.default.as_ref());
+        let entries = self.preview_entries(input)?;
+        // The earlier choice is then made of other answers.
+        if written.is_none_or(|text| text == RECOMMENDED)
+            && matches!(
+                input.kind,
+                InputKind::Pick {
+                    also_from: Some(_),
+                    ..
+                }
+            )
+        {
             return None;
         }
-        self.all_results()
-            .find_map(|advice: Advice| advice.no_recommendation)
-    }
-
-    /// Returns why the answer to a pick will be refused, if the preview of its list already shows that.
-    pub fn foreseen_refusal(&self, input: &Input, text: &str) -> Option<String> {
-        self.foreseen_answer(input, text)?.err()
-    }
-
-    /// Returns why a gate will fail after this answer to a pick, if the preview of its list already shows that.
-    pub fn foreseen_failure(&self, input: &Input, text: &str) -> Option<String> {
-        match self.foreseen_answer(input, text)?.ok()? {
-            RecordedAnswer::Picked { entry, .. } => Some(EntryNotes::read(&entry).fails_gate?.0),
-            RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
+        match (
+            choose(input, &entries, written.or(default.as_deref())?),
+            written,
+        ) {
+            (Ok(RecordedAnswer::Picked { entry, .. }), _) if !is_overridden => {
+                let why = EntryNotes::read(&entry).fails_gate?.0;
+                Some(format!(
+                    "input `{id}`: {why}. Correct that or choose another one, or accept it with `override: {{ {step}: WHY }}`"
+                ))
+            }
+            (Ok(_), _) => None,
+            (Err(why), Some(_)) => Some(format!(
+                "input `{id}`: {why}. Write an entry as `{id}` under `inputs:`, or bring a file with --backup"
+            )),
+            (Err(_), None) => {
+                Some(self.describe_ways_on(input, "is not answered, and nothing is recommended"))
+            }
         }
     }
 
-    fn foreseen_answer(&self, input: &Input, text: &str) -> Option<Result<RecordedAnswer, String>> {
+    pub(super) fn will_list(&self, input: &Input, text: &str) -> bool {
+        self.preview_entries(input)
+            .is_some_and(|entries| choose(input, &entries, text).is_ok())
+    }
+
+    /// The entries that a later list is known to have; `None` if nothing is known.
+    pub(super) fn preview_entries(&self, input: &Input) -> Option<Vec<Value>> {
         let InputKind::Pick {
             preview_from: Some(preview),
-            also_from,
             ..
         } = &input.kind
         else {
@@ -266,32 +252,13 @@ impl State {
         };
         let context = RenderContext::local(self);
         let mut entries = context.pick_entries_in(input, preview);
-        let is_any = [FIRST, RECOMMENDED].contains(&text);
-        if also_from.is_none() {
-            // Without a preview, nothing is known.
-            entries.first()?;
-        } else if is_any
-            && !entries
-                .iter()
-                .any(|entry| is_usable(entry) || EntryLimits::read(entry).last_resort)
-        {
-            self.outputs.get(preview)?;
-            return Some(Err("its list has no usable entry".to_owned()));
-        } else {
-            // The second list has no preview. Its entries can come first, and their names begin with one of this list.
-            let mut names = entries
-                .iter()
-                .filter_map(|entry| EntryName::read(entry).name);
-            if is_any || names.any(|name| text.contains(&format!("{name}-"))) {
-                return None;
-            }
-        }
+        entries.first()?;
         let previews = self
             .outputs
             .get(preview)?
             .iter()
             .filter(|(host, _)| context.results_count(host));
         entries.extend(previews.flat_map(|(_, outputs)| LaterEntries::read(outputs).later));
-        Some(choose(input, &entries, text))
+        Some(entries)
     }
 }

@@ -1,7 +1,16 @@
 //! Answers that were written down before the session. A run and its prediction read them in the same way.
+//!
+//! A question that the file leaves open gets what the wizard selects. If the wizard selects nothing, the run ends.
 
-use crate::{Command, GivenAnswer, OpenInput, RecordedAnswer, RenderContext, State};
-use runbook::model::{Input, InputId, InputKind, StepId};
+use super::picks::{self, FIRST, RECOMMENDED};
+use crate::{
+    Command, GivenAnswer, OpenInput, RecordedAnswer, RenderContext, State, is_advised,
+    shared_outputs::Advice,
+};
+use runbook::{
+    model::{Input, InputId, InputKind, Step, StepId},
+    shipped,
+};
 
 /// An answers file.
 pub trait PreparedAnswers: Sync {
@@ -9,61 +18,234 @@ pub trait PreparedAnswers: Sync {
     fn has_secret(&self, input: &InputId) -> bool;
     fn skips(&self, step: &StepId) -> bool;
     fn aborts_after(&self, step: &StepId) -> bool;
+    /// True for a dry run without a file. Where a run would end at a question, it takes the first answer that goes on.
+    fn is_preview(&self) -> bool;
 }
 
+type Prepared = Result<Option<GivenAnswer>, String>;
+
 impl State {
-    /// Returns what the file answers to an open question; `None` if it needs no answer. `of_step` names its step in the error.
-    pub fn prepared_answer(
-        &self,
-        OpenInput { input, is_required }: OpenInput<'_>,
-        file: &dyn PreparedAnswers,
-        of_step: &str,
-    ) -> Result<Option<GivenAnswer>, String> {
-        let Input { id, title, .. } = input;
-        if file.has_secret(id) {
+    pub fn has_shipped_runbook(&self) -> bool {
+        shipped::by_file(&self.session.opened.runbook_name).is_some()
+    }
+
+    /// Returns what the file answers to an open question; `None` if it needs no answer. The error says how to go on.
+    pub fn prepared_answer(&self, open: OpenInput<'_>, file: &dyn PreparedAnswers) -> Prepared {
+        let input = open.input;
+        if file.has_secret(&input.id) {
             return Ok(Some(GivenAnswer::Secret));
         }
-        if let Some(text) = input.ahead_of.as_ref().and_then(|later| file.text(later)) {
-            return Ok(self
-                .entry_meant_by(input, text.trim())
-                .map(GivenAnswer::Text));
-        }
-        if let Some(text) = file.text(id) {
+        if let Some(text) = self.written_answer(input, file) {
             return Ok(Some(GivenAnswer::Text(text.to_owned())));
         }
-        if self.is_agreed_unattended(input) {
-            let Some(Command::Answer { given, .. }) = self.agreed_command(input) else {
-                return Err(format!(
-                    "input `{id}`{of_step} is not answered, and the earlier choice no longer answers it: {title} `firstlight resume` shows what has changed"
-                ));
-            };
-            return Ok(Some(given));
+        if let Some((later, text)) = self.answer_for_later(input, file) {
+            return self.answer_ahead(input, later, text);
         }
-        if !is_required {
+        if self.may_recommend(input) {
+            return self.recommended_answer(input, file);
+        }
+        if !open.is_required {
             return Ok(None);
         }
-        match self.default_of_pick(input) {
-            // The session accepts a last resort as an answer, but not as a default. Otherwise it says why not.
-            Some(default) => Ok(Some(GivenAnswer::Text(default))),
-            None => Err(format!("input `{id}`{of_step} is not answered: {title}")),
+        match input.kind {
+            InputKind::Choice(_) | InputKind::Pick { .. } => {
+                self.way_on(input, "is not answered", file)
+            }
+            _ => Err(format!(
+                "input `{}` is not answered: {}",
+                input.id, input.title
+            )),
         }
     }
 
-    fn entry_meant_by(&self, input: &Input, text: &str) -> Option<String> {
-        let InputKind::Pick { value, .. } = &input.kind else {
-            return None;
+    /// Returns the file's own answer to a question, unless an earlier question has taken it.
+    pub fn written_answer<'a>(
+        &self,
+        input: &Input,
+        file: &'a dyn PreparedAnswers,
+    ) -> Option<&'a str> {
+        let text = file.text(&input.id)?;
+        let means_agreed = input.agreed.is_some()
+            && matches!(input.kind, InputKind::Pick { .. })
+            && text.trim() == RECOMMENDED;
+        let is_taken = self
+            .earlier_answer(input)
+            .is_some_and(|taken| text::phrase::is_same(taken, text));
+        (!means_agreed && (!is_taken || self.was_refused_before_resume(input))).then_some(text)
+    }
+
+    /// True if an earlier process has ended at this question. Whoever resumes the session knows why.
+    fn was_refused_before_resume(&self, input: &Input) -> bool {
+        let InputKind::Pick {
+            from, also_from, ..
+        } = &input.kind
+        else {
+            return false;
         };
-        let entries = RenderContext::local(self).pick_entries(input);
-        match super::picks::choose(input, &entries, text).ok()? {
-            RecordedAnswer::Picked { entry, .. } => Some(entry.get(value)?.as_str()?.to_owned()),
+        let mut lists = also_from.iter().chain([from]);
+        !self.answers.contains_key(&input.id)
+            && self.outputs.contains_key(from)
+            && self.agreed_command(input).is_none()
+            && lists.all(|list| self.resumed_outputs.get(list) == self.outputs.get(list))
+    }
+
+    /// The answer to an earlier question that offers the preview of this one's list.
+    pub(super) fn earlier_answer(&self, later: &Input) -> Option<&str> {
+        let inputs = self.runbook().all_inputs().map(|(_, input)| input);
+        let mut earlier = inputs.filter(|input| is_preview_of(input, later));
+        earlier.find_map(|input| match self.answers.get(&input.id)? {
+            RecordedAnswer::Picked { value, .. } => Some(value.as_str()),
             RecordedAnswer::Text(_) | RecordedAnswer::Secret => None,
+        })
+    }
+
+    /// The later question for which this one chooses.
+    pub(super) fn later_question(&self, earlier: &Input) -> Option<&Input> {
+        let mut inputs = self.runbook().all_inputs().map(|(_, input)| input);
+        inputs.find(|later| is_preview_of(earlier, later))
+    }
+
+    fn answer_for_later<'a>(
+        &self,
+        input: &Input,
+        file: &'a dyn PreparedAnswers,
+    ) -> Option<(&Input, &'a str)> {
+        let later = self.later_question(input)?;
+        let text = file.text(&later.id)?.trim();
+        (text != RECOMMENDED).then_some((later, text))
+    }
+
+    /// An entry that only the later list will have is chosen there.
+    fn answer_ahead(&self, input: &Input, later: &Input, text: &str) -> Prepared {
+        let entries = RenderContext::local(self).pick_entries(input);
+        match picks::choose(input, &entries, text) {
+            Ok(_) => Ok(Some(GivenAnswer::Text(text.to_owned()))),
+            Err(_) if input.optional && self.will_list(later, text) => Ok(None),
+            Err(why) => Err(format!(
+                "input `{0}`: {why}. Write an entry as `{0}` under `inputs:`, or bring a file with --backup",
+                later.id
+            )),
         }
     }
 
-    pub fn default_of_pick(&self, input: &Input) -> Option<String> {
-        if !matches!(input.kind, InputKind::Pick { .. }) {
-            return None;
+    /// False for a question that never recommends anything.
+    pub fn may_recommend(&self, input: &Input) -> bool {
+        input.agreed.is_some()
+            || match &input.kind {
+                InputKind::Choice(choices) => choices.iter().any(|choice| choice.advised.is_some()),
+                InputKind::Pick { .. } => RenderContext::local(self)
+                    .pick_entries(input)
+                    .iter()
+                    .any(is_advised),
+                _ => false,
+            }
+    }
+
+    fn recommended_answer(&self, input: &Input, file: &dyn PreparedAnswers) -> Prepared {
+        let context = RenderContext::local(self);
+        let answer = if let Some(Command::Answer { .. }) = self.agreed_command(input) {
+            self.agreed_answer(input)
+        } else if let Some(differs) = self.why_earlier_choice_ends_the_run(input) {
+            return self.way_on(
+                input,
+                &format!("no longer follows from the plan. {differs}"),
+                file,
+            );
+        } else if self.has_earlier_choice(input) || input.agreed.is_none() {
+            context.proposed_answer(input)
+        } else {
+            context.advised_answer(input)
+        };
+        let text = match answer {
+            Some(RecordedAnswer::Text(text) | RecordedAnswer::Picked { value: text, .. }) => text,
+            _ if input.optional && self.later_question(input).is_none() => return Ok(None),
+            _ => return self.way_on(input, "is not answered, and nothing is recommended", file),
+        };
+        if let Some(choice) = context
+            .offered_choices(input)
+            .into_iter()
+            .find(|choice| choice.value == text)
+            && !self.goes_on_with(input, choice)
+            && (choice.takes_in || self.has_way_on(input))
+        {
+            let why = format!(
+                "is not answered, and the recommendation is “{}”",
+                context.choice_label(choice)
+            );
+            return self.way_on(input, &why, file);
         }
-        RenderContext::local(self).render_if_known(input.default.as_ref())
+        if let Some(RecordedAnswer::Text(default) | RecordedAnswer::Picked { value: default, .. }) =
+            context.answer(input)
+            && default != text
+            && !self.has_shipped_runbook()
+            && !input
+                .agreed
+                .iter()
+                .flat_map(|agreed| &agreed.unattended)
+                .any(|when| context.is_true(when))
+            && !file.is_preview()
+        {
+            return Err(format!(
+                "input `{0}` is not answered: its default is `{default}`, but `{text}` is recommended. Write `{0}: {text}` or `{0}: {default}` under `inputs:`",
+                input.id
+            ));
+        }
+        // The record then shows that the file has not named it.
+        if self.later_question(input).is_some() && self.means_entry(input, RECOMMENDED, &text) {
+            return Ok(Some(GivenAnswer::Text(RECOMMENDED.to_owned())));
+        }
+        Ok(Some(GivenAnswer::Text(text)))
+    }
+
+    fn means_entry(&self, input: &Input, word: &str, value: &str) -> bool {
+        let entries = RenderContext::local(self).pick_entries(input);
+        let entry = |text| match picks::choose(input, &entries, text) {
+            Ok(RecordedAnswer::Picked { entry, .. }) => Some(entry),
+            _ => None,
+        };
+        entry(word).is_some_and(|meant| Some(meant) == entry(value))
+    }
+
+    /// The last comparison that has found an earlier choice outdated.
+    fn outdated_choice(&self, input: &Input) -> Option<Advice> {
+        input.agreed.as_ref()?.when.as_ref()?;
+        let all = self.all_results::<Advice>();
+        all.filter(|advice| advice.differs.is_some()).last()
+    }
+
+    fn has_earlier_choice(&self, input: &Input) -> bool {
+        self.outdated_choice(input).is_some()
+    }
+
+    /// A file that has named no plan follows a better one.
+    fn why_earlier_choice_ends_the_run(&self, input: &Input) -> Option<String> {
+        let advice = self.outdated_choice(input)?;
+        let is_named = self
+            .earlier_answer(input)
+            .is_some_and(|text| ![FIRST, RECOMMENDED].contains(&text));
+        advice.differs.filter(|_| is_named || !advice.better)
+    }
+
+    pub(super) fn step_that_asks(&self, input: &Input) -> Option<&Step> {
+        self.runbook().input(&input.id)?.0
+    }
+}
+
+fn is_preview_of(earlier: &Input, later: &Input) -> bool {
+    match (&earlier.kind, &later.kind) {
+        (
+            InputKind::Pick { from, list, .. },
+            InputKind::Pick {
+                preview_from,
+                list: later_list,
+                ..
+            },
+        ) => {
+            later.agreed.is_some()
+                && earlier.id != later.id
+                && preview_from.as_ref() == Some(from)
+                && list == later_list
+        }
+        _ => false,
     }
 }

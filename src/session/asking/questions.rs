@@ -125,12 +125,12 @@ impl State {
         })
     }
 
-    /// Why an answer cannot change any more; `None` if it can, because only checks have used it. Secrets can always be
-    /// entered again.
+    /// Why an answer cannot change any more; `None` if it can, because only checks have used it. Secrets and limits can
+    /// always be given again.
     pub fn why_answer_is_final(&self, id: &InputId) -> Option<String> {
         let (step, input) = self.runbook().input(id)?;
         let is_final = match step.and_then(|step| self.step(&step.id)) {
-            _ if input.kind == InputKind::Secret => false,
+            _ if matches!(input.kind, InputKind::Secret | InputKind::Limit) => false,
             None => self.lifecycle != SessionLifecycle::Opening,
             Some(step) => match step.status {
                 StepStatus::Locked | StepStatus::Ready => false,
@@ -146,7 +146,8 @@ impl State {
 
     /// True if a question is open now.
     pub fn is_asked(&self, input: &Input) -> bool {
-        RenderContext::local(self).applies_if_known(input.when.as_ref()) == Some(true)
+        input.kind != InputKind::Limit
+            && RenderContext::local(self).applies_if_known(input.when.as_ref()) == Some(true)
     }
 
     /// True if an action or a check of a step uses a secret.

@@ -233,9 +233,7 @@ pub(crate) fn undo_step(id: &str) -> Step {
         by_hand_when: None,
         instructions: None,
         on_paper: None,
-        former_phrase: None,
-        wider_phrases: Vec::new(),
-        planned: Vec::new(),
+
         meanwhile: None,
         offer: None,
         watch: None,

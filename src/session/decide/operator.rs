@@ -13,7 +13,8 @@ use crate::{
     progress::{
         outdated::OutdatedCause,
         step_status::{
-            block_reasons, not_ready_reasons, row_gates, why_cannot_go_back, why_not_current,
+            block_reasons, not_ready_for, not_ready_reasons, row_gates, why_cannot_go_back,
+            why_not_current,
         },
     },
     state::{RowStatus, SessionLifecycle, StepStatus, UndoStatus},
@@ -141,6 +142,7 @@ impl State {
             InputKind::Text(_)
             | InputKind::Rows { .. }
             | InputKind::Duration
+            | InputKind::Limit
             | InputKind::Path
             | InputKind::Host(_)
             | InputKind::Secret
@@ -157,6 +159,11 @@ impl DecisionDraft<'_> {
         } else {
             self.emit(event)
         }
+    }
+
+    pub(super) fn withdraw_limits(&mut self) -> DecideResult {
+        let mut events = self.state.withdrawals_of_limits().into_iter();
+        events.try_for_each(|event| self.emit(event))
     }
 
     pub(super) fn acknowledge(&mut self, item: &ItemId, shown: &str) -> DecideResult {
@@ -291,7 +298,7 @@ impl DecisionDraft<'_> {
         if self.state.is_paused {
             return not_yet("the session is paused: nothing new is started until you continue (p)");
         }
-        if let Some(why) = not_ready_reasons(&self.state, step, model)
+        if let Some(why) = not_ready_for(&self.state, step, model, unattended)
             .into_iter()
             .next()
         {
@@ -304,9 +311,13 @@ impl DecisionDraft<'_> {
             let phrase = RenderContext::local(&self.state)
                 .render_phrase(phrase)
                 .map_err(cannot_render("the phrase"))?;
-            if !typed.is_some_and(|typed| self.state.accepts_phrase(model, typed, unattended)) {
+            let is_limited = unattended && self.state.has_limit_for(model);
+            if !is_limited && !typed.is_some_and(|typed| text::phrase::is_same(typed, &phrase)) {
                 return Err(Refusal::WrongPhrase { phrase });
             }
+        }
+        if !unattended {
+            self.withdraw_limits()?;
         }
         let hosts = self.pending_hosts(model)?;
         if model.confirm != Confirm::None {

@@ -35,6 +35,9 @@ impl DecisionDraft<'_> {
             self.poll_excluded_hosts();
             return Ok(());
         }
+        if asks_first {
+            self.withdraw_limits()?;
+        }
         let open_attempts: Vec<AttemptId> = self.state.attempts.keys().copied().collect();
         for id in open_attempts {
             self.continue_attempt(id)?;

@@ -520,6 +520,7 @@ fn cause_headline(cause: Option<&Cause>, host: &HostName) -> Option<String> {
             let hosts = hosts.iter().joined(", ");
             format!("The {service} cannot start on {hosts}")
         }
+        Cause::AboveLimit => "The limit of the answers file is too low".to_owned(),
         Cause::LoginRefused => format!("A login is refused{on}"),
         Cause::DiskFull => format!("A disk is full{on}"),
         Cause::PermissionDenied => format!("Permission is denied{on}"),

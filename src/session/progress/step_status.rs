@@ -241,6 +241,16 @@ pub fn why_cannot_go_back(state: &State, id: &StepId) -> Option<String> {
 
 /// Lists the missing answers and confirmations of the current step.
 pub(crate) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -> Vec<String> {
+    not_ready_for(state, step, model, false)
+}
+
+/// An answers file needs no box that is only for a person.
+pub(crate) fn not_ready_for(
+    state: &State,
+    step: &StepState,
+    model: &Step,
+    is_unattended: bool,
+) -> Vec<String> {
     let mut missing = Vec::new();
     missing.extend(
         state
@@ -257,7 +267,7 @@ pub(crate) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -
     missing.extend(state.why_last_host_is_unknown(model));
     let unticked = state
         .checklist(model)
-        .filter(|item| !step.ticked.contains(&item.id))
+        .filter(|item| !(step.ticked.contains(&item.id) || is_unattended && item.in_person))
         .count();
     if unticked > 0 {
         missing.push(match unticked {

@@ -34,9 +34,9 @@ pub enum Cause {
         hosts: Vec<HostName>,
         /// True if the cluster works without them.
         others_suffice: bool,
-        /// An answers file's override of one of these other steps counts, too.
-        overridden_with: Vec<runbook::model::StepId>,
     },
+    /// The answers file's limit does not allow it.
+    AboveLimit,
     LoginRefused,
     DiskFull,
     PermissionDenied,

@@ -252,6 +252,9 @@ impl<'a> RenderContext<'a> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
+        if input.kind == InputKind::Limit {
+            return Some(RecordedAnswer::Text(String::new()));
+        }
         let default = template::render_exact(input.default.as_ref()?, self).ok()?;
         match &input.kind {
             InputKind::Pick { value, .. } => {
@@ -267,7 +270,7 @@ impl<'a> RenderContext<'a> {
                     entry: entry.clone(),
                 })
             }
-            InputKind::Secret => None,
+            InputKind::Secret | InputKind::Limit => None,
             InputKind::Text(_)
             | InputKind::Rows { .. }
             | InputKind::Choice(_)
@@ -330,19 +333,26 @@ impl<'a> RenderContext<'a> {
         host.filter(|host| !self.results_count(host))
     }
 
-    fn preset_answer(&self, input: &Input) -> Option<RecordedAnswer> {
-        if let Some(agreed) = self.state.agreed_answer(input) {
-            return Some(agreed);
-        }
+    /// The choice or the entry that is marked as recommended.
+    pub(crate) fn advised_answer(&self, input: &Input) -> Option<RecordedAnswer> {
         if let Some(choice) = self.recommended_choice(input) {
             return Some(RecordedAnswer::Text(choice.value.clone()));
         }
         let entries = self.pick_entries(input);
-        if let Some(entry) = entries.iter().find(|entry| is_advised(entry)) {
-            return Some(RecordedAnswer::Picked {
-                value: crate::exact_answer(input, &entries, entry)?,
-                entry: entry.clone(),
-            });
+        let entry = entries.iter().find(|entry| is_advised(entry))?;
+        Some(RecordedAnswer::Picked {
+            value: crate::exact_answer(input, &entries, entry)?,
+            entry: entry.clone(),
+        })
+    }
+
+    fn preset_answer(&self, input: &Input) -> Option<RecordedAnswer> {
+        if let Some(answer) = self
+            .state
+            .agreed_answer(input)
+            .or_else(|| self.advised_answer(input))
+        {
+            return Some(answer);
         }
         self.answer(input).filter(|_| {
             input.switch

@@ -6,30 +6,16 @@ use serde_json::Value;
 
 use crate::{RenderContext, SessionLifecycle, State, StepStatus, values::walk::Later};
 use runbook::{
-    model::{Condition, Input, InputId, InputKind, Register, Step},
+    model::{Condition, Input, InputId, Register},
     need::{Knowledge, Need},
     output::Output as _,
     template::{self, Lookup, LookupError, RenderError},
     text::Text,
 };
 
-/// What a prediction relies on.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Basis {
-    /// The inventory, the mode and the answers, but no result.
-    Answers,
-    /// The session as it is. Later steps change no value, and a missing one may still come. The keys `possible` and
-    /// `planned` have this meaning.
-    SoFar,
-    /// The session, and what each later step will do to its values.
-    #[default]
-    Steps,
-}
-
 /// How a predicted session differs from its state.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Foresight {
-    pub basis: Basis,
     /// These answers count as they are written, whether or not the run gets to their questions.
     pub assumed: BTreeMap<InputId, String>,
     /// No condition can rely on these, even if the state has a guess for them.
@@ -45,47 +31,26 @@ pub struct Foresight {
 impl State {
     /// A copy for predicting the next step.
     #[must_use]
-    pub fn foreseen(&self, basis: Basis, later: Later<'_>) -> Self {
-        let mut foresight = Foresight {
-            basis,
+    pub fn foreseen(&self, later: Later<'_>) -> Self {
+        let mut inputs = self.inputs_of(&[StepStatus::Locked, StepStatus::Ready]);
+        if self.lifecycle == SessionLifecycle::Opening {
+            inputs.extend(&self.runbook().inputs);
+        }
+        inputs.retain(|input| match later {
+            Later::Unknown => !self.answers.contains_key(&input.id),
+            Later::Person => RenderContext::local(self)
+                .get(&["inputs", input.id.as_str()])
+                .is_err(),
+            Later::File(_) => false,
+        });
+        let foresight = Foresight {
+            open_inputs: inputs.iter().map(|input| input.id.clone()).collect(),
             ends_early: self.end_reason().is_some(),
             changed: Some(self.has_changed_anything()),
             stopped: Some(self.has_run_a_stop()),
             no_way_back: Some(self.passed_point_of_no_return().is_some()),
             ..Foresight::default()
         };
-        let mut inputs = self.inputs_of(&[StepStatus::Locked, StepStatus::Ready]);
-        if basis == Basis::Answers && self.lifecycle == SessionLifecycle::Opening {
-            inputs.extend(&self.runbook().inputs);
-        }
-        inputs.retain(|input| !self.answers.contains_key(&input.id));
-        inputs.retain(|input| match later {
-            Later::Unknown => true,
-            Later::Plan(_) => RenderContext::local(self)
-                .get(&["inputs", input.id.as_str()])
-                .is_err(),
-            Later::File(_) => basis == Basis::Answers,
-        });
-        foresight.open_inputs = inputs.iter().map(|input| input.id.clone()).collect();
-        match later {
-            Later::Plan(answers) if basis == Basis::SoFar => {
-                for (id, text) in answers {
-                    foresight.assumed.insert(id.as_str().into(), text.clone());
-                }
-                // A plan is predicted from its first change on.
-                let mut kinds = self.runbook().all_steps().flat_map(Step::kinds);
-                foresight.changed = Some(true);
-                foresight.stopped = Some(kinds.any(|kind| kind.stopped_service().is_some()));
-                foresight.no_way_back = None;
-            }
-            Later::File(file) if basis == Basis::SoFar => {
-                for Input { id, .. } in self.inputs_of(&[StepStatus::Locked]) {
-                    let text = file.text(id).unwrap_or_default().trim();
-                    foresight.assumed.insert(id.clone(), text.to_owned());
-                }
-            }
-            Later::Unknown | Later::Plan(_) | Later::File(_) => {}
-        }
         Self {
             foresight: Some(foresight.into()),
             ..self.clone()
@@ -151,32 +116,7 @@ impl<'a> RenderContext<'a> {
 /// The values that a condition can rely on.
 pub(crate) struct Certain<'a>(pub RenderContext<'a>);
 
-impl Certain<'_> {
-    /// True for a value that no result of a step changes.
-    fn is_settled(&self, path: &[&str]) -> bool {
-        match *path {
-            ["cluster" | "host" | "hosts", ..]
-            | ["session", "mode"]
-            | ["service", _, "runs_held"] => true,
-            ["inputs", id] => self
-                .0
-                .state
-                .runbook()
-                .input(&id.into())
-                .is_some_and(|(_, input)| {
-                    !matches!(input.kind, InputKind::Pick { .. } | InputKind::Secret)
-                }),
-            _ => false,
-        }
-    }
-}
-
 impl Lookup for Certain<'_> {
-    fn is_forecast(&self) -> bool {
-        let foresight = self.0.state.foresight.as_ref();
-        foresight.is_some_and(|foresight| foresight.basis == Basis::Answers)
-    }
-
     fn is_data_directory(&self, var: &str) -> bool {
         self.0.is_data_directory(var)
     }
@@ -191,7 +131,6 @@ impl Lookup for Certain<'_> {
             return Ok(text.as_str().into());
         }
         let flag = match *path {
-            _ if foresight.basis == Basis::Answers && !self.is_settled(path) => None,
             ["outputs", register, ..] if foresight.open_outputs.contains(&register.into()) => None,
             ["inputs", id, ..] if foresight.open_inputs.contains(&id.into()) => None,
             ["session", "ending"]
@@ -205,9 +144,6 @@ impl Lookup for Certain<'_> {
             _ => return self.0.get(path),
         };
         flag.map(|flag| flag.to_json())
-            .ok_or(match foresight.basis {
-                Basis::SoFar => LookupError::NotYet,
-                Basis::Answers | Basis::Steps => LookupError::Unforeseen,
-            })
+            .ok_or(LookupError::Unforeseen)
     }
 }

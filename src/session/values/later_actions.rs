@@ -1,6 +1,6 @@
 //! The later actions and checks on a host, as far as they are known. Some checks need them to predict problems.
 
-use crate::{Basis, Later, RenderContext, State, Turn, Walk, values::foresight::Certain};
+use crate::{Later, RenderContext, State, Turn, Walk, values::foresight::Certain};
 use runbook::{
     CountsFor,
     inventory::HostVars,
@@ -16,8 +16,10 @@ type LaterStep<'a> = (&'a Step, Need);
 /// Adds the later actions, programs and checks of a host.
 pub(crate) fn fill_in(possible: &mut Possible, state: &State, host: &HostName) {
     let plan = possible.plan.clone();
-    let later = plan.as_ref().map_or(Later::Unknown, Later::Plan);
-    let mut walk = Walk::new(state, Basis::SoFar, later);
+    let mut walk = match plan {
+        Some(_) => Walk::following(state, possible),
+        None => Walk::new(state, Later::Unknown),
+    };
     let turns = walk
         .by_ref()
         .filter(|turn| plan.is_none() || is_required(turn));
@@ -61,7 +63,7 @@ fn is_listed(step: &Step, ids: &[String]) -> bool {
 /// The programs that steps need on a host, each with the first step that needs it. Programs that an earlier step may
 /// install are not included.
 pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<NeededProgram> {
-    let state = &state.foreseen(Basis::SoFar, Later::Unknown);
+    let state = &state.foreseen(Later::Unknown);
     let steps: Vec<_> = steps
         .iter()
         .map(|step| (*step, state.need_so_far(step)))

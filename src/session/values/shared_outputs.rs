@@ -32,14 +32,6 @@ outputs! {
         gap: bool,
     }
 
-    /// The result of a `count` in `planned`.
-    pub struct Counted {
-        /// How the count in the phrase can begin, the most likely form first. `N` stands for the digits.
-        forms: Vec<String>,
-        /// The whole count, if it is known.
-        total: Option<String>,
-    }
-
     /// The result of a watch that warns.
     pub struct Warned {
         reminder: Option<String>,
@@ -71,8 +63,6 @@ outputs! {
         never_recommended: bool as Flag,
         /// It is not shown, but an answer can name it.
         unlisted: bool as Flag,
-        /// It is never selected for a person, but an answers file takes it as `first`, because there is nothing else.
-        last_resort: bool as Flag,
         /// The cluster already has its data.
         changes_nothing: bool as Flag,
     }
@@ -80,8 +70,6 @@ outputs! {
     /// The texts that describe an entry.
     pub struct EntryNotes {
         problems: Vec<Scalar>,
-        /// What it keeps that the first entry loses.
-        saves: Option<Scalar>,
         /// In a preview: why a gate of the step that picks it will fail.
         fails_gate: Option<Scalar>,
         /// The members that its details show, if not all.
@@ -136,9 +124,10 @@ outputs! {
     }
 
     pub struct Advice {
-        no_recommendation: Option<String>,
         /// Why an earlier choice no longer stands.
         differs: Option<String>,
+        /// The recommended plan is now another one, which loses no more than the chosen one did.
+        better: bool as Flag,
         /// Names an answer that contradicts the evidence.
         challenge: Option<String> as OrEmpty,
         next_advice: Option<String>,

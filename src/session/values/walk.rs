@@ -2,16 +2,15 @@
 //!
 //! It runs nothing. It answers and decides with the code of a run, and notes each value that only the run will know.
 
-use std::{collections::BTreeMap, sync::Arc, vec};
+use std::{sync::Arc, vec};
 
 use serde_json::Value;
 
-use crate::{Basis, Foresight, PreparedAnswers, RecordedAnswer, RenderContext, State};
+use crate::{Foresight, PreparedAnswers, RecordedAnswer, RenderContext, State};
 use runbook::{
-    kind::Kind,
+    kind::{Kind, Possible},
     model::{
-        Danger, HostName, Input, InputKind, LOCAL, Phase, PlannedPhrase, Register, Step, StepId,
-        Target,
+        Danger, HostName, Input, InputId, InputKind, LOCAL, Phase, Register, Step, StepId, Target,
     },
     need::Need,
 };
@@ -21,8 +20,8 @@ use runbook::{
 pub enum Later<'a> {
     /// Nobody knows the answers yet.
     Unknown,
-    /// A person who gives these answers, and takes the other defaults.
-    Plan(&'a BTreeMap<String, String>),
+    /// A person who takes the defaults.
+    Person,
     File(&'a dyn PreparedAnswers),
 }
 
@@ -30,15 +29,16 @@ pub enum Later<'a> {
 pub struct Walk<'a> {
     start: &'a State,
     state: State,
-    /// The session as `planned` sees it.
-    planned: State,
-    basis: Basis,
+    /// The steps that the plan needs, although they depend on a later result.
+    expected: Vec<String>,
     later: Later<'a>,
     steps: vec::IntoIter<(&'a Phase, &'a Step)>,
     /// The step that was yielded last, if it may run, and whether that is certain.
     unfinished: Option<(&'a Step, bool)>,
     /// True if the answers file aborts after the step that was yielded last.
     aborts: bool,
+    /// True if the run ends without carrying out its plan.
+    is_cut_short: bool,
 }
 
 /// A later step.
@@ -49,8 +49,6 @@ pub struct Turn<'a> {
     pub need: Need,
     /// True if the answers file skips it.
     pub is_skipped: bool,
-    /// The entry of its `planned` that the answers choose.
-    pub plan: Option<&'a PlannedPhrase>,
     /// The questions that an answers file may have to answer.
     pub questions: Vec<Asked<'a>>,
 }
@@ -70,56 +68,88 @@ impl<'a> Iterator for Walk<'a> {
     fn next(&mut self) -> Option<Turn<'a>> {
         self.finish(&[]);
         self.foresight().ends_early |= self.aborts;
+        self.is_cut_short |=
+            self.aborts || self.foresight().ends_early && self.foresight().changed == Some(false);
         let (phase, step) = self.steps.next()?;
         self.aborts = matches!(self.later, Later::File(file) if file.aborts_after(&step.id));
-        let plan = self.plan_of(step);
-        let need = match self.need(phase, step) {
-            Need::Perhaps(why) if plan.is_some() && matches!(self.later, Later::Plan(_)) => {
-                Need::Expected(why)
-            }
-            need => need,
-        };
+        let need = self.need(phase, step);
         let is_skipped = matches!(self.later, Later::File(file) if file.skips(&step.id));
-        let mut questions = Vec::new();
-        if self.basis != Basis::SoFar {
-            let may_run = !need.is_no() && !is_skipped;
-            questions = self.answer_all(&step.inputs, may_run);
-            if may_run {
-                // Without any result, nobody could rule out a step. An answers file has to be ready for the expected ones.
-                let is_certain =
-                    need == Need::Yes || self.basis == Basis::Answers && need.is_expected();
-                self.unfinished = Some((step, is_certain));
-                self.foresight()
-                    .open_outputs
-                    .extend(step.registers().cloned());
-            }
+        let may_run = !need.is_no() && !is_skipped;
+        let questions = self.answer_all(&step.inputs, may_run);
+        if may_run {
+            self.unfinished = Some((step, need == Need::Yes));
+            self.foresight()
+                .open_outputs
+                .extend(step.registers().cloned());
         }
         Some(Turn {
             phase,
             step,
             need,
             is_skipped,
-            plan,
             questions,
         })
     }
 }
 
 impl<'a> Walk<'a> {
-    pub fn new(start: &'a State, basis: Basis, later: Later<'a>) -> Self {
+    /// Follows the plan that the session has checked with `possible`, if it has got that far.
+    pub fn new(start: &'a State, later: Later<'a>) -> Self {
         let all = start.runbook().steps_with_phases().zip(&start.steps);
         let open = all.filter(|(_, step)| !step.is_closed());
         let steps: Vec<_> = open.map(|(model, _)| model).collect();
-        Self {
+        let mut walk = Self {
             start,
-            state: start.foreseen(basis, later),
-            planned: start.foreseen(Basis::SoFar, later),
-            basis,
+            state: start.foreseen(later),
+            expected: Vec::new(),
             later,
             steps: steps.into_iter(),
             unfinished: None,
             aborts: false,
+            is_cut_short: start.end_reason().is_some(),
+        };
+        walk.follow_checked_plan(start);
+        walk
+    }
+
+    /// Follows this plan, whatever the session has chosen.
+    pub(crate) fn following(start: &'a State, possible: &Possible) -> Self {
+        let mut walk = Self::new(start, Later::Person);
+        walk.expected.clone_from(&possible.steps);
+        walk.foresight().assumed = assumed_by(possible).collect();
+        walk
+    }
+
+    fn follow_checked_plan(&mut self, state: &State) {
+        let gates = state
+            .runbook()
+            .all_steps()
+            .flat_map(|step| step.gates.iter().map(move |gate| (step, gate)));
+        let mut chosen = None;
+        for (step, gate) in gates {
+            let Some(possible) = gate
+                .kind
+                .get::<Possible>()
+                .filter(|possible| possible.plan.is_some())
+            else {
+                continue;
+            };
+            let applies =
+                RenderContext::local(state).applies_if_known(gate.when.as_ref()) == Some(true);
+            if applies && state.was_started(&step.id) {
+                chosen = Some(possible);
+                self.expected.clone_from(&possible.steps);
+            } else if self.expected.is_empty() && chosen.is_none() {
+                self.expected.clone_from(&possible.steps);
+            }
         }
+        let later = self.later;
+        let open = chosen.into_iter().flat_map(assumed_by).filter(|(id, _)| {
+            state.why_answer_is_final(id).is_none()
+                && !state.answers.contains_key(id)
+                && !matches!(later, Later::File(file) if file.text(id).is_some())
+        });
+        self.foresight().assumed = open.collect();
     }
 
     /// Takes the answers and results of a session that has really run the steps before `next`.
@@ -130,7 +160,7 @@ impl<'a> Walk<'a> {
             .skip_while(|(_, step)| Some(&step.id) != next);
         let rest: Vec<_> = rest.collect();
         self.steps = rest.into_iter();
-        self.planned = tried.foreseen(Basis::SoFar, self.later);
+        self.follow_checked_plan(tried);
         self.state.answers = Arc::clone(&tried.answers);
         self.state.outputs = Arc::clone(&tried.outputs);
         self.foresight().ends_early = tried.end_reason().is_some();
@@ -138,16 +168,19 @@ impl<'a> Walk<'a> {
 
     /// Answers the questions before the first step.
     pub fn begin(&mut self) -> Vec<Asked<'a>> {
+        if let Later::File(file) = self.later {
+            for limit in self.start.limits() {
+                if let Some(text) = file.text(&limit.id) {
+                    Arc::make_mut(&mut self.state.answers)
+                        .insert(limit.id.clone(), RecordedAnswer::Text(text.to_owned()));
+                }
+            }
+        }
         self.answer_all(&self.start.runbook().inputs, true)
     }
 
     pub fn state(&self) -> &State {
         &self.state
-    }
-
-    /// The values for the texts of `planned`.
-    pub fn planned(&self) -> RenderContext<'_> {
-        RenderContext::local(&self.planned)
     }
 
     fn foresight(&mut self) -> &mut Foresight {
@@ -158,19 +191,12 @@ impl<'a> Walk<'a> {
         if self.foresight().ends_early && !phase.always {
             return Need::No("the run has ended before it".to_owned());
         }
-        match self.basis {
-            Basis::Answers | Basis::SoFar => self.state.need_so_far(step),
-            Basis::Steps => self.state.step_need(step),
+        let is_expected =
+            self.expected.iter().any(|id| id == step.id.as_str()) && !self.is_cut_short;
+        match self.state.step_need(step) {
+            Need::Perhaps(why) if is_expected => Need::Expected(why),
+            need => need,
         }
-    }
-
-    fn plan_of(&self, step: &'a Step) -> Option<&'a PlannedPhrase> {
-        if matches!(self.later, Later::Unknown) {
-            return None;
-        }
-        step.planned
-            .iter()
-            .find(|plan| self.planned().is_true(&plan.when))
     }
 
     fn answer_all(&mut self, inputs: &'a [Input], is_reached: bool) -> Vec<Asked<'a>> {
@@ -178,6 +204,7 @@ impl<'a> Walk<'a> {
         for input in inputs {
             let need = RenderContext::local(&self.state).need(input.when.as_ref());
             if !is_reached
+                || input.kind == InputKind::Limit
                 || matches!(need, Need::No(_) | Need::Undecidable(_))
                 || self.state.why_answer_is_final(&input.id).is_some()
             {
@@ -195,7 +222,7 @@ impl<'a> Walk<'a> {
         is_certain: bool,
         file: &dyn PreparedAnswers,
     ) -> Asked<'a> {
-        let is_written = file.text(&input.id).is_some();
+        let is_written = self.state.written_answer(input, file).is_some();
         if is_written {
             // The file corrects an earlier answer.
             Arc::make_mut(&mut self.state.answers).remove(&input.id);
@@ -223,7 +250,7 @@ impl<'a> Walk<'a> {
         let Some(open) = self.state.open_inputs([input].into_iter()).pop() else {
             return Ok(());
         };
-        let Some(given) = self.state.prepared_answer(open, file, "")? else {
+        let Some(given) = self.state.prepared_answer(open, file)? else {
             return Ok(());
         };
         let answer = self.state.checked_answer(input, &given);
@@ -248,31 +275,28 @@ impl<'a> Walk<'a> {
         {
             return true;
         }
-        if file.text(&input.id).is_some() {
+        if self.state.written_answer(input, file).is_some() {
             return false;
         }
-        let agreed = input
-            .agreed
-            .as_ref()
-            .filter(|agreed| agreed.unattended.is_some());
-        match agreed.map(|agreed| (agreed, context.need(agreed.unattended.as_ref()))) {
-            Some((_, Need::Perhaps(_))) => true,
-            Some((agreed, Need::Yes)) => {
-                let choices = match &input.kind {
-                    InputKind::Choice(choices) => &choices[..],
-                    _ => &[],
-                };
-                let mut conditions = choices
-                    .iter()
-                    .map(|choice| &choice.when)
-                    .chain([&agreed.when]);
-                context.is_unforeseen(&agreed.answer)
-                    || self.state.agreed_command(input).is_none()
-                        && conditions
-                            .any(|when| matches!(context.need(when.as_ref()), Need::Perhaps(_)))
-            }
-            _ => input.default.iter().any(|text| context.is_unforeseen(text)),
-        }
+        let choices = match &input.kind {
+            InputKind::Choice(choices) if self.state.may_recommend(input) => &choices[..],
+            _ => &[],
+        };
+        let of_choices = choices
+            .iter()
+            .flat_map(|choice| [&choice.when, &choice.advised]);
+        let mut conditions = of_choices.chain(
+            input
+                .agreed
+                .iter()
+                .flat_map(|agreed| [&agreed.when, &agreed.unattended]),
+        );
+        let mut texts = input
+            .default
+            .iter()
+            .chain(input.agreed.iter().map(|agreed| &agreed.answer));
+        texts.any(|text| context.is_unforeseen(text))
+            || conditions.any(|when| matches!(context.need(when.as_ref()), Need::Perhaps(_)))
     }
 
     fn differs_from_default(&self, input: &Input) -> bool {
@@ -377,6 +401,11 @@ impl<'a> Walk<'a> {
             raise(&mut foresight.no_way_back, is_certain);
         }
     }
+}
+
+fn assumed_by(possible: &Possible) -> impl Iterator<Item = (InputId, String)> {
+    let answers = possible.plan.iter().flatten();
+    answers.map(|(id, text)| (id.as_str().into(), text.clone()))
 }
 
 fn raise(flag: &mut Option<bool>, is_certain: bool) {

@@ -171,7 +171,11 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
     };
     let (input, current_answer) = (id.clone(), view::answer_text(situation.state, question));
     match &question.kind {
-        InputKind::Text(_) | InputKind::Rows { .. } | InputKind::Duration | InputKind::Path => {
+        InputKind::Text(_)
+        | InputKind::Rows { .. }
+        | InputKind::Duration
+        | InputKind::Limit
+        | InputKind::Path => {
             let editor = Editor::with_text(&current_answer.unwrap_or_default());
             ui.open_dialog(dialog::Answer {
                 input,

@@ -31,14 +31,14 @@ fn it_is_noticed_at_any_page_and_never_overwritten_unasked() {
         ("commit", true),
     ] {
         story([Some(Damaged); 3], |walk| {
-            let text = answers(Scenario::CorruptLog).replace("other_restore: keep it", "");
+            let text = answers(Scenario::CorruptLog);
             walk.reach(&text, step);
             walk.commit_by_hand();
             if resumes {
                 walk.kill_and_resume();
             }
-            walk.end_with(&text, Exit::MissingAnswer);
-            assert_eq!(walk.sim.current().as_deref(), Some("keep-other"), "{step}");
+            walk.reach(&text, "keep-other");
+            walk.end_with(&text, Exit::EndedEarly);
             assert_eq!(walk.sim.world.commits, []);
         });
     }
@@ -51,7 +51,10 @@ fn the_session_continues_with_the_cleanup_or_overwrites_it() {
         ("overwrite it", Exit::Done, 1),
     ] {
         story([Some(Damaged); 3], |walk| {
-            let text = answers(Scenario::CorruptLog).replace("keep it", answer);
+            let text = super::stories::with_input(
+                &answers(Scenario::CorruptLog),
+                &format!("other_restore: {answer}"),
+            );
             walk.reach(&text, "commit");
             walk.commit_by_hand();
             walk.kill_and_resume();

@@ -137,6 +137,8 @@ pub struct Cluster {
     pub rejects_backup: bool,
     /// So many of the next leaders exit as soon as they are elected.
     pub leader_exits: u32,
+    /// No other scheduler wins an election.
+    pub favourite: Option<usize>,
     /// When a scheduler has last registered.
     pub last_registered: Option<u64>,
     /// The inventory lacks the last host.
@@ -226,6 +228,7 @@ impl Cluster {
             runs_held: false,
             rejects_backup: false,
             leader_exits: 0,
+            favourite: None,
             last_registered: None,
             lacks_host: false,
             leader: None,
@@ -289,7 +292,7 @@ impl Cluster {
             let able: Vec<usize> = voters
                 .iter()
                 .copied()
-                .filter(|at| self.leads_at(*at))
+                .filter(|at| self.leads_at(*at) && self.favourite.is_none_or(|only| only == *at))
                 .collect();
             if !able.is_empty() {
                 let leader = able[self.rng.usize(..able.len())];

@@ -240,11 +240,19 @@ fn the_direct_route_starts_once_and_needs_no_flags_and_no_login() {
 }
 
 #[test]
-fn a_file_without_the_input_never_takes_the_direct_route() {
+fn a_file_takes_the_recommended_route_unless_it_names_one() {
     story(LOST, |walk| {
         walk.sim.world.refuses_login = true;
-        walk.end_with(&answers(Scenario::CorruptLog), Exit::Blocked);
+        walk.end_with(
+            &super::stories::with_input(&answers(Scenario::CorruptLog), "route: official"),
+            Exit::Blocked,
+        );
         assert!(!walk.sim.state.has_changed_anything());
+    });
+    story(LOST, |walk| {
+        walk.sim.world.refuses_login = true;
+        walk.end_with(&answers(Scenario::CorruptLog), Exit::Done);
+        assert!(walk.has_started("allow-start"));
     });
 }
 
@@ -413,8 +421,11 @@ fn a_file_is_checked_for_its_own_route_before_the_session() {
             .join("; ")
         };
         let (official, direct) = (answers(Scenario::CorruptLog), direct(Scenario::CorruptLog));
-        assert!(problems(&official.replace("  commit:", "#")).contains("`commit`"));
-        assert!(problems(&direct.replace("  commit:", "#")).contains("`set-old-aside`"));
+        for text in [&official, &direct] {
+            assert!(problems(&text.replace("  kills_at_most:", "#")).contains("`kills_at_most`"));
+            assert!(problems(&text.replace("  start-normal:", "#")).contains("`start-normal`"));
+        }
+        assert!(problems(&official.replace("  move-aside:", "#")).contains("`move-aside`"));
         assert_eq!(problems(&direct.replace("  move-aside:", "#")), "");
         assert!(
             problems(&direct.replace("inputs:", "inputs:\n  delete_tasks: role=www"))

@@ -128,7 +128,7 @@ pub fn hides_nothing(walk: &Simulation) -> Result<(), String> {
 fn stopping_on_a_new_framework_ends_with_its_orphans() {
     super::stories::story([Some(Anew); 3], |walk| {
         let text =
-            answers(Scenario::CorruptLog).replace("course: restore", "course: do not restore");
+            answers(Scenario::CorruptLog).replace("course: backup", "course: do not restore");
         let (exit, closing) = walk.follow_file(&text, &|_| false).unwrap();
         assert_ne!(exit, Exit::Done);
         assert!(

@@ -37,7 +37,11 @@ pub fn before(walk: &Simulation, order: &ActionRequest) -> Result<(), String> {
     let typed = events
         .take_while(|event| !matches!(event, Event::StepReady { step } | Event::StepReopened { step, .. } if *step == order.step))
         .any(|event| matches!(event, Event::Confirmed { step, typed: Some(_), .. } if *step == order.step));
-    if typed {
+    let state = &walk.sim.state;
+    let limit = state
+        .runbook_step(&order.step)
+        .and_then(|step| state.limit_of(step));
+    if typed || limit.is_some_and(|limit| state.answers.contains_key(&limit.id)) {
         Ok(())
     } else {
         Err(format!(

@@ -84,8 +84,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::Impact(_) if listing != Listing::Complete => {
             holds(json!({ "kills": "an unknown number of", "total": "an unknown number of tasks" }))
         }
-        Typed::KillForecast(_) if listing == Listing::Complete => holds(json!({ "forms": ["N"] })),
-        Typed::KillForecast(_) => holds(json!({ "forms": ["an unknown number of"] })),
+        Typed::KillLimit(limit) => super::plans::within_limit(limit, listing, known),
         Typed::AuroraLogin(_) => is(
             !cluster.refuses_login,
             if cluster.refuses_login {
@@ -107,8 +106,8 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::UnlistedSchedulers(_) => super::identity::unlisted(cluster),
         Typed::ConfigManagement(kind) => kind.judge(super::puppet::search(cluster)),
         Typed::Verdict(verdict) => verdict_over(verdict, known),
-        Typed::RebuiltLog(rebuilt) => rebuilt_log(cluster, rebuilt, known),
-        Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
+        Typed::RebuiltLog(rebuilt) => rebuilt_log(cluster, listing, rebuilt, known),
+Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
         Typed::RecoveryPlans(plans) => super::plans::compare(cluster, listing, plans, known),
         Typed::ChosenPlan(chosen) => super::plans::choose(chosen, known),
         Typed::NoNewFacts(check) => super::plans::no_new_facts(&check.since, listing, known),
@@ -170,7 +169,10 @@ Typed::LogBegin(begin) => log_begin(begin, known),
                     "messages": [{ "to": owners, "text": "Three tasks of yours are killed." }],
                     "owners_text": owners, "list": "list.txt" }))
         }
-        Typed::UnknownTasks(_) => {
+        Typed::UnknownTasks(_) if listing == Listing::Complete => {
+ holds(json!({ "kills": cluster.tasks.saturating_sub(TASKS_IN_BACKUP), "kills_text": "the model's kills", "killed_jobs": [] }))
+ }
+ Typed::UnknownTasks(_) => {
             holds(json!({ "kills": "unknown", "kills_text": "NOT KNOWN", "killed_jobs": [] }))
         }
         Typed::Outcome(_) => is(
@@ -295,7 +297,12 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
 }
 
 /// Builds a log from one host's content, at the same positions or after every old log.
-fn rebuilt_log(cluster: &Cluster, rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
+fn rebuilt_log(
+    cluster: &Cluster,
+    listing: Listing,
+    rebuilt: &RebuiltLog,
+    known: &EarlierOutputs,
+) -> Report {
     let around = known
         .get(&rebuilt.replicas.as_str().into())
         .and_then(|hosts| hosts.get(&rebuilt.around.as_str().into()));
@@ -308,7 +315,8 @@ fn rebuilt_log(cluster: &Cluster, rebuilt: &RebuiltLog, known: &EarlierOutputs) 
     let begin = rebuilt.begin.as_str();
     let mut file = around.cloned().unwrap_or_default();
     file["path"] = json!("/sessions/rebuilt-log.bin");
-    let is_accepted = cluster.lacks == Some(Lack::AcceptedBackup { accepts_log: true });
+    let is_accepted = listing == Listing::Complete
+        && cluster.lacks != Some(Lack::AcceptedBackup { accepts_log: false });
     holds(json!({
         "kills": if is_accepted { json!(0) } else { json!("unknown") },
         "fit": if log.is_some() { "yes" } else { "no" }, "log": file, "begin": begin, "from": rebuilt.around.as_str(),

@@ -98,7 +98,7 @@ fn undisturbed_model_ends_like_the_practice_cluster() {
         ([original, None, None], "copy", 0, TASKS),
     ] {
         let mut walk = Simulation::over(logs, &start, fastrand::Rng::with_seed(1), true);
-        let ended = walk.undisturbed("survivor", survivor);
+        let ended = walk.undisturbed("plan_at_rest", survivor);
         let story = walk.trace_lines().join("\n");
         assert_eq!(ended, Ok(()), "{story}");
         let cluster = &walk.sim.world;

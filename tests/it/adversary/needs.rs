@@ -73,7 +73,6 @@ pub fn can_start(cluster: &Cluster, check: &CanStart, known: &EarlierOutputs) ->
         service: check.service.to_string(),
         hosts,
         others_suffice,
-        overridden_with: Vec::from_iter(check.overridden_with.as_deref().map(Into::into)),
     })
 }
 
@@ -116,7 +115,8 @@ fn a_recovered_log_and_the_direct_route_end_with_a_to_do() {
 fn the_official_route_waits_before_the_stop_and_a_repair_leaves_no_to_do() {
     for lack in OF_THE_OFFICIAL_ROUTE {
         story(LOST, |walk| {
-            let text = answers(Scenario::CorruptLog);
+            let text =
+                super::stories::with_input(&answers(Scenario::CorruptLog), "route: official");
             walk.set_lack(Some(lack));
             walk.end_with(&text, Exit::Blocked);
             assert!(!walk.sim.state.has_changed_anything());
@@ -161,11 +161,11 @@ fn no_route_begins_while_a_scheduler_cannot_start_and_only_a_quorum_goes_on_with
 }
 
 #[test]
-fn an_override_of_the_later_steps_also_accepts_a_scheduler_that_seems_not_to_start() {
+fn an_override_accepts_a_scheduler_that_seems_not_to_start() {
     story(LOST, |walk| {
         walk.set_lack(Some(Lack::Start(3)));
         let text =
-            direct(Scenario::CorruptLog) + "override: { way-is-open: our build has that flag }\n";
+            direct(Scenario::CorruptLog) + "override: { can-start: our build has that flag }\n";
         walk.end_with(&text, Exit::Done);
     });
 }
@@ -174,7 +174,10 @@ fn an_override_of_the_later_steps_also_accepts_a_scheduler_that_seems_not_to_sta
 fn a_backup_instead_of_the_log_is_checked_before_any_flag_or_log_changes() {
     for lack in OF_THE_OFFICIAL_ROUTE {
         story(SURVIVOR, |walk| {
-            let text = answers(Scenario::LostQuorum).replace("survivor: copy", "survivor: restore");
+            let text = super::stories::with_input(
+                &answers(Scenario::LostQuorum),
+                "route: official\n  plan_at_rest: restore",
+            );
             walk.set_lack(Some(lack));
             walk.end_with(&text, Exit::Blocked);
             assert_eq!(walk.sim.current().unwrap(), "official-is-open");

@@ -128,7 +128,8 @@ fn the_pages_off_the_usual_path() {
         book.add_screen("a failed action", walk, "Continue without s3");
     });
     story_in(runbook::Mode::Training, HEALTHY, |walk| {
-        let text = answers(Scenario::Healthy).replace("course: restore", "course: simulate");
+        let text = answers(Scenario::Healthy)
+            .replace("course: backup", "course: simulate\n  backup: first");
         walk.reach(&text, "simulated-commit");
         book.add_screen("a simulation", walk, "SIMULATION");
     });
@@ -227,6 +228,7 @@ fn a_question_mark_opens_the_help_only_in_an_empty_phrase_field() {
 #[test]
 fn one_page_repeats_all_outdated_steps_in_their_order() {
     corrupt(|walk, text| {
+        walk.sim.world.favourite = Some(0);
         revert_while_away(walk, text);
         let since = walk.sim.events.len();
         let mut wizard = ScriptedWizard::default();

@@ -41,8 +41,8 @@ fn the_checklist_has_only_the_items_of_the_chosen_path() {
     });
     story(SURVIVOR, |walk| {
         walk.reach(
-            &answers(Scenario::LostQuorum).replace("survivor: copy", "survivor: restore"),
-            "copy-survivor",
+            &super::stories::with_input(&answers(Scenario::LostQuorum), "plan_at_rest: restore"),
+            "official-is-open",
         );
         let list = walk.checklist();
         assert!(
@@ -55,7 +55,8 @@ fn the_checklist_has_only_the_items_of_the_chosen_path() {
 #[test]
 fn checking_a_copy_does_not_count_as_writing_the_log() {
     story(SURVIVOR, |walk| {
-        let text = answers(Scenario::LostQuorum).replace("survivor: copy", "survivor: copied");
+        let text =
+            super::stories::with_input(&answers(Scenario::LostQuorum), "plan_at_rest: copied");
         walk.reach(&text, "copies-fail");
         let list = walk.checklist();
         assert!(

@@ -7,8 +7,8 @@ use super::{
     looks::BACKUP,
 };
 use aurora_kinds::{
-    ChosenPlan, RecoveryPlans,
-    outputs::{ChosenOutputs, KillCount, PlansOutputs},
+    ChosenPlan, KillLimit, RecoveryPlans,
+    outputs::{ChosenOutputs, KillCount, PlansOutputs, PredictedKills},
     plans::{Comparison, Offer, Way},
 };
 use runbook::output::Output as _;
@@ -64,6 +64,16 @@ pub fn choose(kind: &ChosenPlan, known: &EarlierOutputs) -> Report {
         Some(chosen) => Report::passes(chosen.plan.describe()).with_outputs(chosen.into()),
         None => Report::passes("none yet"),
     }
+}
+
+pub fn within_limit(kind: &KillLimit, listing: Listing, known: &EarlierOutputs) -> Report {
+    let plan = ChosenOutputs::read(outputs_of(known, kind.plan.as_deref())).chosen;
+    let predicted = PredictedKills::read(outputs_of(known, kind.predicted.as_deref()));
+    let kills = plan
+        .and_then(|chosen| chosen.plan.facts?.kills)
+        .or(predicted.in_all());
+    let is_counted = kind.master.is_none() || listing == Listing::Complete;
+    kind.judge(kills.filter(|_| is_counted)).unwrap()
 }
 
 pub fn no_new_facts(since: &str, listing: Listing, known: &EarlierOutputs) -> Report {

@@ -222,7 +222,17 @@ fn each_cause_of_a_failed_action_has_its_page() {
             let problem = walk.next_problem(&text).unwrap();
             walk.assert_pages(name);
             walk.take(&problem, &recommended(&problem));
-            walk.end_with(&text, Exit::Done);
+            // The model has only one backup, and a file that has failed has to be named.
+            let named =
+                super::stories::with_input(&text, &format!("backup: {}", super::looks::BACKUP));
+            walk.end_with(
+                if name == "unusable_file" {
+                    &named
+                } else {
+                    &text
+                },
+                Exit::Done,
+            );
             let is_doubled = |(_, event): &(_, Event)| matches!(event, Event::AttemptStarted { step: id, timeout_ms: 600_000, .. } if id.as_str() == step);
             assert_eq!(walk.sim.events.iter().any(is_doubled), name == "time_limit");
         });
@@ -231,7 +241,7 @@ fn each_cause_of_a_failed_action_has_its_page() {
 
 #[test]
 fn unknown_results_and_failed_checks_have_their_pages() {
-    let text = answers(Scenario::CorruptLog);
+    let text = super::stories::with_input(&answers(Scenario::CorruptLog), "route: official");
     story([Some(Damaged); 3], |walk| {
         walk.reach(&text, "move-aside");
         walk.sim.world.hides_zookeeper = true;
@@ -399,7 +409,7 @@ fn after_an_answer_has_failed_twice_enter_alone_does_not_repeat_it() {
 #[test]
 fn a_file_that_has_failed_is_no_longer_usable() {
     story([Some(Damaged); 3], |walk| {
-        let text = answers(Scenario::CorruptLog).replace("inputs:", "inputs:\n  backup: first");
+        let text = answers(Scenario::CorruptLog);
         walk.reach(&text, "stage");
         walk.sim.world.next_outcome =
             Some(session::Outcome::failed("it is cut off").with_cause(Some(Cause::UnusableFile)));

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::session::{
     aurora_runbook,
-    sim::{Healthy, Sim, World as _},
+    sim::{Healthy, Sim},
 };
 use driver::{
     exit::Exit,
@@ -24,9 +24,8 @@ const MOVES_MAX: usize = 40_000;
 
 /// The answers of a scenario, for the model's cluster.
 pub fn answers(scenario: Scenario) -> String {
-    let text = scenario.answers().1.replace(" practice", " west");
+    let text = crate::e2e::rig::answers_text(scenario).replace(" practice", " west");
     text.replace("plan: west", "plan: practice")
-        .replace("kill 6", "kill 3")
 }
 
 pub fn story(logs: [Option<ModelContent>; 3], tell: impl FnOnce(&mut Simulation)) {
@@ -61,7 +60,6 @@ impl Simulation<'_> {
                     }
                 }
                 DriverMove::SendAfter(_, command) => drop(self.try_command(&command)),
-                DriverMove::Count(request) => driver.counted(self.sim.world.check(&request)),
                 DriverMove::Wait => assert!(self.run_next(), "nothing happens: {}", self.ending()),
                 DriverMove::End(exit, why) => return Some((exit, why)),
             }
@@ -128,13 +126,9 @@ fn the_shipped_answers_recover_each_scenario() {
             _ => [Some(Damaged); 3],
         };
         story(logs, |walk| {
-            let mut text = answers(scenario);
-            match scenario {
-                Scenario::DeadHost => power_off(&mut walk.sim.world, 2),
-                Scenario::PowerCut | Scenario::BrokenSnapshot => {
-                    text = text.replace("kill 0", "kill 3");
-                }
-                _ => {}
+            let text = answers(scenario);
+            if scenario == Scenario::DeadHost {
+                power_off(&mut walk.sim.world, 2);
             }
             if scenario == Scenario::LostQuorum {
                 walk.reach(&text, "start-normal");
@@ -154,30 +148,74 @@ fn the_shipped_answers_recover_each_scenario() {
 }
 
 #[test]
-fn the_count_right_before_the_stop_decides_about_the_phrase() {
-    let start = Sim::new(aurora_runbook(), Mode::Recovery, Healthy);
-    for answered_at_first in [true, false] {
-        let mut walk = Simulation::over([None; 3], &start, fastrand::Rng::with_seed(1), true);
-        walk.steady = true;
+fn a_resume_before_the_stop_needs_a_master_that_can_count() {
+    story([None; 3], |walk| {
         let text = answers(Scenario::WipedLog);
-        walk.sim.world.master = answered_at_first;
         walk.reach(&text, "stop-schedulers");
         walk.sim.world.master = false;
         for _ in 0..2 {
-            let why = walk.end_with(&text, Exit::MissingAnswer);
-            assert!(why.contains("kill an unknown number of tasks"), "{why}");
-            assert!(!walk.has_started("stop-schedulers"));
             walk.kill_and_resume();
+            let why = walk.end_with(&text, Exit::MissingAnswer);
+            assert!(why.contains("`kills_at_most: any`"), "{why}");
+            assert!(
+                !walk.has_started("stop-schedulers"),
+                "{}",
+                walk.trace_lines().join("\n")
+            );
         }
         walk.sim.world.master = true;
+        walk.kill_and_resume();
         walk.end_with(&text, Exit::Done);
+    });
+}
+
+#[test]
+fn the_last_guard_of_each_route_compares_the_limit_again() {
+    for (route, step) in [("official", "commit"), ("direct", "set-old-aside")] {
+        story([None; 3], |walk| {
+            let text = with_input(&answers(Scenario::WipedLog), &format!("route: {route}"));
+            let low = text.replace("kills_at_most: 7", "kills_at_most: 2");
+            walk.end_with(&low, Exit::MissingAnswer);
+            assert!(!walk.has_started("stop-schedulers"));
+            walk.kill_and_resume();
+            walk.reach(&text, "choose-backup");
+            let why = walk.end_with(&low, Exit::MissingAnswer);
+            assert!(
+                why.starts_with(&format!("step `{step}`")) && why.contains("the limit is 2"),
+                "{why}"
+            );
+            assert_eq!(walk.sim.world.commits, []);
+            walk.kill_and_resume();
+            walk.end_with(&text, Exit::Done);
+        });
     }
+}
+
+#[test]
+fn a_file_without_a_course_changes_nothing_on_a_healthy_cluster() {
+    story(HEALTHY, |walk| {
+        let text = answers(Scenario::WipedLog);
+        let why = walk.end_with(&text.replace("  course: backup\n", ""), Exit::MissingAnswer);
+        assert!(
+            why.contains("“end without changes”") && why.contains("\n    course: restore"),
+            "{why}"
+        );
+        assert!(!walk.sim.state.has_changed_anything());
+        walk.reach(
+            &text.replace("course: backup", "course: restore"),
+            "replicas-stopped",
+        );
+    });
+}
+
+pub fn with_input(answers: &str, line: &str) -> String {
+    answers.replace("inputs:\n", &format!("inputs:\n  {line}\n"))
 }
 
 /// Stops at the question about the surviving log, replaces the other logs, and answers that it was copied.
 fn copy_by_hand(walk: &mut Simulation, others: [Option<ModelContent>; 2]) -> [String; 2] {
     let text = answers(Scenario::LostQuorum);
-    walk.end_with(&text.replace("  survivor: copy\n", ""), Exit::MissingAnswer);
+    walk.reach(&text, "bring-back");
     for (at, log) in (1..).zip(others) {
         replace(
             &mut walk.sim.world,
@@ -185,7 +223,7 @@ fn copy_by_hand(walk: &mut Simulation, others: [Option<ModelContent>; 2]) -> [St
             log.map(|log| (log, if log == Blank { 0 } else { 20 })),
         );
     }
-    let ticked = text.replace("survivor: copy", "survivor: copied");
+    let ticked = with_input(&text, "plan_at_rest: copied");
     [
         ticked.replace("tick: { all: true }", "tick: { only: [] }"),
         ticked,
@@ -218,7 +256,10 @@ fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
         let [unticked, ticked] = copy_by_hand(walk, [Some(Blank); 2]);
         walk.end_with(&unticked, Exit::MissingAnswer);
         assert!(!walk.has_started("start-normal"));
-        walk.end_with(&ticked, Exit::Done);
+        let why = walk.end_with(&ticked, Exit::MissingAnswer);
+        let line = why.lines().last().unwrap().trim();
+        assert!(line.starts_with("backup: "), "{why}");
+        walk.end_with(&with_input(&ticked, line), Exit::Done);
         walk.assert_serves(1, TASKS_IN_BACKUP);
     });
 }

@@ -193,8 +193,7 @@ async fn the_confirmed_kills_say_what_is_unknown() {
 }
 
 #[tokio::test]
-async fn the_forecast_has_the_form_that_the_commit_will_count_in() {
-    const UNKNOWN: &str = "an unknown number of";
+async fn only_an_exact_count_is_within_a_limit() {
     let (site, dir) = (Site::new(), tempfile::tempdir().unwrap());
     let path = dir.path().join("scheduler-backup-1");
     // A snapshot with a time, the framework id `f`, and no task.
@@ -209,20 +208,18 @@ async fn the_forecast_has_the_form_that_the_commit_will_count_in() {
     let (busy, away) = (framework("f", false), json!([{ "id": "a2" }]));
     let mut idle = busy.clone();
     idle["tasks"] = json!([]);
-    // The master's state, the count of this backup, and the forms for any other file.
-    for (state, total, forms) in [
-        (None, "an unknown number of tasks", vec![UNKNOWN]),
-        (Some(json!({ "frameworks": [busy] })), "1 task", vec!["N"]),
-        (Some(json!({ "frameworks": [idle] })), "0 tasks", vec!["N"]),
+    // The master's state, and the count of this backup.
+    for (state, total) in [
+        (None, "an unknown number of tasks"),
+        (Some(json!({ "frameworks": [busy] })), "1 task"),
+        (Some(json!({ "frameworks": [idle] })), "0 tasks"),
         (
             Some(json!({ "frameworks": [busy], "recovered_slaves": away })),
             "at least 1 task",
-            vec!["at least N", UNKNOWN],
         ),
         (
             Some(json!({ "frameworks": [idle], "recovered_slaves": away })),
             "an unknown number of tasks",
-            vec!["at least N", UNKNOWN],
         ),
     ] {
         if let Some(state) = state {
@@ -232,13 +229,19 @@ async fn the_forecast_has_the_form_that_the_commit_will_count_in() {
             .check("impact", json!({ "backup": path }), &known)
             .await;
         assert_eq!(commit.outputs["total"], total);
-        let forecast = async |backup: &str| {
-            let fields = json!({ "backups": "early", "backup": backup });
-            site.check("kill_forecast", fields, &known).await.outputs
-        };
-        assert_eq!(forecast("").await["total"], total);
-        assert_eq!(forecast("b").await["total"], total);
-        assert_eq!(forecast("recommended").await["forms"], json!(forms));
+        let known = register("doomed", "s1", commit.outputs);
+        let limit = site
+            .check(
+                "kill_limit",
+                json!({ "at_most": "1", "predicted": "doomed" }),
+                &known,
+            )
+            .await;
+        assert_eq!(
+            limit.finding == Finding::Holds,
+            total.starts_with(['0', '1']),
+            "{total}"
+        );
     }
 }
 

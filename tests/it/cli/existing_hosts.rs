@@ -90,7 +90,7 @@ fn a_tally_counts_only_the_group_that_was_asked() {
     home.allow("own.yaml --cluster shop.yaml");
     for more in ["", " --dry-run"] {
         let said = home.run(
-            &format!("run own.yaml --cluster shop.yaml --answers answers.yaml{more}"),
+            &format!("run own.yaml --cluster shop.yaml --answers answers.yaml --verbose{more}"),
             "",
             0,
         );

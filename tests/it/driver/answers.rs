@@ -2,7 +2,7 @@
 //! be filled in.
 
 use crate::{
-    e2e::rig::{RECOVERY_TIMEOUT, Rig, SHORT, answers_text, wait_for},
+    e2e::rig::{Rig, SHORT, answers_text, wait_for},
     session::sim::{Healthy, INVENTORY, Sim},
 };
 use driver::headless::{AnswerProblems, answers_template, load_answers, validate_answers};
@@ -33,8 +33,8 @@ fn shipped_answers_are_complete() {
             Mode::Recovery
         };
         assert_eq!(
-            lacks(mode, &answers_text(scenario)),
-            AnswerProblems::default(),
+            lacks(mode, scenario.answers().1).certain,
+            [""; 0],
             "{scenario:?}"
         );
     }
@@ -71,16 +71,34 @@ fn gaps_in_answers_are_classified_as_certain_or_possible() {
     // message.
     let table = [
         (
-            "  commit: overwrite",
-            "  comit: overwrite",
+            "  move-aside: move",
+            "  move-asid: move",
             true,
-            "the runbook has no step `comit` (did you mean `commit`?)",
+            "the runbook has no step `move-asid` (did you mean `move-aside`?)",
         ),
         (
-            "  commit: overwrite practice and kill 6 tasks",
-            "  commit: \"\"",
+            "  kills_at_most: 7",
+            "  kills_at_most: \"\"",
             true,
-            "step `commit` asks for the phrase",
+            "input `kills_at_most` is not answered",
+        ),
+        (
+            "  kills_at_most: 7",
+            "  kills_at_most: seven",
+            true,
+            "neither a whole number nor `any`",
+        ),
+        (
+            "type:\n",
+            "type:\n  commit: overwrite practice and kill 6 tasks\n",
+            true,
+            "only a person types the phrase of step `commit`",
+        ),
+        (
+            "start practice",
+            "start practise",
+            true,
+            "“start practice”, not “start practise”",
         ),
         (
             "  old-backup: restore an old backup of practice\n",
@@ -101,16 +119,16 @@ fn gaps_in_answers_are_classified_as_certain_or_possible() {
             "no input `cours` (did you mean `course`?)",
         ),
         (
-            "  course: restore",
+            "  course: backup",
             "  course: go on",
             true,
             "`go on` is not `look again`, `restore`, `adopt`, `log`,",
         ),
         (
-            "  survivor: restore\n",
-            "",
-            false,
-            "input `survivor` is not answered",
+            "  course: backup",
+            "  survivor: restore",
+            true,
+            "the runbook has no input `survivor`",
         ),
         (
             "run: { all: true }",
@@ -169,18 +187,19 @@ fn the_printed_answers_can_be_filled_in() {
         let AnswerProblems { certain, possible } = lacks(mode, &text);
         // The only gaps left are those that need a person's decision.
         let open = |what: &String| {
-            what.contains("asks for the phrase") || what.contains("is not answered")
+            what.contains("asks for the phrase") || what.contains("`kills_at_most`")
         };
         assert!(
-            !certain.is_empty() && certain.iter().chain(&possible).all(open),
+            certain.len() >= 3 && certain.iter().all(open),
             "{certain:?} {possible:?}\n{text}"
         );
         assert!(
-            text.contains("Stop every scheduler: type \u{201c}stop practice\u{201d}\n  stop-schedulers: \"\"\n"),
+            text.contains("\n  stop-schedulers: \"\"  # type \u{201c}stop practice\u{201d}"),
             "{text}"
         );
+        assert!(text.lines().count() <= 50, "{text}");
         assert!(
-            text.lines().all(|line| line.chars().count() <= 120),
+            text.contains("\n    # - owners-told") && !text.contains("`wait`"),
             "{text}"
         );
     }
@@ -237,64 +256,4 @@ phases:
     rig.run(&["resume", "last", "--answers", &answers])
         .expect(0);
     assert_eq!(std::fs::read_to_string(rig.path("list")).unwrap(), "new\n");
-}
-
-#[test]
-#[ignore = "long"]
-fn a_dry_run_ends_with_its_findings_and_only_warns_of_an_unlikely_question() {
-    for (scenario, line, code, finding) in [
-        (
-            Scenario::WipedLog,
-            "  other_restore: keep it\n",
-            0,
-            "warning: the session stops if this is asked: input `other_restore`",
-        ),
-        // This log can be recovered, so the run will ask.
-        (
-            Scenario::LostQuorum,
-            "  survivor: copy\n",
-            16,
-            "might fail: input `survivor` is not answered",
-        ),
-    ] {
-        let rig = Rig::up(scenario, 3);
-        let whole = answers_text(scenario);
-        assert!(whole.contains(line), "{line}");
-        let (answers, inventory) = (
-            rig.file("answers.yaml", &whole.replace(line, "")),
-            rig.inventory(),
-        );
-        let args = [
-            "run",
-            RUNBOOKS[0].name,
-            "--cluster",
-            &inventory,
-            "--answers",
-            &answers,
-            "--dry-run",
-        ];
-        let ran = rig.start(&args).wait(RECOVERY_TIMEOUT).expect(code);
-        let (_, last) = ran.err.split_once("the dry run has found:").unwrap();
-        assert!(
-            last.contains(finding) && last.lines().count() < 10,
-            "{last}"
-        );
-    }
-}
-
-#[test]
-fn the_template_explains_answers_and_counts() {
-    let text = answers_template(&begins(Mode::Recovery), &"0".repeat(64));
-    let words: Vec<_> = text
-        .split_whitespace()
-        .filter(|word| *word != "#")
-        .collect();
-    for said in [
-        "`copy`: recover the log.",
-        "or `recommended` for the best one",
-        "If your number differs from the prediction",
-    ] {
-        assert!(words.join(" ").contains(said), "{said}: {text}");
-    }
-    assert!(!text.contains("`wait`"), "no file can give that answer");
 }

@@ -6,5 +6,6 @@ pub mod by_person;
 pub mod journal_copies;
 pub mod locks;
 pub mod plain;
+mod recommendations;
 pub mod secrets;
 pub mod unmark;

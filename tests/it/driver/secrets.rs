@@ -124,6 +124,7 @@ fn a_password_that_a_program_prints_is_masked() {
         "./shop.yaml",
         "--answers",
         "answers.yaml",
+        "--verbose",
     ];
     let dry = firstlight(home.path(), &[&args[..], &["--dry-run"]].concat())
         .output()

@@ -240,8 +240,8 @@ fn a_backup_that_does_not_decode_is_not_staged() {
     let ran = rig
         .start_recovery(&rig.file("answers.yaml", &text))
         .wait(RECOVERY_TIMEOUT);
-    let ran = ran.expect(7);
-    assert!(ran.err.contains("backup"), "{}", ran.err);
+    let ran = ran.expect(4);
+    assert!(ran.err.contains("cannot be chosen"), "{}", ran.err);
     assert_eq!(log_lines(&rig, "] stageRecovery("), 0);
     rig.verify();
 }

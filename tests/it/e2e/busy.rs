@@ -18,10 +18,7 @@ fn recover(rig: &Rig, answers: &str) -> String {
 #[ignore = "long"]
 fn trainings_in_a_row_report_only_a_real_loss() {
     let rig = Rig::busy(Scenario::Healthy);
-    let answers = answers_text(Scenario::Healthy).replace(
-        "inputs:",
-        "inputs:\n  new_backup: \"yes\"\n  backup: recommended",
-    );
+    let answers = answers_text(Scenario::Healthy).replace("course: backup", "course: restore");
     let train = |answers: &str| {
         let report = recover(&rig, answers);
         assert_eq!(outputs(&rig, "verdict")["decision"], "healthy");
@@ -30,7 +27,7 @@ fn trainings_in_a_row_report_only_a_real_loss() {
     };
     let report = train(
         &answers
-            .replace("kill 6", "kill 0")
+            .replace("at_most: 7", "at_most: 0")
             .replace("keep_log: \"yes\"", "keep_log: \"no\""),
     );
     assert_eq!(outputs(&rig, "trained")["same"], "yes", "{report}");
@@ -44,7 +41,7 @@ fn trainings_in_a_row_report_only_a_real_loss() {
         "inputs:",
         "inputs:\n  delete_tasks: role=shop job=web instance=0",
     );
-    let report = train(&answers.replace("kill 6 tasks", "kill 1 task"));
+    let report = train(&answers.replace("at_most: 7", "at_most: 1"));
     assert!(
         report.contains("NOT as before the training: 1 task no longer active"),
         "{report}"
@@ -62,7 +59,7 @@ fn an_undo_passes_over_cron_and_the_reports_commands_correct_it() {
             .ok()
             .filter(|text| text.contains("export"))
     });
-    let answers = answers_text(Scenario::KilledJobs).replace("kill 0", "kill 2");
+    let answers = answers_text(Scenario::KilledJobs);
     let report = recover(&rig, &answers);
     assert!(
         report.contains("Most tasks were killed by the user cleanup")

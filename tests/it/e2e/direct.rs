@@ -40,6 +40,7 @@ fn final_state(scenario: Scenario, route: &str, check: fn(&Rig, &Before)) -> Str
                 "--answers",
                 &with_route(&rig, scenario, route),
                 "--dry-run",
+                "--verbose",
             ])
             .expect(0);
         assert!(

@@ -88,7 +88,7 @@ fn the_error_of_a_start_is_in_doctor_and_in_the_diagnosis() {
     let checked = rig.run(&["doctor", &rig.inventory(), "--json"]).expect(22);
     assert!(checked.out.contains(error), "{}", checked.out);
     let answers = super::rig::answers_text(Scenario::WipedLog)
-        .replace("course: restore", "course: do not restore");
+        .replace("course: backup", "course: do not restore");
     rig.start_recovery(&rig.file("answers.yaml", &answers))
         .wait(RECOVERY_TIMEOUT);
     let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
@@ -99,8 +99,7 @@ fn the_error_of_a_start_is_in_doctor_and_in_the_diagnosis() {
 #[ignore = "long"]
 fn doctor_begins_with_an_unfinished_session_and_blames_no_inventory() {
     let rig = Rig::up(Scenario::WipedLog, 1);
-    // The wrong number ends the run before the commit.
-    let text = super::rig::answers_text(Scenario::WipedLog).replace(" and kill ", " and kill 9");
+    let text = super::rig::without_commit(&super::rig::answers_text(Scenario::WipedLog));
     rig.start_recovery(&rig.file("answers.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);

@@ -26,7 +26,7 @@ fn aurora_admin_needs_no_override_even_if_the_answer_to_the_commit_is_lost() {
             "inputs:",
             "inputs:\n  delete_tasks: role=ops job=metrics instance=0",
         )
-        .replace("kill 6 tasks", "kill 8 tasks");
+        .replace("at_most: 7", "at_most: 9");
     rig.start_recovery(&rig.file("answers.yaml", &answers))
         .wait(RECOVERY_TIMEOUT)
         .expect(0);

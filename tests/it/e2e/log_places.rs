@@ -28,12 +28,7 @@ fn a_linked_log_with_a_final_slash_is_replaced_on_every_route() {
             "inputs:\n  route: direct\n",
             0,
         ),
-        (
-            Scenario::LostQuorum,
-            "  survivor: restore",
-            "  survivor: copy",
-            9,
-        ),
+        (Scenario::LostQuorum, "course: restore", "course: log", 9),
     ] {
         let rig = Rig::created(scenario, 3);
         let logs = HOSTS.map(|host| rig.cluster().layout().home(host).log_dir());
@@ -57,11 +52,8 @@ fn a_linked_log_with_a_final_slash_is_replaced_on_every_route() {
 
 #[test]
 #[ignore = "long"]
-fn a_deleted_log_adds_its_changes_unless_the_answers_name_a_plan() {
-    for (answer, best) in [
-        ("course: restore\n  backup: recommended", "replay"),
-        ("course: backup", "backup"),
-    ] {
+fn a_deleted_log_adds_its_changes_and_ends_a_run_that_names_the_backup() {
+    for (answer, code) in [("course: restore", 0), ("course: backup", 4)] {
         let rig = Rig::created(Scenario::CorruptLog, 3);
         let mut held = Vec::new();
         for host in HOSTS {
@@ -73,8 +65,17 @@ fn a_deleted_log_adds_its_changes_unless_the_answers_name_a_plan() {
             }
         }
         let rig = rig.started();
-        let answers = answers_text(Scenario::WipedLog).replace("course: restore", answer);
-        recover(&rig, &answers, 0);
+        let answers = answers_text(Scenario::WipedLog).replace("course: backup", answer);
+        let ran = rig
+            .start_recovery(&rig.file("answers.yaml", &answers))
+            .wait(RECOVERY_TIMEOUT)
+            .expect(code);
+        assert_eq!(
+            ran.err.contains("Now the best plan is"),
+            code == 4,
+            "{}",
+            ran.err
+        );
         let before = outputs(&rig, "plans");
         assert_eq!(before["best"], "backup");
         let diagnosis = outputs(&rig, "verdict")["diagnosis"].to_string();
@@ -87,7 +88,7 @@ fn a_deleted_log_adds_its_changes_unless_the_answers_name_a_plan() {
                 .contains("read after the stop")
         };
         assert!(awaits(&before) && !awaits(&after), "{before} {after}");
-        assert_eq!(after["best"], best);
+        assert_eq!(after["best"], "replay");
         assert!(rig.report().contains("Saved from deletion"));
     }
 }

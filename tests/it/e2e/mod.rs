@@ -34,6 +34,7 @@ mod signals;
 mod starts;
 pub mod survivor;
 pub mod team_steps;
+mod template;
 mod unprepared;
 mod wrong_inventory;
 mod wrong_sites;

@@ -76,11 +76,8 @@ fn a_training_on_the_old_release_loses_nothing() {
     let before = Before::of(&rig);
     rig.run(&["doctor", &rig.inventory()]).expect(0);
     let answers = answers_text(Scenario::Healthy)
-        .replace(
-            "keep_log: \"yes\"",
-            "keep_log: \"no\"\n  new_backup: \"yes\"",
-        )
-        .replace("kill 6", "kill 0");
+        .replace("keep_log: \"yes\"", "keep_log: \"no\"")
+        .replace("course: backup", "course: restore");
     rig.start_recovery(&rig.file("new.yaml", &answers))
         .wait(RECOVERY_TIMEOUT)
         .expect(0);

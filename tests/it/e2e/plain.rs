@@ -35,9 +35,10 @@ fn a_dry_run_changes_nothing() {
             "--answers",
             &answers,
             "--dry-run",
+            "--verbose",
         ])
         .expect(code);
-    assert!(ran.out.starts_with("DRY RUN"), "{}", ran.out);
+    assert!(ran.out.contains("\nDRY RUN"), "{}", ran.out);
     assert!(ran.out.contains("s3: would "), "{}", ran.out);
     let commit = ran
         .out
@@ -46,7 +47,7 @@ fn a_dry_run_changes_nothing() {
         .and_then(|rest| rest.split("\n\n").next())
         .unwrap_or_default();
     assert!(
-        commit.contains("may run: `inputs.survivor`")
+        commit.contains("may run: `inputs.plan_at_rest`")
             && commit.contains("<outputs.leader.name>: would do this: ")
             && commit.contains("commitRecovery()"),
         "{commit}"

@@ -396,6 +396,7 @@ impl Rig {
             &self.inventory(),
             "--answers",
             answers,
+            "--verbose",
         ])
     }
 
@@ -478,18 +479,44 @@ fn hidden(path: &Path) -> bool {
         .is_some_and(|name| name.to_string_lossy().starts_with('.'))
 }
 
-/// Answers shipped with a scenario.
+/// The path of a file with [`answers_text`].
 pub fn answers(scenario: Scenario) -> String {
-    format!(
-        "{}/assets/practice/{}.answers.yaml",
-        env!("CARGO_MANIFEST_DIR"),
-        scenario.name()
-    )
+    let (dir, text) = (env!("CARGO_TARGET_TMPDIR"), answers_text(scenario));
+    let path = format!("{dir}/{}.answers.yaml", scenario.name());
+    // Other tests read it meanwhile.
+    let new = format!("{path}.{:x}", fastrand::u64(..));
+    std::fs::write(&new, text).unwrap();
+    std::fs::rename(new, &path).unwrap();
+    path
 }
 
-/// The text of the answers shipped with a scenario.
+/// The answers shipped with a scenario, with more room for changes. Most tests want a restore that loses something, so they
+/// name the backup alone.
 pub fn answers_text(scenario: Scenario) -> String {
-    std::fs::read_to_string(answers(scenario)).unwrap()
+    let course = match scenario {
+        Scenario::KilledJobs => "",
+        Scenario::LostQuorum
+        | Scenario::NewFramework
+        | Scenario::BrokenSnapshot
+        | Scenario::PowerCut => "  course: restore\n",
+        Scenario::Healthy => "  course: backup\n  keep_log: \"yes\"\n",
+        _ => "  course: backup\n",
+    };
+    let lines = scenario.answers().1.lines();
+    let kept = lines.filter(|line| {
+        !["kills_at_most:", "course: restore", "old-backup:"]
+            .iter()
+            .any(|key| line.contains(key))
+    });
+    let text: String = kept.flat_map(|line| [line, "\n"]).collect();
+    text.replace(
+        "inputs:\n",
+        &format!("inputs:\n  kills_at_most: 7\n  pause_updates: \"no\"\n{course}"),
+    )
+    .replace(
+        "type:\n",
+        "type:\n  old-backup: restore an old backup of practice\n",
+    )
 }
 
 /// Polls until `check` returns a value.
@@ -542,7 +569,8 @@ pub fn add_flags(cluster: &Cluster, flags: &str) {
     }
 }
 
-/// Gives the commit's phrase a wrong number, so that a run ends there with the code 4.
+/// Gives the file a limit that only the commit compares, so that a run with any kill ends there with the code 4.
 pub fn without_commit(answers: &str) -> String {
-    answers.replace(" and kill ", " and kill 99")
+    answers.replace("kills_at_most: 7", "kills_at_most: 0")
+        + "skip: { within-limit: the test ends at the commit }\n"
 }

@@ -24,7 +24,7 @@ use session::{Event, State};
 /// Runs a scenario up to the decision. What follows is the same as with a corrupt log.
 fn diagnosed(scenario: Scenario) -> Rig {
     let rig = Rig::with_zookeeper(scenario, 3);
-    let text = answers_text(scenario).replace("course: restore", "course: do not restore");
+    let text = answers_text(scenario).replace("course: backup", "course: do not restore");
     rig.start_recovery(&rig.file("no.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
         .expect(23);
@@ -198,7 +198,7 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
         "inputs:\n",
         "inputs:\n  delete_tasks: role=ops env=prod job=metrics instance=0\n",
     );
-    // The phrase in the answers counts one task too few, so nothing is committed.
+    // The limit lacks the removed task, so nothing is committed.
     let refused = rig
         .start_recovery(&rig.file("wrong.yaml", &wrong))
         .wait(RECOVERY_TIMEOUT);
@@ -209,7 +209,7 @@ fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
         "{}",
         refused.tail()
     );
-    let right = wrong.replace("kill 6 tasks", "kill 7 tasks");
+    let right = wrong.replace("at_most: 7", "at_most: 8");
     rig.start(&[
         "resume",
         &rig.id(),
@@ -243,15 +243,11 @@ fn an_answers_file_gets_the_plan_that_it_names() {
         let rig = Rig::up(Scenario::CorruptLog, 3);
         let text = answers_text(Scenario::KilledJobs)
             .replace("course: undo a mistake", &format!("course: {course}"));
-        let run = rig
-            .start_recovery(&rig.file("course.yaml", &without_commit(&text)))
-            .wait(RECOVERY_TIMEOUT)
-            .expect(4);
-        assert_eq!(outputs(&rig, "doomed")["total"], format!("{kills} tasks"));
-        assert_eq!(
-            (run.out + &run.err).contains("would save 4 running tasks"),
-            course == "backup"
+        rig.stop_after(
+            rig.start_recovery(&rig.file("course.yaml", &text)),
+            "doomed",
         );
+        assert_eq!(outputs(&rig, "doomed")["total"], format!("{kills} tasks"));
     }
 }
 
@@ -259,8 +255,7 @@ fn an_answers_file_gets_the_plan_that_it_names() {
 #[ignore = "long"]
 fn updates_are_paused_in_the_restored_file() {
     let rig = Rig::up(Scenario::WipedLog, 3);
-    let text =
-        answers_text(Scenario::WipedLog).replace("inputs:", "inputs:\n  pause_updates: \"yes\"");
+    let text = answers_text(Scenario::WipedLog).replace("  pause_updates: \"no\"\n", "");
     rig.start_recovery(&rig.file("pause.yaml", &without_commit(&text)))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
@@ -277,8 +272,8 @@ fn a_training_with_a_new_backup_ends_as_before() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy)
-        .replace("inputs:", "inputs:\n  new_backup: \"yes\"")
-        .replace("kill 6", "kill 0");
+        .replace("course: backup", "course: restore")
+        .replace("at_most: 7", "at_most: 0");
     rig.start_recovery(&rig.file("new.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
         .expect(0);
@@ -393,22 +388,9 @@ fn adopted_tasks_survive_a_restore_without_any_log() {
 #[ignore = "long"]
 fn a_replay_is_built_again_after_a_take_over() {
     let rig = Rig::up(Scenario::BrokenSnapshot, 3);
-    let all = without_commit(&answers_text(Scenario::BrokenSnapshot));
-    // It looks like the name of a replayed backup, so it is refused only after the replay.
-    let dirs = ["s1", "s2", "s3"].map(|host| rig.cluster().layout().home(host).backup_dir());
-    let mut backups = dirs.iter().flat_map(|dir| std::fs::read_dir(dir).unwrap());
-    let name = backups.next().unwrap().unwrap().file_name();
-    let wrong = format!("backup: {}-none", name.display());
-    let undecided = rig.file(
-        "undecided.yaml",
-        &all.replace("backup: recommended", &wrong),
-    );
-    let first = rig.start_recovery(&undecided).wait(RECOVERY_TIMEOUT);
-    assert!(
-        outputs(&rig, "replayed")["backups"][0].is_object(),
-        "{}",
-        first.tail()
-    );
+    let all = answers_text(Scenario::BrokenSnapshot);
+    rig.stop_after(rig.start_recovery(&rig.file("all.yaml", &all)), "replay");
+    assert!(outputs(&rig, "replayed")["backups"][0].is_object());
     std::fs::remove_dir_all(rig.session()).unwrap();
     let (inventory, answers) = (rig.inventory(), rig.file("all.yaml", &all));
     rig.start(&[
@@ -423,7 +405,7 @@ fn a_replay_is_built_again_after_a_take_over() {
         &answers,
     ])
     .wait(RECOVERY_TIMEOUT)
-    .expect(4);
+    .expect(0);
     assert_eq!(outputs(&rig, "doomed")["total"], "0 tasks");
 }
 
@@ -434,12 +416,8 @@ fn a_replay_is_built_again_after_a_take_over() {
 fn another_backup_is_chosen_if_the_first_one_vanishes() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
-    let kill = |tasks: &str| {
-        let text = answers_text(Scenario::CorruptLog)
-            .replace("kill 6 tasks", &format!("kill {tasks} tasks"));
-        rig.file(&format!("kill-{tasks}.yaml"), &text)
-    };
-    rig.start_recovery(&kill("999"))
+    let text = answers_text(Scenario::CorruptLog);
+    rig.start_recovery(&rig.file("stops.yaml", &without_commit(&text)))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
     let first = outputs(&rig, "chosen");
@@ -453,9 +431,18 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
         rig.start(&["resume", &rig.id(), "--answers", answers])
             .wait(RECOVERY_TIMEOUT)
     };
-    // The phrase for the first backup.
-    let refused = resume(&kill("6"));
-    assert_ne!(refused.code, Some(0), "{}", refused.tail());
+    // The plan now loses more, so the file has to name the older backup.
+    let refused = resume(&rig.file("first.yaml", &text)).expect(4);
+    let line = refused
+        .err
+        .lines()
+        .find(|line| line.starts_with("    backup: "))
+        .expect(&refused.err);
+    let named = text.replace(
+        "kills_at_most: 7",
+        &format!("kills_at_most: any\n  {}", line.trim()),
+    );
+    resume(&rig.file("second.yaml", &named)).expect(0);
     let second = outputs(&rig, "chosen");
     assert_ne!(first["timestamp_ms"], second["timestamp_ms"]);
     assert_eq!(
@@ -463,8 +450,6 @@ fn another_backup_is_chosen_if_the_first_one_vanishes() {
         second["tasks"],
         "what is staged is what was chosen"
     );
-    let kills = outputs(&rig, "doomed")["kills"].to_string();
-    resume(&kill(kills.trim_matches('"'))).expect(0);
     before.assert_flags_restored();
     assert_eq!(
         doomed(&rig, "doomed"),
@@ -493,8 +478,8 @@ fn a_wrong_answer_hides_no_survivor_and_blocks_no_restore() {
     // The user wrongly answers that no log is missing, and is asked to check again. The survivor is
     // found anyway.
     let rig = Rig::up(Scenario::LostQuorum, 3);
-    let wrong = answers_text(Scenario::LostQuorum).replace("damaged: unsure", "damaged: \"no\"");
-    let wrong = wrong.replace("survivor: copy", "survivor: restore");
+    let wrong = answers_text(Scenario::LostQuorum)
+        .replace("course: restore", "course: backup\n  damaged: \"no\"");
     rig.start_recovery(&rig.file("wrong.yaml", &without_commit(&wrong)))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
@@ -514,7 +499,7 @@ fn declining_the_restore_reports_whether_the_cluster_is_up() {
         (Scenario::Flapping, 23, "practice is DOWN"),
     ] {
         let rig = Rig::up(scenario, 3);
-        let text = answers_text(scenario).replace("course: restore", "course: do not restore");
+        let text = answers_text(scenario).replace("course: backup", "course: do not restore");
         let ran = rig
             .start_recovery(&rig.file("no.yaml", &text))
             .wait(RECOVERY_TIMEOUT)
@@ -529,7 +514,7 @@ fn declining_the_restore_reports_whether_the_cluster_is_up() {
 fn a_simulated_loss_changes_nothing() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
-    let text = answers_text(Scenario::Healthy).replace("course: restore", "course: simulate");
+    let text = answers_text(Scenario::Healthy).replace("course: backup", "course: simulate");
     let ran = rig
         .start_recovery(&rig.file("simulate.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
@@ -577,7 +562,7 @@ fn backup_is_restored_without_an_answer_of_the_master() {
     let changed = inventory.replace(&url(plan.master_port), &deaf);
     assert_ne!(changed, inventory);
     std::fs::write(rig.inventory(), changed).unwrap();
-    let text = answers_text(Scenario::WipedLog).replace("kill 6", "kill an unknown number of");
+    let text = answers_text(Scenario::WipedLog).replace("at_most: 7", "at_most: any");
     rig.start_recovery(&rig.file("blind.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
         .expect(0);
@@ -626,7 +611,7 @@ fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
         "\nRestore\n",
         "-replayed (recommended)\n",
         "[x] Prepare the backup",
-        "and kill 3 tasks",
+        "3 tasks",
         "\nClean up\n",
         "practice is UP",
     ] {
@@ -637,12 +622,12 @@ fn practice_without_a_terminal_tells_a_short_story_and_uses_the_replay() {
 
 #[test]
 #[ignore = "long"]
-fn training_with_the_recommended_backup_kills_no_task_and_keeps_its_old_phrase() {
+fn training_with_the_recommended_backup_kills_no_task() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy).replace(
-        "  course: restore",
-        "  backup: recommended\n  course: restore",
+        "  course: backup",
+        "  backup: recommended\n  course: restore\n  new_backup: \"no\"",
     );
     rig.start_recovery(&rig.file("recommended.yaml", &text))
         .wait(RECOVERY_TIMEOUT)

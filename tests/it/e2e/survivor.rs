@@ -24,7 +24,11 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
     let mut rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);
     let whole = answers_text(Scenario::LostQuorum).replace("retries: 2", "retries: 0");
-    let asked = rig.file("asked.yaml", &whole.replace("  survivor: copy\n", ""));
+    // This answer is not offered, so the run ends at its question.
+    let asked = rig.file(
+        "asked.yaml",
+        &whole.replace("inputs:", "inputs:\n  plan_at_rest: repair"),
+    );
     rig.start_recovery(&asked).wait(RECOVERY_TIMEOUT).expect(4);
     // Every command that lists the session shows that the cluster is down.
     for command in [&["sessions"][..], &["brief", "last"]] {
@@ -148,21 +152,11 @@ fn surviving_log_with_a_gap_is_recovered() {
     rig.verify();
 }
 
-/// Runs the recovery, with the phrase that names the host whose log is the basis of the new one.
+/// Recovers the log, with the answers of any scenario.
 pub fn recover(rig: &Rig, text: &str) -> Ran {
-    let asked = text.replace("copy the log of s1", "copy the log of nobody");
-    rig.start_recovery(&rig.file("asked.yaml", &asked))
+    let text = text.replace("course: backup", "course: log");
+    rig.start_recovery(&rig.file("log.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
-        .expect(4);
-    let host = outputs(rig, "final")["host"].as_str().unwrap().to_owned();
-    let text = text.replace("copy the log of s1", &format!("copy the log of {host}"));
-    rig.start(&[
-        "resume",
-        &rig.id(),
-        "--answers",
-        &rig.file("said.yaml", &text),
-    ])
-    .wait(RECOVERY_TIMEOUT)
 }
 
 /// Truncates the manifest, as a crash of the host can.
@@ -233,7 +227,7 @@ fn a_log_is_recovered_beyond_the_end_of_a_dead_host() {
     rig.cluster()
         .service("s2", PracticeService::Scheduler, ControlVerb::Start)
         .unwrap();
-    let text = answers_text(Scenario::DeadHost).replace("survivor: restore", "survivor: copy");
+    let text = answers_text(Scenario::DeadHost);
     recover(&rig, &text).expect(9);
     assert_eq!(outputs(&rig, "rebuilt")["newer"], "yes");
     assert!(
@@ -311,17 +305,12 @@ fn a_start_does_not_delete_what_is_left_of_a_log() {
 #[ignore = "long"]
 fn unhealthy_log_is_backed_up_before_a_forced_start() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
-    let text = answers_text(Scenario::LostQuorum)
-        .replace(
-            "  survivor: copy\n",
-            "  survivor: restore\n  start_anyway: start them all the same\n",
-        )
-        .replace("copy-survivor: ", "copy-survivor: do not ");
-    let answers = rig.file("anyway.yaml", &text);
-    assert_ne!(
-        rig.start_recovery(&answers).wait(RECOVERY_TIMEOUT).code,
-        Some(0)
+    let text = answers_text(Scenario::LostQuorum).replace(
+        "course: restore",
+        "course: backup\n  start_anyway: start them all the same",
     );
+    let answers = rig.file("anyway.yaml", &text);
+    rig.stop_after(rig.start_recovery(&answers), "bring-back");
     apply_command(
         &rig,
         &Command::Abandon {

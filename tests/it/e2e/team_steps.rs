@@ -124,7 +124,7 @@ fn the_example_runs_to_the_end_and_a_dry_run_sends_nothing() {
     let rig = Rig::up(SCENARIO, 3);
     let services = Services::start();
     let team = services.team_file(&rig, &services.url);
-    let dry = start(&rig, &team, &["--dry-run"]).wait(RECOVERY_TIMEOUT);
+    let dry = start(&rig, &team, &["--dry-run", "--verbose"]).wait(RECOVERY_TIMEOUT);
     assert!(dry.out.contains("Silence the pager"), "{}", dry.tail());
     rig.run(&["doctor", &rig.inventory(), "--team-steps", &team]);
     services.assert_got(&[]);

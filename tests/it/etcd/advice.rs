@@ -171,7 +171,7 @@ fn three_clusters_of_one_member_need_a_choice() {
     drill.assert_diagnosis(&["m1: 1 key, revision 2. m2: 2 keys, revision 3. m3: no keys."]);
     let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert!(
-        code != Some(0) && said.contains("has to be named") && drill.all_run(),
+        code != Some(0) && said.contains("source: data of m1") && drill.all_run(),
         "{said}"
     );
     drill.complete(

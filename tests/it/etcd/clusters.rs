@@ -106,6 +106,7 @@ impl Drill {
         fs::write(&file, text).unwrap();
         self.command(&[
             "run",
+            "--verbose",
             runbook,
             "--cluster",
             &self.inventory(),

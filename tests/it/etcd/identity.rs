@@ -256,12 +256,12 @@ fn the_only_snapshot_of_former_hosts_is_restored_with_its_objects() {
     };
     let older = snapshots::hourly_file(&rig, 1);
     drill.shell(&format!("mv {older} m1/snapshots/older.db"));
-    assert_refused_before_the_stop(RESTORE, "has to be named. It has OTHER MEMBERS");
+    assert_refused_before_the_stop(RESTORE, "source: nightly.db  # It has OTHER MEMBERS");
     drill.shell("rm m1/snapshots/older.db");
     let typo = RESTORE.replace("course: restore", "course: restore, source: daily.db");
     assert_refused_before_the_stop(&typo, "no entry daily.db");
-    let said = drill.complete("etcd-restore", RESTORE);
-    assert!(said.contains("warning: nightly.db is taken"), "{said}");
+    assert_refused_before_the_stop(RESTORE, "source: nightly.db");
+    drill.complete("etcd-restore", &typo.replace("daily.db", "nightly.db"));
     drill.shell("for name in m1 m2 m3; do ./member start $name; done");
     drill.ctl("m1", &["endpoint", "health"]);
     let later = drill.cluster().join("later.db").display().to_string();

@@ -107,11 +107,7 @@ fn no_plan_that_loses_v2_keys_is_recommended() {
     }];
     let ranking = rank(&data, &members, &[]);
     let first = &ranking.sources[0];
-    assert!(
-        !first.may_be_default
-            && ranking.is_first_a_last_resort
-            && first.describe_loss().starts_with("ALL v2 KEYS")
-    );
+    assert!(!first.may_be_default && first.describe_loss().starts_with("ALL v2 KEYS"));
 }
 
 #[test]
@@ -424,7 +420,7 @@ fn other_members_prove_a_foreign_snapshot_only_with_another_history() {
 }
 
 #[test]
-fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
+fn the_only_snapshot_of_former_hosts_has_to_be_named() {
     let former = |name, hour| {
         let mut snapshot = hourly(hour);
         (snapshot.members, snapshot.kubernetes_uid) = (vec![listed(7)], None);
@@ -434,20 +430,13 @@ fn the_only_snapshot_of_former_hosts_is_a_last_resort_if_no_member_has_data() {
         "stopped 0, stopped 0, stopped 0",
         "stopped 585, stopped 0, stopped 0",
     );
-    for (sources, state, expected) in [
-        (vec![former("only", 2)], lost, true),
-        (vec![former("only", 2)], "up 1, up 1, stopped 0", true),
-        (vec![former("only", 2), former("copy", 2)], lost, true),
-        (vec![former("first", 1), former("second", 2)], lost, false),
-        (vec![former("only", 2)], one_left, false),
+    for (sources, state) in [
+        (vec![former("only", 2)], lost),
+        (vec![former("only", 2)], "up 1, up 1, stopped 0"),
+        (vec![former("first", 1), former("second", 2)], lost),
+        (vec![former("only", 2)], one_left),
     ] {
         let ranking = rank(&sources, &members(state), &hourly(3).members);
-        assert_eq!(
-            ranking.is_first_a_last_resort,
-            expected,
-            "{} {state}",
-            sources.len()
-        );
         assert!(!ranking.sources[0].may_be_default);
     }
     let loss = |sources: &[RestoreSource], state| {

@@ -321,7 +321,16 @@ fn v2_keys_are_a_loss_and_the_way_by_hand_keeps_them() {
         "{said}"
     );
 
-    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
+    let mut answers = RESTORE.to_owned();
+    for line in ["v2_keys: lose them", "source: data of m1"] {
+        let (code, said) = drill.run_runbook("etcd-restore", &answers);
+        assert!(
+            code == Some(4) && said.contains(line) && drill.service("status", "m1"),
+            "{said}"
+        );
+        answers = answers.replace("course: restore", &format!("course: restore, {line}"));
+    }
+    let (code, said) = drill.run_runbook("etcd-restore", &answers);
     assert!(
         code == Some(0)
             && said.contains("It lacks all v2 keys")

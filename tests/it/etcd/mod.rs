@@ -412,6 +412,7 @@ fn members_are_restarted_one_at_a_time_while_clients_write() {
     std::fs::write(&answers, text).unwrap();
     let args = [
         "run",
+        "--verbose",
         runbook,
         "--cluster",
         &inventory,
@@ -502,6 +503,7 @@ fn a_mistake_is_found_before_anything_is_stopped() {
         let mut command = Command::new(crate::binary());
         command.args([
             "run",
+            "--verbose",
             "etcd-replace-member",
             "--cluster",
             &inventory,

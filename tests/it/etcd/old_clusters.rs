@@ -182,11 +182,20 @@ case "\$*" in *--force-new-cluster*) exit 1 ;; *) exec $(command -v etcd) "\$@" 
 END
         chmod +x bin/etcd"#,
     );
-    let said = drill.complete("etcd-restore", RESTORE);
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
     assert!(
-        said.contains("log of m1 is not used: etcd cannot read it"),
+        code == Some(4)
+            && said.contains("log of m1 is not used: etcd cannot read it")
+            && said.contains("source: nightly.db"),
         "{said}"
     );
+    let file = drill.cluster().join("answers.yaml");
+    let named = std::fs::read_to_string(&file)
+        .unwrap()
+        .replace("course: restore", "course: restore, source: nightly.db");
+    std::fs::write(&file, named).unwrap();
+    let (code, said) = drill.run_program(&["resume", "last", "--answers", file.to_str().unwrap()]);
+    assert_eq!(code, Some(0), "{said}");
     assert!(said.contains("also those in the log of m1"), "{said}");
     drill.assert_keys(super::IN_SNAPSHOT);
 }

@@ -94,7 +94,7 @@ fn a_real_backup_is_restored_over_ssh() {
     let Some((_site, rig, before)) = site(0) else {
         return;
     };
-    let text = answers_text(Scenario::WipedLog).replace("kill 6 tasks", "kill 0 tasks");
+    let text = answers_text(Scenario::WipedLog).replace("at_most: 7", "at_most: 0");
     rig.start_recovery(&rig.file("answers.yaml", &text))
         .wait(RECOVERY_TIMEOUT)
         .expect(0);

@@ -63,8 +63,11 @@ fn the_example_runs_as_the_page_prints_it() {
             _ => drop(rig.shell(text).expect(0)),
         }
     }
-    rig.shell("firstlight run prices.yaml --cluster ./shop.yaml --answers prices.answers.yaml")
-        .expect(0);
+    rig.shell(
+        "firstlight plan prices.yaml --cluster ./shop.yaml --mode recovery --answers >answers.yaml
+ firstlight run prices.yaml --cluster ./shop.yaml --answers answers.yaml",
+    )
+    .expect(0);
     for server in ["a", "b", "c"] {
         assert_eq!(
             fs::read_to_string(rig.path(server).join("prices")).unwrap(),

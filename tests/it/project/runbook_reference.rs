@@ -40,10 +40,6 @@ const PARTS: &[(&str, &str)] = &[
         "Evidence",
         "Earlier results in a decision (`proof`, `evidence`, advanced)",
     ),
-    (
-        "PlannedPhrase",
-        "A plan that needs a phrase (`planned`, advanced)",
-    ),
     ("ConditionKeys", "A condition (`when`)"),
     (
         "GroupNeeds",

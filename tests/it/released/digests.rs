@@ -140,7 +140,7 @@ fn the_digests_of_the_shipped_runbooks_change_only_with_their_revisions() {
             template.contains(&format!("\nplan: {digest}")),
             "{template}"
         );
-        assert!(template.contains("\nrun: { all: true }\n"), "{template}");
+        assert!(template.contains("\nrun: { all: true }"), "{template}");
         digests.push(format!(
             "{} revision {}: {digest}",
             shipped.name, shipped.revision

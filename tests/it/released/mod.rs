@@ -50,6 +50,19 @@ fn members(schema: &Value, found: &mut BTreeSet<String>) {
     }
 }
 
+/// The changelog has an upgrade step for these keys of a runbook.
+const RETIRED_MEMBERS: [&str; 9] = [
+    "ahead_of",
+    "former_phrase",
+    "kill_forecast",
+    "numbers",
+    "overridden_with",
+    "phrase",
+    "planned",
+    "started_by",
+    "wider_phrases",
+];
+
 #[test]
 fn schemas_still_have_all_released_members() {
     let rig = Rig::bare();
@@ -60,7 +73,9 @@ fn schemas_still_have_all_released_members() {
         members(&serde_json::from_str(&today).unwrap(), &mut found);
         let missing: Vec<&str> = names
             .split_whitespace()
-            .filter(|name| !found.contains(*name))
+            .filter(|name| {
+                !found.contains(*name) && (schema != "runbook" || !RETIRED_MEMBERS.contains(name))
+            })
             .collect();
         assert!(missing.is_empty(), "{schema}: {missing:?}");
     }

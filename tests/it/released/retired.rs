@@ -117,7 +117,7 @@ fn a_retired_action_of_a_team_stays_a_change_with_its_undo() {
     let sessions = store_with(&rig, id, &renamed(id, &["http"]));
     let refusal = reopen(&sessions, id).err().unwrap().to_string();
     assert!(
-        refusal.contains("what it needs: the kind `http_gone`."),
+        refusal.contains("what it needs: the key `ahead_of`, the kind `http_gone`."),
         "{refusal}"
     );
     let undo = refusal
@@ -156,8 +156,11 @@ fn the_work_by_hand_has_the_interrupted_changes_and_starts_nothing() {
 #[test]
 fn a_session_continues_without_a_key_that_was_only_shown() {
     let rig = Rig::bare();
-    let sessions = store_with(&rig, STAGED, &renamed(STAGED, &["reword"]));
-    assert!(reopen(&sessions, STAGED).unwrap().is_driver());
+    let id = "20270105-120808-shop-4m1w";
+    let lines = lines_of(id).replacen("\\nphases:", "\\nreword_gone: []\\nphases:", 1);
+    assert!(lines.contains("reword_gone"));
+    let sessions = store_with(&rig, id, &lines);
+    assert!(reopen(&sessions, id).unwrap().is_driver());
 }
 
 #[test]

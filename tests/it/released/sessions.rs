@@ -52,23 +52,17 @@ fn resume(release: &str, id: &str, answers: &str, check: &str) -> Option<String>
     resume_after("", release, id, answers, check)
 }
 
-/// Like `resume`. The session must also lift its silence if it still has one, and then tell the chat.
-fn resume_with_team(
-    release: &str,
-    id: &str,
-    answers: &str,
-    is_silenced: bool,
-    check: &str,
-) -> Option<String> {
+/// Like `resume`. The session must also lift its silence, and then tell the chat.
+fn resume_with_team(release: &str, id: &str, answers: &str, check: &str) -> Option<String> {
     if !needs::programs(&["python3"]) {
         return None;
     }
     let check = format!("cat requests.log; echo; {check}");
     let printed = resume_after(START_TEAM_SERVER, release, id, answers, &check)?;
     let (requests, checked) = printed.split_once("\n\n").unwrap();
-    let lifted = requests.split_once(r#""DELETE", "/silences/41""#);
-    assert_eq!(lifted.is_some(), is_silenced, "{requests}");
-    let later = lifted.map_or(requests, |(_, later)| later);
+    let (_, later) = requests
+        .split_once(r#""DELETE", "/silences/41""#)
+        .expect(requests);
     assert!(
         later.contains("/chat") && later.contains("is UP"),
         "{requests}"
@@ -83,18 +77,24 @@ fn resume_after(
     answers: &str,
     check: &str,
 ) -> Option<String> {
-    let can_unshare = || needs::succeeds(&["sh", "-c", &format!("{UNSHARE} true")]);
-    if !needs::programs(&["xz", "ip"]) || !needs::that(can_unshare(), "needs the right to mount") {
-        return None;
-    }
-    let dir = tempfile::tempdir().unwrap();
     let script = format!(
-        "{SET_UP}{prepare}
+        "{prepare}
         id={id} answers={answers}.answers.yaml{NEW_DIGEST}
         firstlight resume {id} --answers $answers >&2
         firstlight journal verify {id} >&2
         {check}"
     );
+    in_release(release, &script)
+}
+
+/// Runs a script among the files that a release has left, and returns what it prints. `None` if the test is skipped.
+fn in_release(release: &str, script: &str) -> Option<String> {
+    let can_unshare = || needs::succeeds(&["sh", "-c", &format!("{UNSHARE} true")]);
+    if !needs::programs(&["xz", "ip"]) || !needs::that(can_unshare(), "needs the right to mount") {
+        return None;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let script = format!("{SET_UP}{script}");
     let files = format!("{FILES}/{release}-unfinished.tar.xz");
     let mut unshare = UNSHARE.split(' ');
     let ran = Command::new(unshare.next().unwrap())
@@ -178,74 +178,37 @@ fn etcd_is_restored_from_a_local_file_after_the_renaming_was_interrupted() {
     assert_etcd_is_restored(SIXTH, "20270101-020347-practice-etcd-x53a", "etcd-planned");
 }
 
-fn assert_aurora_is_restored(release: &str, id: &str, answers: &str, tasks: &str) {
-    if let Some(brief) = resume(release, id, answers, &format!("firstlight brief {id}")) {
-        assert!(
-            brief.contains("practice was UP") && brief.contains(tasks),
-            "{brief}"
-        );
-    }
-}
-
+/// Their runbooks have keys that only answers files needed.
 #[test]
-#[ignore = "long"]
-fn aurora_is_restored_with_the_replay_that_was_chosen() {
-    let id = "20261227-153135-practice-fh0c";
-    assert_aurora_is_restored(FOURTH, id, "aurora-pinned", "No task was lost");
-}
-
-#[test]
-#[ignore = "long"]
-fn a_mistake_is_undone_after_the_renaming_of_the_logs_was_interrupted() {
+fn a_session_with_a_retired_key_is_refused_with_a_way_on() {
     for (release, id) in [
+        (FOURTH, "20261227-153135-practice-fh0c"),
         (FIFTH, "20261231-024048-practice-vh5y"),
         (SIXTH, "20270101-022539-practice-49z0"),
+        (SIXTH, "20270101-021934-practice-bqv0"),
+        (SEVENTH, "20270103-001819-practice-xk7y"),
+        (SEVENTH, "20270103-001927-practice-anns"),
+        (EIGHTH, "20270104-115756-practice-8n16"),
+        (EIGHTH, "20270104-115823-practice-ym8w"),
+        (NINTH, "20270105-121706-practice-cz4k"),
+        (NINTH, "20270105-122442-practice-3k1v"),
+        (NINTH, "20270105-121149-practice-etcd-vfnp"),
     ] {
-        assert_aurora_is_restored(release, id, "mistake", "44 tasks");
-    }
-}
-
-#[test]
-#[ignore = "long"]
-fn the_direct_route_is_completed_after_one_host_got_the_new_log() {
-    let id = "20270101-021934-practice-bqv0";
-    assert_aurora_is_restored(SIXTH, id, "direct", "7 tasks");
-}
-
-#[test]
-#[ignore = "long"]
-fn the_direct_route_is_completed_with_a_file_from_this_machine() {
-    let id = "20270103-001819-practice-xk7y";
-    assert_aurora_is_restored(SEVENTH, id, "direct", "7 tasks");
-}
-
-#[test]
-#[ignore = "long"]
-fn the_direct_route_is_completed_before_any_host_got_the_new_log() {
-    let id = "20270104-115756-practice-8n16";
-    assert_aurora_is_restored(EIGHTH, id, "direct", "7 tasks");
-}
-
-#[test]
-#[ignore = "long"]
-fn a_staged_backup_is_committed_behind_start_blocks_and_the_team_is_told() {
-    assert_staged_backup_is_committed(SEVENTH, "20270103-001927-practice-anns", true);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_staged_backup_is_committed_after_a_pause_that_lifted_the_silence() {
-    assert_staged_backup_is_committed(EIGHTH, "20270104-115823-practice-ym8w", false);
-}
-
-fn assert_staged_backup_is_committed(release: &str, id: &str, is_silenced: bool) {
-    let check = format!("firstlight brief {id}; find aurora -name '*.held' -o -name '*.no-start'");
-    if let Some(found) = resume_with_team(release, id, "held", is_silenced, &check) {
-        assert!(
-            found.contains("practice was UP") && found.contains("3 tasks"),
-            "{found}"
+        let script = format!(
+            "before=$(firstlight journal verify {id})
+            firstlight resume {id} --plain </dev/null 2>&1 || [ $? = 8 ]
+            [ \"$before\" = \"$(firstlight journal verify {id})\" ]
+            firstlight report {id} >/dev/null"
         );
-        assert!(!found.contains("\naurora/"), "{found}");
+        let Some(said) = in_release(release, &script) else {
+            return;
+        };
+        for part in [
+            "Finish or abort it with Firstlight 0.",
+            "end the session by hand",
+        ] {
+            assert!(said.contains(part), "{id}: {said}");
+        }
     }
 }
 
@@ -256,7 +219,7 @@ fn etcd_is_restored_from_a_replayed_log_and_the_team_is_told() {
         return;
     }
     let id = "20270103-001450-practice-etcd-sxqv";
-    if let Some(keys) = resume_with_team(SEVENTH, id, "etcd-replay", true, COUNT_KEYS) {
+    if let Some(keys) = resume_with_team(SEVENTH, id, "etcd-replay", COUNT_KEYS) {
         assert_eq!(keys, "103\n");
     }
 }
@@ -270,7 +233,7 @@ fn etcd_is_restored_behind_a_link_and_keeps_the_files_of_others() {
     }
     let id = "20270104-115139-practice-etcd-gwse";
     let check = format!("test -L etcd/m1/data; test -e etcd/m3/data.new; {COUNT_KEYS}");
-    if let Some(keys) = resume_with_team(EIGHTH, id, "etcd-replay", true, &check) {
+    if let Some(keys) = resume_with_team(EIGHTH, id, "etcd-replay", &check) {
         assert_eq!(keys, "103\n");
     }
 }
@@ -291,29 +254,4 @@ fn a_roll_is_completed_after_a_failed_check_in_its_second_turn() {
             "{files}"
         );
     }
-}
-
-#[test]
-#[ignore = "long"]
-fn etcd_is_restored_after_a_kill_during_the_renaming() {
-    if !needs::programs(&["etcd", "etcdctl"]) {
-        return;
-    }
-    let id = "20270105-121149-practice-etcd-vfnp";
-    if let Some(keys) = resume_with_team(NINTH, id, "etcd-replay", true, COUNT_KEYS) {
-        assert_eq!(keys, "103\n");
-    }
-}
-
-#[test]
-#[ignore = "long"]
-fn a_staged_backup_is_committed_after_a_signal() {
-    assert_staged_backup_is_committed(NINTH, "20270105-121706-practice-cz4k", false);
-}
-
-#[test]
-#[ignore = "long"]
-fn the_direct_route_is_completed_after_the_old_logs_were_renamed() {
-    let id = "20270105-122442-practice-3k1v";
-    assert_aurora_is_restored(NINTH, id, "direct", "7 tasks");
 }

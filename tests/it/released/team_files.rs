@@ -11,7 +11,7 @@ use driver::{
 };
 
 /// Each runbook with its inventory and an answers file, which has the digest that the release printed.
-const PLANS: [(&str, Option<&str>, &str); 12] = [
+const PLANS: [(&str, Option<&str>, &str); 11] = [
     ("count", Some("depot"), "count"),
     ("failover", None, "failover"),
     ("keys", None, "keys"),
@@ -21,7 +21,6 @@ const PLANS: [(&str, Option<&str>, &str); 12] = [
     ("notify", Some("shop-team"), "notify"),
     ("roll", Some("shop"), "roll"),
     ("roll", Some("shop"), "roll-abort"),
-    ("rotate", Some("shop"), "rotate"),
     ("routes", Some("shop"), "routes"),
     ("sale", Some("shop"), "sale"),
 ];
@@ -55,6 +54,25 @@ fn own_runbooks_keep_their_digests_and_their_answers_fit() {
             assert_eq!(problems.certain, [""; 0], "{name}");
         }
     }
+}
+
+#[test]
+fn a_runbook_with_planned_works_again_without_the_line_that_lint_names() {
+    let rig = Rig::bare();
+    let ran = rig.run(&["lint", &path("rotate")]).expect(3);
+    let said = ran.out + &ran.err;
+    assert!(
+        said.contains("rotate.yaml:35:9") && said.contains("(delete this line)"),
+        "{said}"
+    );
+    let text = fs::read_to_string(path("rotate")).unwrap();
+    let file = rig.file(
+        "rotate.yaml",
+        &text.replace("        planned: [{ when: keeps-none }]\n", ""),
+    );
+    let setup = SessionSetup::find(&file, Some(&path("shop")), answers("rotate").mode).unwrap();
+    let problems = validate_answers(&setup.initial_state().unwrap(), &answers("rotate"));
+    assert_eq!(problems.certain, [""; 0]);
 }
 
 /// The copy is the text that a session has recorded.

@@ -102,12 +102,13 @@ fn an_outcome_without_parts_is_taken_apart() {
 }
 
 #[test]
-fn the_events_of_the_last_release_pass_unchanged() {
+fn the_events_of_the_last_release_only_lose_their_retired_keys() {
     let mut count = 0;
     for id in ids() {
         let lines = lines_of(&id);
         if lines.contains(r#""version":"0.9.0""#) {
-            for (record, stored) in read_lines(&lines).iter().zip(stored_events(&lines)) {
+            for (record, mut stored) in read_lines(&lines).iter().zip(stored_events(&lines)) {
+                runbook::retired::remove_keys(&mut stored);
                 assert_eq!(json!(record.event), stored, "{id}, line {}", record.seq);
             }
             count += 1;

@@ -99,6 +99,7 @@ impl Shop {
             "./shop.yaml",
             "--answers",
             "answers.yaml",
+            "--verbose",
         ];
         self.firstlight(&[&run, more].concat())
     }

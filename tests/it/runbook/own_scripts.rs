@@ -110,6 +110,7 @@ fn scripts_are_sent_to_hosts_and_invalid_answers_are_refused() {
             "--answers",
             "answers.yaml",
             "--dry-run",
+            "--verbose",
         ])
     };
     let (code, said) = dry();

@@ -150,7 +150,7 @@ fn two_answers_decide_the_route_of_aurora() {
     ] {
         let values = [
             ("inputs.route", Ok(route)),
-            ("inputs.survivor", survivor),
+            ("inputs.plan_at_rest", survivor),
             ("outputs.by_hand.decision", Ok(copies)),
         ];
         let taken = match runbook.route(&Values(&values)).unwrap() {

@@ -77,12 +77,6 @@ fn facts(step: &Step) -> Vec<(&'static str, String)> {
     );
     facts.extend(step.stands_for.iter().map(|id| ("is for", id.to_string())));
     facts.extend(step.takes_back.iter().map(|id| ("voids", id.to_string())));
-    facts.extend(step.wider_phrases.iter().map(|wider| {
-        (
-            "or file",
-            format!("{} if {}", wider.phrase, condition_text(&wider.when)),
-        )
-    }));
     facts.extend(step.guards().map(|kind| ("guard", kind_text(kind))));
     for action in &step.actions {
         let is_read = action.kind.is_read_only();

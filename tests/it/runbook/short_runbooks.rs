@@ -258,7 +258,7 @@ fn an_imported_page_runs_without_an_inventory_and_none_of_its_commands_does() {
     assert!(written.ends_with(&runbook_from_page("own", PAGE, None).unwrap().yaml));
     home.allow("own");
     assert!(
-        home.run("run own --answers answers.yaml", "", 0)
+        home.run("run own --answers answers.yaml --verbose", "", 0)
             .contains("touch promoted")
     );
     assert_eq!(home.read("promoted"), None);
@@ -337,7 +337,7 @@ fn a_prediction_warns_before_the_first_change_and_stops_nothing() {
     home.write("own.yaml", with_steps(&steps.join(", ")));
     home.allow("own.yaml");
     let said = home.run("run own.yaml --answers answers.yaml", "", 0);
-    let (before, _) = said.split_once("touch").unwrap();
+    let (before, _) = said.split_once("[x] make").unwrap();
     assert!(before.contains("“set” may fail on local"), "{said}");
     assert!(!said.contains("“perhaps” may fail"), "{said}");
     assert_eq!(home.read("f").unwrap(), "a=b\n");

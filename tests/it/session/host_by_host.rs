@@ -97,7 +97,7 @@ fn drive(sim: &mut Sim<Hosts>, more: &str) -> String {
                 sim.send(&command).unwrap();
             }
             DriverMove::End(..) => return sim.world.changes.join(", "),
-            _ => drop(sim.run_one_effect()),
+            DriverMove::Wait => drop(sim.run_one_effect()),
         }
     }
     panic!("it does not end, at {:?}", sim.current())

@@ -7,7 +7,7 @@ use runbook::{
     kind::{LaterAction, PlannedAction},
     model::HostName,
 };
-use session::{Basis, CheckRequest, Finding, Later, Need, Report, Walk};
+use session::{CheckRequest, Finding, Later, Need, Report, Walk};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -196,17 +196,11 @@ fn the_walk_says_which_steps_the_answers_reach() {
         );
     let state = Sim::new(&runbook, Mode::Recovery, Scripted::default()).state;
     // The steps `aside`, `never`, `perhaps` and `copy`.
-    for (basis, inputs, expected) in [
-        (Basis::Answers, None, "yes no perhaps perhaps"),
-        (Basis::Answers, Some("{}"), "yes no no perhaps"),
-        (Basis::Answers, Some("{ how: well }"), "yes no yes perhaps"),
-        (Basis::Steps, Some("{ how: well }"), "yes no yes yes"),
-        (
-            Basis::Steps,
-            Some("{ how: well, go_on: \"no\" }"),
-            "no no no no",
-        ),
-        (Basis::SoFar, None, "yes no perhaps no"),
+    for (inputs, expected) in [
+        (None, "yes no perhaps yes"),
+        (Some("{}"), "yes no no yes"),
+        (Some("{ how: well }"), "yes no yes yes"),
+        (Some("{ how: well, go_on: \"no\" }"), "no no no no"),
     ] {
         let file = inputs.map(|inputs| {
             let text = format!(
@@ -217,7 +211,7 @@ fn the_walk_says_which_steps_the_answers_reach() {
         let later = file
             .as_ref()
             .map_or(Later::Unknown, |file| Later::File(file));
-        let needs = Walk::new(&state, basis, later)
+        let needs = Walk::new(&state, later)
             .skip(2)
             .take(4)
             .map(|turn| match turn.need {
@@ -226,10 +220,6 @@ fn the_walk_says_which_steps_the_answers_reach() {
                 Need::Perhaps(_) => "perhaps",
                 Need::Expected(_) | Need::Undecidable(_) => "other",
             });
-        assert_eq!(
-            needs.collect::<Vec<_>>().join(" "),
-            expected,
-            "{basis:?} {inputs:?}"
-        );
+        assert_eq!(needs.collect::<Vec<_>>().join(" "), expected, "{inputs:?}");
     }
 }

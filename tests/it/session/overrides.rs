@@ -80,7 +80,7 @@ impl Sim<Finds> {
             match driver.next_move(&self.state, self.now) {
                 DriverMove::Send(command) => return self.send(&command).map(|()| None).unwrap(),
                 DriverMove::End(exit, _) => return Some(exit),
-                DriverMove::Wait | DriverMove::SendAfter(..) | DriverMove::Count(_) => {
+                DriverMove::Wait | DriverMove::SendAfter(..) => {
                     self.settle(1);
                 }
             }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::sim::{Healthy, Sim};
 use runbook::Mode;
-use session::{Command, Event, GivenAnswer, RenderContext, State, decide, last_resort_warning};
+use session::{Command, Event, GivenAnswer, RenderContext, State, decide};
 
 /// A session whose first step has listed these outputs, and that asks for one of the `files`.
 fn listed(keys: &str, outputs: Value) -> State {
@@ -104,17 +104,12 @@ fn an_entry_can_refuse_to_be_the_default_and_is_chosen_by_a_name_that_only_it_ha
 }
 
 #[test]
-fn a_last_resort_is_never_proposed_and_is_taken_as_first_with_a_warning() {
-    let entry = json!({ "id": "a", "name": "old.db", "never_first": true, "last_resort": true, "problems": ["It is odd"] });
+fn the_only_entry_still_has_to_be_named_if_it_is_never_first() {
+    let entry = json!({ "id": "a", "name": "old.db", "never_first": true, "last_resort": true });
     let state = listed("", json!({ "files": [entry] }));
     let (_, input) = state.runbook().input(&"file".into()).unwrap();
     assert_eq!(RenderContext::local(&state).proposed_answer(input), None);
-    let warning = |text| last_resort_warning(&answered(&state, text).unwrap().answers[&input.id]);
-    assert_eq!(
-        warning("first").unwrap(),
-        "old.db is taken, because there is nothing else. It is odd"
-    );
-    assert_eq!(warning("old.db"), None);
+    assert!(answered(&state, "first").is_none() && answered(&state, "old.db").is_some());
 }
 
 #[test]
@@ -134,7 +129,11 @@ fn a_preview_foresees_only_certain_refusals() {
         let outputs = json!({ "files": files, "later": [{ "id": "saved" }] });
         let state = listed("preview_from: all", outputs);
         let (_, input) = state.runbook().input(&"file".into()).unwrap();
-        let refusal = state.foreseen_refusal(input, text);
+        let file = format!(
+            "format: 1\nrunbook: own\nmode: recovery\nplan: practice\ninputs: {{ file: {text} }}"
+        );
+        let file = driver::headless::load_answers("answers.yaml", file.as_bytes()).unwrap();
+        let refusal = state.foreseen_refusal(&"pick".into(), input, &file, false);
         assert_eq!(refusal.is_some(), is_refused, "{files} {text}: {refusal:?}");
     }
 }

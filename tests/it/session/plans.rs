@@ -56,19 +56,37 @@ fn unknown_is_neither_good_nor_bad() {
 }
 
 #[test]
-fn only_an_answers_file_can_use_a_wider_phrase_and_only_if_its_condition_is_true() {
-    let yaml = "format: 1\nid: x\ntitle: X\nphases: [{ title: A, steps: [{ title: B, confirm: { type: kill 0 }, \
-                wider_phrases: [{ phrase: kill 7, when: { mode: training } }] }] }]";
-    for (mode, unattended, is_accepted) in [
-        (Mode::Training, true, true),
-        (Mode::Training, false, false),
-        (Mode::Recovery, true, false),
+fn a_limit_replaces_a_phrase_only_for_an_answers_file_that_has_stated_it() {
+    let yaml = "format: 1\nid: x\ntitle: X\ninputs: [{ id: most, title: Most, type: limit }]\n\
+                phases: [{ title: A, steps: [{ title: B, danger: changes, confirm: { type: kill 7 }, undo: { none: n }, \
+                guard: [{ command: { argv: [within, '{{ inputs.most }}'], reads: true } }], do: [{ command: { argv: [kill] } }] }] }]";
+    for (is_stated, is_withdrawn, unattended, is_accepted) in [
+        (true, false, true, true),
+        (true, false, false, false),
+        (true, true, true, false),
+        (false, false, true, false),
     ] {
-        let mut sim = Sim::new(yaml, mode, Healthy);
+        let mut sim = Sim::new(yaml, Mode::Recovery, Healthy);
         sim.begin();
+        if is_stated {
+            assert!(sim.answer_input("most", "seven").is_err());
+            sim.answer_input("most", "7").unwrap();
+        }
+        if is_withdrawn {
+            let (operator, machine, version) =
+                ("ada".to_owned(), "bastion".to_owned(), "0.0.0".to_owned());
+            sim.send(&Command::Resume {
+                operator,
+                machine,
+                version,
+                pid: 1,
+                asks_first: true,
+            })
+            .unwrap();
+        }
         let run = Command::Run {
             step: "b".into(),
-            typed: Some("kill 7".to_owned()),
+            typed: None,
             shown: String::new(),
             seen_seq: sim.state.seq,
             unattended,

@@ -77,13 +77,18 @@ pub fn opened(runbook: &str) -> SessionStart {
 }
 
 fn opened_over(inventory: &str, runbook: &str, mode: Mode) -> SessionStart {
+    let shipped = runbook::shipped::RUNBOOKS
+        .iter()
+        .find(|shipped| shipped.yaml() == runbook);
     SessionStart {
         session: "20260301-040506-west-abcd".to_owned(),
         mode,
         operator: "ada".to_owned(),
         machine: "bastion".to_owned(),
         version: "0.0.0".to_owned(),
-        runbook_name: "test.yaml".to_owned(),
+        runbook_name: shipped
+            .map_or("test.yaml", |shipped| shipped.file)
+            .to_owned(),
         runbook: runbook.to_owned(),
         runbook_sha256: String::new(),
         revision: 1,

@@ -102,7 +102,7 @@ fn abort(sim: &mut Sim<Hosts>, more: &str) -> String {
                 sim.send(&command).unwrap();
             }
             DriverMove::End(..) => return std::mem::take(&mut sim.world.undone).join(", "),
-            _ => drop(sim.run_one_effect()),
+            DriverMove::Wait => drop(sim.run_one_effect()),
         }
     }
     panic!("it does not end, at {:?}", sim.current())

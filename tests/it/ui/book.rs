@@ -155,7 +155,8 @@ fn the_last_page_says_where_a_deleted_log_was_saved() {
     );
 }
 
-fn chapter(mut recording: Recording) -> String {
+/// Takes the first event, with today's runbook.
+fn opened(recording: &mut Recording) -> State {
     let (at, Event::Opened(mut opened)) = recording.events.remove(0) else {
         panic!("it was never opened")
     };
@@ -163,7 +164,11 @@ fn chapter(mut recording: Recording) -> String {
         .unwrap()
         .yaml()
         .clone_into(&mut opened.runbook);
-    let mut session = Paused(State::open(*opened, at).unwrap());
+    State::open(*opened, at).unwrap()
+}
+
+fn chapter(mut recording: Recording) -> String {
+    let mut session = Paused(opened(&mut recording));
     let mut text = String::new();
     for (count, (at, event)) in (2..).zip(&recording.events) {
         let applied = session.0.apply(*at, event);
@@ -200,6 +205,25 @@ fn chapter(mut recording: Recording) -> String {
     text
 }
 
+fn recordings(system: &str) -> Vec<Recording> {
+    let unpacked = Process::new("xz")
+        .args(["-dc", &format!("{DATA}/{system}.json.xz")])
+        .output()
+        .unwrap();
+    serde_json::from_slice(&unpacked.stdout).unwrap()
+}
+
+/// The end of a scenario's session in the wizard.
+pub fn last_state(system: &str, scenario: &str) -> State {
+    let mut all = recordings(system).into_iter();
+    let mut recording = all.find(|one| one.scenario == scenario).unwrap();
+    let mut state = opened(&mut recording);
+    for (at, event) in &recording.events {
+        state.apply(*at, event).unwrap();
+    }
+    state
+}
+
 fn assert_book(system: &str, command: &[&str]) {
     if !needs::programs(&["xz"]) {
         return;
@@ -219,11 +243,7 @@ fn assert_book(system: &str, command: &[&str]) {
     if std::env::var_os("FIRSTLIGHT_RECORD").is_some() {
         record_all(&file, command, &scenarios);
     }
-    let unpacked = Process::new("xz")
-        .args(["-dc", &format!("{file}.xz")])
-        .output()
-        .unwrap();
-    let recordings: Vec<Recording> = serde_json::from_slice(&unpacked.stdout).unwrap();
+    let recordings = recordings(system);
     assert_eq!(
         recordings
             .iter()

@@ -10,7 +10,6 @@ use crate::{leaders::roster::required_var, log::verdict::parse_quorum, scheduler
 use actions::{kinds::process::find_processes, prelude::*};
 use aurora::{releases::AuroraVersion, vars::Vars};
 use hosts::ProcessInfo;
-use runbook::model::StepId;
 
 fields! {
     /// Fails if a scheduler is known not to start: for a flag, for a directory that it cannot write, or for a port that
@@ -32,10 +31,6 @@ fields! {
         pub version: Text,
         /// The master address of an isolated scheduler. Flags with this address are Firstlight's own, and are not compared.
         pub isolated: Text,
-        /// The id of another step. An answers file that overrides its gates overrides this check, too.
-        pub overridden_with: Option<String> = default,
-        /// The id of the step that starts them. Its override counts, too, if a quorum can start.
-        pub started_by: Option<String> = default,
         /// True to pass in any case, with the same outputs.
         pub only_notes: bool = default,
     }
@@ -158,14 +153,6 @@ impl CanStart {
         findings
     }
 
-    fn overriding_steps(&self, quorum_can_start: bool) -> Vec<StepId> {
-        let mut steps = Vec::from_iter(self.overridden_with.as_deref());
-        if quorum_can_start {
-            steps.extend(self.started_by.as_deref());
-        }
-        steps.into_iter().map(StepId::from).collect()
-    }
-
     fn report(&self, found: &[(HostName, Findings)], quorum: usize) -> Report {
         let unable = found.iter().filter(|(_, found)| !found.faults.is_empty());
         let unable: Vec<HostName> = unable.map(|(host, _)| host.clone()).collect();
@@ -193,7 +180,6 @@ impl CanStart {
                 service: self.service.to_string(),
                 hosts: unable,
                 others_suffice: others >= quorum,
-                overridden_with: self.overriding_steps(others >= quorum),
             }),
         };
         let hosts = found.iter().map(|(host, found)| HostStart {
@@ -250,8 +236,7 @@ mod tests {
             user: Text::default(),
             version: Text::default(),
             isolated: Text::default(),
-            overridden_with: Some("checks".to_owned()),
-            started_by: Some("start".to_owned()),
+
             only_notes,
         };
         let found = ["s1", "s2", "s3"].map(|host| {
@@ -271,23 +256,6 @@ mod tests {
         assert_eq!(report.finding, Finding::Holds);
         let warning = StartOutputs::read(&report.outputs).warning;
         assert_eq!(warning.unwrap(), "On s1, s2, s3, a doubt.");
-    }
-
-    #[test]
-    fn an_override_of_the_start_only_counts_with_a_quorum() {
-        for (faulty, steps) in [
-            (&["s1"][..], &["checks", "start"][..]),
-            (&["s1", "s2"], &["checks"]),
-        ] {
-            let Some(Cause::CannotStart {
-                overridden_with, ..
-            }) = report(faulty, false).cause
-            else {
-                panic!("it has no cause");
-            };
-            let ids: Vec<_> = overridden_with.iter().map(StepId::as_str).collect();
-            assert_eq!(ids, steps);
-        }
     }
 
     #[test]

@@ -73,7 +73,7 @@ outputs! {
         goes_on_if_paused: String,
         verdict: Option<ImpactVerdict> as VerdictWord,
         headline: String,
-        total: crate::tasks::kill_count::KillTotal,
+        total: String,
         messages: Vec<Message>,
         updates: String,
         updated_jobs: String,

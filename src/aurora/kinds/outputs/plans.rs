@@ -64,8 +64,6 @@ outputs! {
         does: Option<String>,
         details: String,
         kills: Option<u64> as OrNull,
-        /// Those of the first implicit reconciliation.
-        first_kills: Option<u64>,
         setbacks: usize,
         orphans: u64,
         has_holes: bool as Flag,
@@ -96,6 +94,7 @@ outputs! {
         replay: Option<ShownPlan>,
         stands: bool,
         differs: Option<String>,
+        better: bool as Flag,
         survivor: Option<SurvivorUse>,
         page: Vec<String>,
         backups: Vec<BackupEntry>,
@@ -174,6 +173,8 @@ outputs! {
         plan: ShownPlan,
         /// True if it stands for the best plan, whichever that is.
         was_best: bool as Flag,
+        /// True if it was named, and was the best plan then.
+        named_best: bool as Flag,
         /// The digest of a [`Way::OtherBackup`].
         backup: Option<String> as OrNull,
         /// The position of a [`Way::Moment`].
@@ -189,8 +190,7 @@ outputs! {
         /// `None` if the choice comes after the stop.
         chosen: Option<Chosen> as Flat,
         effects: EffectTexts as Flat,
-        kills: Option<String>,
-        backup_kills: Option<String>,
+        stale: Option<bool>,
     }
 
     /// What an undo means for the jobs, in sentences.
@@ -240,6 +240,7 @@ impl PlansOutputs {
                 .find(|plan| way_of(plan) == Some(way))?
                 .clone(),
             was_best: !is_named && self.best == Some(way),
+            named_best: is_named && self.best == Some(way),
             base: self.best_backup.clone(),
             base_file: self.base_file.clone(),
             logs: self.logs.clone(),

@@ -17,8 +17,7 @@ fields! {
     ///
     /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared. With `moment`, the
     /// sentences `comes_back`, `also_lost` and `stays_dead` name jobs and changes, if there are any.
-    /// `kills` has two numbers, if they are known: all kills, and those of the first implicit reconciliation. `backup_kills` is the
-    /// same for the backup alone.
+    /// `stale` is `yes` if its state is older than `max_age`.
     pub struct ChosenPlan {
         /// The register of `recovery_plans`.
         pub plans: String,
@@ -34,6 +33,8 @@ fields! {
         pub backup: Option<Text> = default,
         /// The `position` of an entry of `moments`.
         pub moment: Option<Text> = default,
+        /// A duration, such as `2h`.
+        pub max_age: Option<Text> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
     }
@@ -64,15 +65,9 @@ impl Spec for ChosenPlan {
     }
 }
 
-fn predicted_kills(chosen: &Chosen) -> Option<String> {
-    let facts = chosen.plan.facts.as_ref()?;
-    Some(format!("{} {}", facts.kills?, facts.first_kills?))
-}
-
 impl Probe for ChosenPlan {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let plans: PlansOutputs = context.first_result(&self.plans).unwrap_or_default();
-        let backup_kills = plans.choose("backup").as_ref().and_then(predicted_kills);
         let (chosen, effects) = match &self.plan {
             Some(name) => (plans.choose(name.as_str()), EffectTexts::default()),
             None => self
@@ -84,15 +79,31 @@ impl Probe for ChosenPlan {
             || "none yet: you choose after the stop".to_owned(),
             |chosen| chosen.plan.describe() + &phrase(". ", &effects.comes_back, ""),
         );
-        Ok(Report::passes(seen).with_outputs(
-            ChosenOutputs {
-                kills: chosen.as_ref().and_then(predicted_kills),
-                backup_kills,
-                chosen,
-                effects,
-            }
-            .into(),
-        ))
+        let facts = chosen
+            .as_ref()
+            .and_then(|chosen| chosen.plan.facts.as_ref());
+        let details = facts
+            .iter()
+            .flat_map(|facts| facts.details.lines())
+            .map(str::to_owned)
+            .collect();
+        let max_age = self
+            .max_age
+            .as_ref()
+            .map(|text| runbook::parse_duration_ms(text.as_str()))
+            .transpose()?;
+        let age = facts.and_then(|facts| {
+            u64::try_from(jiff::Timestamp::now().as_millisecond() - facts.at_ms?).ok()
+        });
+        let stale = age.zip(max_age).map(|(age, max_age)| age > max_age);
+        let outputs = ChosenOutputs {
+            chosen,
+            effects,
+            stale,
+        };
+        Ok(Report::passes(seen)
+            .with_details(details)
+            .with_outputs(outputs.into()))
     }
 }
 
@@ -163,6 +174,7 @@ impl ChosenPlan {
             base_file: Some(BaseFile::of(base)),
             plan: costs.offer.shown(),
             was_best: false,
+            named_best: false,
             backup,
             position,
             logs: plans.logs,

@@ -110,6 +110,14 @@ impl Comparison {
                 )
             }
             Some(now) if !is_same(now) => format!("Now the best plan is to {}", now.describe()),
+            Some(now)
+                if let Some(best) = self.best()
+                    && chosen.named_best
+                    && best.way != now.way
+                    && !now.loses_nothing() =>
+            {
+                format!("Now the best plan is to {}", best.describe())
+            }
             Some(now) if let Some(loss) = now.new_loss(before) => format!(
                 "The plan has become worse, and loses {loss}: {}",
                 now.describe()
@@ -137,6 +145,20 @@ impl Comparison {
             now,
             Some(format!("You chose to {}. {why}.", chosen.plan.describe())),
         )
+    }
+
+    /// True if the choice stands for the best plan, and that is now another one, which loses no more.
+    fn has_better(&self, chosen: &Chosen) -> bool {
+        let Some((best, before)) = self.best().zip(chosen.plan.facts.as_ref()) else {
+            return false;
+        };
+        // A gap is no new loss if the earlier plan lacked every later change.
+        let is_worse = if before.way == Way::Backup {
+            best.kills_more_than(before) || best.at_ms < before.at_ms && best.way != Way::Log
+        } else {
+            best.is_worse_than(before) || best.new_loss(before).is_some()
+        };
+        chosen.was_best && best.way != before.way && !is_worse
     }
 
     /// Says if the chosen plan would now begin with other contents. A newer backup that leads to the same state does not count.
@@ -200,6 +222,7 @@ impl Comparison {
             backup: other(Way::Backup),
             replay: other(Way::Replay),
             stands: now.is_some() && differs.is_none(),
+            better: differs.is_some() && chosen.is_some_and(|chosen| self.has_better(chosen)),
             differs,
             survivor,
             ..PlansOutputs::default()
@@ -309,11 +332,42 @@ mod tests {
             ..Comparison::default()
         };
         for (name, way) in ways {
-            for before in [&all, &only(offer(way))] {
-                let (now, differs) = all.revisit(&before.outputs(None).choose(name).unwrap());
-                assert_eq!((now.unwrap().way, differs), (way, None));
-            }
+            let (now, differs) = all.revisit(&all.outputs(None).choose(name).unwrap());
+            assert_eq!((now.unwrap().way, differs), (way, None));
         }
+    }
+
+    #[test]
+    fn only_an_unnamed_plan_follows_a_better_one() {
+        let offer = |way, tasks| Offer {
+            way,
+            kills: KillCount::Exact(tasks),
+            at_ms: Some(1),
+            ..Offer::default()
+        };
+        let chosen = |name, way| only(offer(way, 3)).outputs(None).choose(name).unwrap();
+        let after = |chosen, offers: Vec<_>| {
+            let outputs = Comparison {
+                offers,
+                ..Comparison::default()
+            }
+            .outputs(Some(&chosen));
+            (outputs.stands, outputs.better)
+        };
+        let gains = || vec![offer(Way::Backup, 3), offer(Way::Replay, 0)];
+        assert_eq!(
+            after(chosen("restore", Way::Backup), gains()),
+            (false, true)
+        );
+        assert_eq!(
+            after(chosen("backup", Way::Backup), gains()),
+            (false, false)
+        );
+        let loses = vec![Offer {
+            at_ms: Some(0),
+            ..offer(Way::Backup, 7)
+        }];
+        assert_eq!(after(chosen("restore", Way::Replay), loses), (false, false));
     }
 
     #[test]

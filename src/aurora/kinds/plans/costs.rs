@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Offer, Way};
 use crate::{
-    outputs::{KillCount, PhraseCounts, RebuiltOutputs},
+    outputs::{KillCount, RebuiltOutputs},
     tasks::{
         aftermath::resumed,
         frameworks::describe_orphans,
@@ -19,7 +19,6 @@ use aurora::{
     replay::Setback,
 };
 use session::plans::Soundness;
-use text::words::count;
 
 #[derive(Clone)]
 pub(super) struct Costs {
@@ -85,16 +84,6 @@ impl Costs {
         }
     }
 
-    pub fn counts(&self) -> PhraseCounts {
-        let Offer {
-            kills, kills_later, ..
-        } = self.offer;
-        PhraseCounts {
-            total: crate::tasks::kill_count::KillTotal(kills.total_with(kills_later)),
-            kills,
-        }
-    }
-
     /// The plan, and each of its setbacks by name.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         let setbacks = self
@@ -116,29 +105,6 @@ impl Costs {
                     .take(NAMED_MAX)
                     .map(|job| format!("- {job} stays dead")),
             )
-    }
-
-    /// Says what it keeps that another plan loses.
-    pub fn saves(&self, other: &Self) -> Option<String> {
-        let tasks = other
-            .offer
-            .killed
-            .as_ref()
-            .zip(self.offer.killed.as_ref())
-            .map_or(0, |(theirs, own)| theirs.difference(own).count());
-        let mut names = other
-            .offer
-            .setbacks
-            .difference(&self.offer.setbacks)
-            .map(ToString::to_string);
-        let mut parts = Vec::from_iter((tasks > 0).then(|| count(tasks as u64, "running task")));
-        parts.extend(names.by_ref().take(2));
-        parts.extend(
-            Some(names.count())
-                .filter(|more| *more > 0)
-                .map(|more| format!("and {more} more")),
-        );
-        (!parts.is_empty()).then(|| parts.join(", "))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::costs::Costs;
 use crate::backup_files::backups::{output_entry, read_report};
-use crate::outputs::{BackupEntry, ComparedCounts, SavedLog};
+use crate::outputs::{BackupEntry, SavedLog};
 use actions::prelude::*;
 use aurora::replay::{self, ReplayReport};
 use hosts::known_digests::sha256_of_bytes;
@@ -106,7 +106,6 @@ impl PlanFile {
         mut self,
         context: &Context<'_>,
         base: &BackupEntry,
-        plain: &Costs,
         logs: &[SavedLog],
         details: &mut Vec<String>,
     ) -> Result<BackupEntry, String> {
@@ -141,11 +140,6 @@ impl PlanFile {
             ));
         }
         let Costs { offer, impact } = &self.costs;
-        let kills_no_other = offer
-            .killed
-            .as_ref()
-            .zip(plain.offer.killed.as_ref())
-            .is_some_and(|(own, theirs)| own.is_subset(theirs));
         Ok(BackupEntry {
             name: name_prefix(base, &mark)
                 + if self.is_plain() {
@@ -158,7 +152,7 @@ impl PlanFile {
             ),
             plan: Some(offer.words(base.timestamp_ms)),
             made_from: base.sha256.clone(),
-            saves: self.costs.saves(plain),
+
             amended: Some(Amendment {
                 changes: self.page(),
                 undone: offer
@@ -176,11 +170,7 @@ impl PlanFile {
             impact: Some(impact.clone()),
             kills: offer.all_kills(),
             problems: self.problems,
-            counts: kills_no_other.then(|| ComparedCounts {
-                own: self.costs.counts(),
-                plain: plain.counts(),
-            }),
-            // Right after its backup, which stays the first entry for answers files.
+            // Right after its backup.
             rank: base.rank.saturating_add(1),
             ..output_entry(context, &checked, "")
         })

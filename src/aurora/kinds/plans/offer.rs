@@ -158,11 +158,15 @@ impl Offer {
         set_back.or_else(|| before.killed.as_ref()?.exceeded_by(&self.killed_by_job()?))
     }
 
-    /// The numbers decide for a plan that was recorded without names.
-    pub(super) fn is_worse_than(&self, before: &PlanFacts) -> bool {
+    pub(super) fn kills_more_than(&self, before: &PlanFacts) -> bool {
         self.all_kills()
             .zip(before.kills)
             .is_some_and(|(now, then)| now > then)
+    }
+
+    /// The numbers decide for a plan that was recorded without names.
+    pub(super) fn is_worse_than(&self, before: &PlanFacts) -> bool {
+        self.kills_more_than(before)
             || self
                 .at_ms
                 .zip(before.at_ms)
@@ -189,7 +193,7 @@ impl Offer {
                 does: Some(self.does()),
                 details: self.details(),
                 kills: self.all_kills(),
-                first_kills: self.kills.exact(),
+
                 setbacks: self.setbacks.len(),
                 orphans: self.orphans,
                 has_holes: self.has_holes,

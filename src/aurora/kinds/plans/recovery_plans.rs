@@ -47,12 +47,12 @@ fields! {
     ///   are the plans for `mistake` and `before_kills`
     /// - `backup_age`, and `timeline` for the key of that name in a decision
     /// - with `chosen`: `stands` is `yes` if that plan needs no new decision, and otherwise `differs` says why.
+    ///   `better` says that another plan is now the best, and loses no more.
     ///   `survivor` is `copy`, `repair` or `restore`. `other_base` says if the plan now begins with another backup
     /// - `setbacks`: with `save`, a file that tells `impact` which known changes each file lacks
     /// - with `save`: `backups`, a list as that of `backups` with the files that were made, on the host `local`. `file` is
     ///   the path of the last one, or `none`. `path` and `sha256` name the file of the chosen plan, and `state` is the newest known state.
-    ///   `adoptable` is a table of the jobs for `adopt`. An entry that kills no other task than the newest backup has
-    ///   `counts`: `own` and `plain`, each with `total` and `kills` as for `impact`
+    ///   `adoptable` is a table of the jobs for `adopt`.
     #[derive(Default)]
     pub struct RecoveryPlans {
         /// The register of `backups`.
@@ -84,10 +84,7 @@ fields! {
         pub frameworks: Option<String> = default,
         /// True if it also reads what `save_deleted` of `files` has saved of each log. Without `chosen`, it warns of such files.
         pub deleted: bool = default,
-        /// `{{ session.unattended }}`. With `yes`, the files of `deleted` only add changes to a backup that was the
-        /// recommended plan.
-        pub unattended: Option<Text> = default,
-    }
+        }
 }
 
 impl Spec for RecoveryPlans {
@@ -290,22 +287,6 @@ impl RecoveryPlans {
             .collect()
     }
 
-    /// A person can choose again. An answers file cannot, and a plan that it names would end the run after the stop.
-    fn reads_deleted(&self, chosen: Option<&Chosen>) -> bool {
-        let is_yes = |text: &Option<Text>| text.as_ref().is_some_and(|text| text.as_str() == "yes");
-        let is_open = chosen.is_some_and(|chosen| {
-            chosen.was_best
-                && chosen
-                    .plan
-                    .facts
-                    .as_ref()
-                    .is_some_and(|plan| plan.way == Way::Backup)
-        });
-        self.deleted
-            && self.chosen.is_some()
-            && (!is_yes(&self.unattended) || is_open && !is_yes(&self.pause))
-    }
-
     /// Returns the logs, and a line for each one that cannot be read.
     async fn read_logs(
         &self,
@@ -340,7 +321,7 @@ impl RecoveryPlans {
         })
         .await;
         logs.extend(saved);
-        if self.reads_deleted(chosen) {
+        if self.deleted && self.chosen.is_some() {
             unread.extend(deleted_logs::add_saved(context, &self.replicas, &mut logs).await);
         }
         (logs, unread)
@@ -624,7 +605,7 @@ impl RecoveryPlans {
         outputs: &mut PlansOutputs,
         details: &mut Vec<String>,
     ) -> Result<(), String> {
-        let Some((base, plain)) = built.plain.first() else {
+        let Some((base, _)) = built.plain.first() else {
             return Ok(());
         };
         let way = comparison.offer(Way::Adopt).map(|_| Way::Adopt).or(way);
@@ -655,10 +636,8 @@ impl RecoveryPlans {
             .is_some_and(|pause| pause.as_str() == "yes")
             && let Err(why) = pause_updates(context, as_it_is, &mut files).await
         {
-            built
-                .warnings
-                .push(format!("The updates are NOT paused: {why}."));
-            outputs.stands = false;
+            outputs.differs = Some(format!("The updates are NOT paused: {why}."));
+            (outputs.stands, outputs.better) = (false, false);
         }
         // `recommended` means the best plan, unless someone has asked for an adoption or a moment.
         let advised = way
@@ -678,7 +657,7 @@ impl RecoveryPlans {
                 Some(file.costs.offer.way),
                 file.costs.offer.setbacks.clone(),
             );
-            let mut entry = file.save(context, base, plain, &logs, details).await?;
+            let mut entry = file.save(context, base, &logs, details).await?;
             entry.advised = Some(own == advised);
             outputs.file = Some(entry.path.clone());
             if own == way {

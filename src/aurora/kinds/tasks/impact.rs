@@ -86,7 +86,7 @@ fields! {
         pub staged: Option<Text> = default,
         /// The cluster name that must be in that scheduler's answer.
         pub cluster: Option<Text> = default,
-        /// The `kills` that were confirmed. If that is a number, the check fails if there would be more, and is unknown
+        /// The `total` or the `kills` that were confirmed. If that is a number, the check fails if there would be more, and is unknown
         /// if the master no longer says.
         pub kills_at_most: Option<Text> = default,
         /// The register of the `recovery_plans` that may have made the file. Owners of adopted jobs get a message.
@@ -214,8 +214,18 @@ impl Probe for Impact {
         impact.site_release = crate::site_release(&context.env.inventory);
         let kills = KillCount::new(&impact);
         let confirmed = self.kills_at_most.as_ref();
-        let confirmed = confirmed.map(|text| KillCount::parse(text.as_str()));
-        let report = summary_report(&impact, kills, confirmed.transpose()?);
+        let report = match confirmed.and_then(|text| KillCount::parse_total(text.as_str())) {
+            Some(total) => summary_report(
+                &impact,
+                kills,
+                impact.counts.get(TaskFate::PendingRuns),
+                Some(total),
+            ),
+            None => {
+                let confirmed = confirmed.map(|text| KillCount::parse(text.as_str()));
+                summary_report(&impact, kills, 0, confirmed.transpose()?)
+            }
+        };
         let mut details = Vec::new();
         let mut outputs = build_outputs(&impact, kills, &context.env.inventory.cluster);
         outputs.master_lists = Some(master_lists);
@@ -367,18 +377,25 @@ async fn save_evidence(
     }
 }
 
-/// Creates the report with the most serious result in one line.
-fn summary_report(impact: &Assessment, kills: KillCount, confirmed: Option<KillCount>) -> Report {
+/// Creates the report with the most serious result in one line. `later` are the later kills that `confirmed` includes.
+fn summary_report(
+    impact: &Assessment,
+    kills: KillCount,
+    later: u64,
+    confirmed: Option<KillCount>,
+) -> Report {
     if let Some(why) = refusal(impact) {
         return Report::fails(format!("STOP: {why}"));
     }
     let reason = impact.unknowns.first().map(|note| note.message.clone());
     let reason = phrase(" Reason: ", reason, ".");
     match (confirmed, kills) {
-        (Some(KillCount::Exact(limit)), _) if impact.kills() > limit => Report::fails(format!(
-            "{} tasks would be killed, but {limit} were confirmed",
-            impact.kills()
-        )),
+        (Some(KillCount::Exact(limit)), _) if impact.kills() + later > limit => {
+            Report::fails(format!(
+                "{} tasks would be killed, but {limit} were confirmed",
+                impact.kills() + later
+            ))
+        }
         (Some(KillCount::Exact(limit)), KillCount::AtLeast(_) | KillCount::Unknown) => {
             Report::unknown(format!(
                 "{limit} killed tasks were confirmed, but now the number is unknown.{reason} Try again, or go back \
@@ -453,9 +470,7 @@ fn build_outputs(impact: &Assessment, kills: KillCount, cluster: &str) -> Impact
         killed: predicted_kills(impact),
         verdict: Some(impact.verdict),
         headline: impact.headline(),
-        total: super::kill_count::KillTotal(
-            kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
-        ),
+        total: kills.total_with(impact.counts.get(TaskFate::PendingRuns)),
 
         updated_jobs: updates
             .iter()

@@ -42,21 +42,17 @@ impl KillCount {
         }
     }
 
+    /// Reads a text of [`Self::total_with`]; `None` for any other.
+    pub fn parse_total(text: &str) -> Option<Self> {
+        Self::parse(text.strip_suffix(" tasks").or(text.strip_suffix(" task"))?).ok()
+    }
+
     /// Returns these tasks and those that are killed later, to complete "kill …".
     pub fn total_with(self, later: u64) -> String {
         match self {
             Self::Exact(kills) => text::words::count(kills + later, "task").replace(',', ""),
             Self::AtLeast(kills) => format!("{AT_LEAST}{}", Self::Exact(kills).total_with(later)),
             Self::Unknown => format!("{UNKNOWN_NUMBER} tasks"),
-        }
-    }
-
-    /// How its text begins, with `N` for the digits.
-    pub fn form(self) -> &'static str {
-        match self {
-            Self::Exact(_) => "N",
-            Self::AtLeast(_) => "at least N",
-            Self::Unknown => UNKNOWN_NUMBER,
         }
     }
 
@@ -71,7 +67,7 @@ impl KillCount {
 /// The number, or words that fit in its place in "kill … tasks".
 impl Output for KillCount {
     fn shape() -> Shape {
-        Shape::Count(&["N", "at least N", UNKNOWN_NUMBER])
+        Shape::Text
     }
 
     fn from_json(value: &Value) -> Option<Self> {
@@ -87,30 +83,6 @@ impl Output for KillCount {
             Self::AtLeast(kills) => format!("{AT_LEAST}{kills}").into(),
             Self::Unknown => UNKNOWN_NUMBER.into(),
         }
-    }
-}
-
-/// A text of [`KillCount::total_with`].
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct KillTotal(pub String);
-
-impl Output for KillTotal {
-    fn shape() -> Shape {
-        Shape::Count(&[
-            "N tasks",
-            "N task",
-            "at least N tasks",
-            "at least N task",
-            "an unknown number of tasks",
-        ])
-    }
-
-    fn from_json(value: &Value) -> Option<Self> {
-        String::from_json(value).map(Self)
-    }
-
-    fn to_json(&self) -> Value {
-        self.0.to_json()
     }
 }
 

@@ -7,7 +7,7 @@ pub mod frameworks;
 pub(crate) mod impact;
 pub(crate) mod impact_table;
 pub(crate) mod kill_count;
-pub(crate) mod kill_forecast;
+pub(crate) mod kill_limit;
 pub(crate) mod lost_tasks;
 pub(crate) mod master;
 pub(crate) mod outcome;

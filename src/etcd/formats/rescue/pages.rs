@@ -323,7 +323,7 @@ impl IntactPages {
         for (_, entry) in entries {
             match entry.effect {
                 Some(Effect::Grant { lease, seconds }) if used.contains(&lease) => {
-                    _ = leases.entry(lease).or_insert(seconds)
+                    _ = leases.entry(lease).or_insert(seconds);
                 }
                 Some(Effect::Revoke(lease)) => _ = leases.remove(&lease),
                 _ => {}

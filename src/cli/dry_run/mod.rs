@@ -1,4 +1,6 @@
-//! `run --dry-run`: runs the steps before the first change, predicts every later action, and changes nothing.
+//! `--dry-run`: runs the steps before the first change, predicts every later action, and changes nothing.
+
+mod page;
 
 use std::{
     cell::RefCell, fs::Permissions, os::unix::fs::PermissionsExt as _, sync::Arc, time::Duration,
@@ -31,16 +33,25 @@ use runbook::{
     model::{HostName, Step},
 };
 use session::{
-    ActionPrediction, AttemptId, Basis, CheckPurpose, CheckRequest, Event, Finding, Later, Need,
+    ActionPrediction, AttemptId, CheckPurpose, CheckRequest, Event, Finding, Later, Need,
     RecordedAnswer, State, Turn, Walk,
 };
 
-pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exit> {
+/// Without a file, it takes the recommendations.
+pub fn dry_run(
+    setup: SessionSetup,
+    file: Option<&AnswersFile>,
+    is_verbose: bool,
+) -> anyhow::Result<Exit> {
     let loaded = locate::parse_runbook(&setup.source)?;
     locate::ensure_usable(&loaded, &setup.inventory_name, &setup.inventory, setup.mode)?;
     let mut state = setup.initial_state()?;
-    ensure_same_plan(answers, &state)?;
-    ensure_complete(&state, answers)?;
+    if let Some(answers) = file {
+        ensure_same_plan(answers, &state)?;
+        ensure_complete(&state, answers, is_verbose)?;
+    }
+    let preview = AnswersFile::preview(&state);
+    let answers = file.unwrap_or(&preview);
     let (written, answers) = (answers, &*answers.for_session(&state));
     let initial = state.clone();
     // Unlike the loaded one, it has the phase that undoes the changes.
@@ -61,10 +72,6 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     let runtime = driver::runtime()?;
     let hosts = connect::to_hosts(&setup.inventory)?;
     let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone());
-    print(&format!(
-        "DRY RUN of {}: nothing is changed.\n",
-        runbook.title
-    ))?;
     // The steps save files for each other, such as a copy of a log.
     let scratch = tempfile::Builder::new()
         .prefix("firstlight-dry-run-")
@@ -86,7 +93,12 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
         for (group, last) in trial.state.last_hosts.clone() {
             state.apply(system_clock(), &Event::TurnsOrdered { group, last })?;
         }
-        report(&env, trial, &state, &written.for_session(&state)).await
+        let findings = predict_all(&env, &trial, &state, &written.for_session(&state)).await;
+        if is_verbose {
+            print(&(findings.trace.join("\n") + "\n"))?;
+        }
+        print(&page::text(&trial, &findings))?;
+        Ok(findings.exit(trial.refusal.as_ref()))
     };
     let exit = runtime.block_on(async {
         tokio::select! {
@@ -99,59 +111,56 @@ pub fn dry_run(setup: SessionSetup, answers: &AnswersFile) -> anyhow::Result<Exi
     exit
 }
 
-/// Prints what the trial has found, and predicts the steps after it.
-async fn report(
+/// Collects what the trial has found, and predicts the steps after it.
+async fn predict_all(
     env: &Environment,
-    trial: Trial,
+    trial: &Trial,
     state: &State,
     answers: &AnswersFile,
-) -> anyhow::Result<Exit> {
+) -> Findings {
     let (mut earlier, mut findings) = (EarlierActions::default(), Findings::new());
-    let mut walk = Walk::new(state, Basis::Steps, Later::File(answers));
+    let mut walk = Walk::new(state, Later::File(answers));
     walk.continue_after(&trial.state, trial.next.as_ref());
     for why in walk.begin().into_iter().filter_map(|asked| asked.refusal) {
-        findings.print("Before the first step", Weight::Refusal, &why)?;
+        findings.add("Before the first step", Weight::Refusal, &why);
     }
     let mut has_run = true;
     for (_, phase, step) in trial.state.runbook().numbered_steps() {
-        print(&format!("\n{phase} / {} [{:?}]\n", step.title, step.danger))?;
+        findings
+            .trace
+            .push(format!("{phase} / {} [{:?}]", step.title, step.danger));
         has_run &= trial.next.as_ref() != Some(&step.id);
         if has_run {
-            for line in trial.lines(&step.id) {
-                print(&format!("  {line}\n"))?;
-            }
+            findings.add_lines(&trial.lines(&step.id));
             if let Some(warning) = trial.warning(&step.id) {
-                findings.print(&step.title, Weight::Warning, &warning)?;
+                findings.add(&step.title, Weight::Warning, &warning);
             }
-            continue;
+        } else if let Some(why) = answers.skip.get(&step.id) {
+            walk.next();
+            findings.add_lines(&[format!("skipped by the answers file: {why}")]);
+        } else if let Some(turn) = walk.next() {
+            for (weight, why) in answer_problems(walk.state(), &turn, answers) {
+                findings.add(&step.title, weight, &why);
+            }
+            findings
+                .changes
+                .extend(page::Change::of(walk.state(), &turn));
+            let (predicted, found) = predict_step(env, &walk, step, turn.need, &mut earlier).await;
+            findings.add_lines(&predicted.lines);
+            findings.add_lines(walk.finish(&found).as_slice());
+            findings.add_prediction(&step.title, predicted);
         }
-        let Some(turn) = walk.next() else { break };
-        if let Some(why) = answers.skip.get(&step.id) {
-            print(&format!("  skipped by the answers file: {why}\n"))?;
-            continue;
-        }
-        for (weight, why) in answer_problems(walk.state(), &turn, answers) {
-            findings.print(&step.title, weight, &why)?;
-        }
-        let (predicted, found) = predict_step(env, &walk, step, turn.need, &mut earlier).await;
-        for line in predicted.lines.iter().chain(&walk.finish(&found)) {
-            print(&format!("  {line}\n"))?;
-        }
-        findings.add_prediction(&step.title, predicted);
+        findings.trace.push(String::new());
     }
-    findings.list();
-    if let Some(warning) = trial.phrase_warning(answers) {
-        tell!("firstlight: warning: {warning}");
-    }
-    Ok(findings.exit(trial.refusal.as_ref()))
+    findings
 }
 
 /// Says why the answers file may not get past a later step.
 fn answer_problems(state: &State, turn: &Turn<'_>, answers: &AnswersFile) -> Vec<(Weight, String)> {
     let weight = match turn.need {
         Need::Yes => Weight::Refusal,
-        Need::Perhaps(_) if turn.plan.is_none() => Weight::Warning,
-        Need::Expected(_) | Need::Perhaps(_) | Need::Undecidable(_) | Need::No(_) => Weight::Doubt,
+        Need::Perhaps(_) => Weight::IfAsked,
+        Need::Expected(_) | Need::Undecidable(_) | Need::No(_) => Weight::Doubt,
     };
     let mut problems = Vec::new();
     for why in turn
@@ -159,10 +168,7 @@ fn answer_problems(state: &State, turn: &Turn<'_>, answers: &AnswersFile) -> Vec
         .iter()
         .filter_map(|asked| asked.refusal.as_ref())
     {
-        problems.push(match weight {
-            Weight::Warning => (weight, format!("{IF_ASKED}: {why}")),
-            Weight::Doubt | Weight::Refusal => (weight, why.clone()),
-        });
+        problems.push((weight, why.clone()));
     }
     for (why, is_certain) in answers.exclusion_refusals(state, turn) {
         problems.push((
@@ -178,24 +184,26 @@ fn answer_problems(state: &State, turn: &Turn<'_>, answers: &AnswersFile) -> Vec
     let mut gaps = AnswerProblems::default();
     gaps.add_confirmations(state, turn, answers);
     for why in gaps.certain.iter().chain(&gaps.possible) {
-        problems.push((Weight::Warning, format!("{IF_ASKED}: {why}")));
+        problems.push((Weight::IfAsked, why.clone()));
     }
     problems
 }
-
-const IF_ASKED: &str = "the session stops if this is asked";
 
 /// What a problem means for the exit code.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Weight {
     Warning,
+    /// The answer is missing for a step that only some runs need.
+    IfAsked,
     Doubt,
     /// The run would end at a wrong answer.
     Refusal,
 }
 
-/// What the last lines of a dry run repeat.
 struct Findings {
+    /// Every step with its predicted actions.
+    trace: Vec<String>,
+    changes: Vec<page::Change>,
     warnings: Vec<String>,
     problems: Vec<String>,
     possible: Finding,
@@ -205,6 +213,8 @@ struct Findings {
 impl Findings {
     fn new() -> Self {
         Self {
+            trace: Vec::new(),
+            changes: Vec::new(),
             warnings: Vec::new(),
             problems: Vec::new(),
             possible: Finding::Holds,
@@ -212,19 +222,31 @@ impl Findings {
         }
     }
 
-    /// Prints a finding below its step, and keeps it.
-    fn print(&mut self, step: &str, weight: Weight, why: &str) -> anyhow::Result<()> {
-        let (label, list) = match weight {
-            Weight::Warning => ("warning", &mut self.warnings),
-            Weight::Doubt => ("might fail", &mut self.problems),
-            Weight::Refusal => ("REFUSED", &mut self.problems),
+    fn add_lines(&mut self, lines: &[String]) {
+        for line in lines {
+            self.trace.push(format!("  {line}"));
+        }
+    }
+
+    fn add(&mut self, step: &str, weight: Weight, why: &str) {
+        let label = match weight {
+            Weight::Warning => "warning",
+            Weight::IfAsked => "warning: the session stops if this is asked",
+            Weight::Doubt => "might fail",
+            Weight::Refusal => "REFUSED",
         };
-        list.push(format!("\u{201c}{step}\u{201d}: {label}: {why}"));
+        self.add_lines(&[format!("{label}: {why}")]);
+        match weight {
+            Weight::Warning => self.warnings.push(why.to_owned()),
+            Weight::IfAsked => {}
+            Weight::Doubt | Weight::Refusal => self
+                .problems
+                .push(format!("\u{201c}{step}\u{201d}: {label}: {why}")),
+        }
         if weight == Weight::Doubt {
             self.possible = predict::worse(self.possible, Finding::Unknown);
         }
         self.has_wrong_answer |= weight == Weight::Refusal;
-        print(&format!("  {label}: {why}\n"))
     }
 
     fn add_prediction(&mut self, step: &str, predicted: StepPrediction) {
@@ -235,19 +257,9 @@ impl Findings {
         }
     }
 
-    /// The worst come last, where they stay on the screen.
-    fn list(&self) {
-        if !self.warnings.is_empty() || !self.problems.is_empty() {
-            tell!("firstlight: the dry run has found:");
-        }
-        for line in self.warnings.iter().chain(&self.problems) {
-            tell!("  {line}");
-        }
-    }
-
     /// Says what the findings mean for the run.
     fn exit(&self, refusal: Option<&Refusal>) -> Exit {
-        if let Some(Refusal { why, .. }) = refusal {
+        if let Some(why) = refusal.and_then(|refusal| refusal.why.lines().next()) {
             tell!("firstlight: the run would be refused before its first change: {why}");
         }
         match (refusal.map(|refusal| refusal.exit), self.possible) {
@@ -257,10 +269,7 @@ impl Findings {
             }
             (Some(Exit::Unknown), Finding::Fails) => Exit::Unhealthy,
             (Some(exit), _) => exit,
-            (None, Finding::Holds) => {
-                tell!("firstlight: nothing is known to stop the run");
-                Exit::Done
-            }
+            (None, Finding::Holds) => Exit::Done,
             (None, Finding::Fails) => {
                 tell!("firstlight: some actions would fail: fix them before the run");
                 Exit::Unhealthy
