@@ -71,7 +71,13 @@
       title: What do you want to do?
       type: choice
       choices:
-        - { choice: restore, shown: continue, means: "recovers the log if that is possible, or restores a backup" }
+        - choice: restore
+          shown: continue
+          means: recovers the log if that is possible, or restores a backup
+          advised:
+            all:
+              - { text: "{{ outputs.verdict.decision }}", is: [survivor, reinitialize] }
+              - { text: "{{ outputs.final.decision }}", is: [survivor, reinitialize] }
         - { choice: do not restore, shown: end without a restore, means: "restores nothing, and changes no log" }
   ends:
     when: { text: "{{ inputs.course_at_rest }}", is: [do not restore] }

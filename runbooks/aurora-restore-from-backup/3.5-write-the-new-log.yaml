@@ -114,6 +114,7 @@
     - id: list-sent
       text: The owners have been told.
       when: { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }
+      in_person: true
     - { id: orphans, text: I accept that no scheduler will manage the orphaned tasks., when: leaves_orphans, in_person: true }
   danger: destroys
   confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }

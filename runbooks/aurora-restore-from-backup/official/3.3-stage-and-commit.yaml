@@ -186,6 +186,7 @@
     - id: list-sent
       text: The owners have been told.
       when: { not: { say: no task is killed, text: "{{ outputs.doomed.kills }}", is: ["0"] } }
+      in_person: true
     - { id: orphans, text: I accept that no scheduler will manage the orphaned tasks., when: leaves_orphans, in_person: true }
   danger: point_of_no_return
   confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.total }}" }

@@ -36,7 +36,8 @@ steps:
     To recover the log, go back to “Recover the log, or restore a backup?”. If you go on, the old logs are renamed with the
     others and kept, and you choose a backup, with or without the log's later changes.
   by_hand: Decide, and write down why.
-  when: { all: [can_recover_log, { say: you did not choose to repair it, not: repairs_log }] }
+  # An answers file gets here only with a plan that it has named.
+  when: { all: [can_recover_log, { say: you did not choose to repair it, not: repairs_log }, { not: has_limit }] }
   decision:
     headline: The log can still be recovered. Give it up?
     warns: true
