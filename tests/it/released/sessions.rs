@@ -62,7 +62,7 @@ fn resume_with_team(release: &str, id: &str, answers: &str, check: &str) -> Opti
     let (requests, checked) = printed.split_once("\n\n").unwrap();
     let (_, later) = requests
         .split_once(r#""DELETE", "/silences/41""#)
-        .expect(requests);
+        .unwrap_or_else(|| panic!("{requests}"));
     assert!(
         later.contains("/chat") && later.contains("is UP"),
         "{requests}"
