@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: ${{ inputs.all && 180 || 90 }}
     # The tests use Debian's packages, and need root for mounts and network namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
@@ -35,7 +35,7 @@ jobs:
 
   dependencies:
     runs-on: ubuntu-latest
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v4
       - uses: taiki-e/install-action@v2
@@ -45,7 +45,7 @@ jobs:
 
   crates:
     runs-on: ubuntu-latest
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v4
       - run: cargo package --workspace --locked

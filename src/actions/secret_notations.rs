@@ -64,11 +64,7 @@ pub fn match_notations(
         b'\\' => decode_backslash(text, at, &mut emit),
         b'\'' | b'"' | b'$' if accepts(char::from(first)) => {
             // Quotes within a shell's single quotes, in SQL, YAML and CSV, and in Compose files.
-            for quoted in [
-                &[b'\'', b'\\', b'\'', b'\''][..],
-                b"'\"'\"'",
-                &[first, first],
-            ] {
+            for quoted in [&br"'\''"[..], b"'\"'\"'", &[first, first]] {
                 emit(match_bytes(text, at, quoted, char::from(first)));
             }
         }

@@ -268,8 +268,7 @@ impl LockLocation {
             let (who, copy) = (contents.next().flatten(), contents.next().flatten());
             let text = who
                 .as_ref()
-                .map(|who| String::from_utf8_lossy(&who.bytes).into_owned())
-                .unwrap_or_default();
+                .map_or_default(|who| String::from_utf8_lossy(&who.bytes).into_owned());
             if !describes_claim(&text, &claim.owner) && tries < TRIES {
                 // The owner is just changing.
                 sleep(PAUSE).await;
@@ -283,7 +282,7 @@ impl LockLocation {
                 host: self.name.clone(),
                 path: self.path.clone(),
                 owner: LockOwner::parse(&claim.owner, &text),
-                journal_copy: copy.map(|copy| copy.bytes).unwrap_or_default(),
+                journal_copy: copy.map_or_default(|copy| copy.bytes),
                 silent_for,
                 attributes: who.map(|who| who.stat.attributes),
             }));

@@ -138,10 +138,7 @@ fn with_full_stop(arg: Arg) -> Arg {
 }
 
 fn about(command: &Command) -> String {
-    command
-        .get_about()
-        .map(ToString::to_string)
-        .unwrap_or_default()
+    command.get_about().map_or_default(ToString::to_string)
 }
 
 fn render_groups(command: &Command) -> String {

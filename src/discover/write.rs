@@ -56,10 +56,7 @@ pub fn write(
             meaning: what,
         } in &draft.missing
         {
-            let on = host
-                .as_ref()
-                .map(|host| format!(" on {host}"))
-                .unwrap_or_default();
+            let on = host.as_ref().map_or_default(|host| format!(" on {host}"));
             page.hanging("  ? ", &format!("{name}{on}: {what}"));
         }
         exit = Exit::Unknown;

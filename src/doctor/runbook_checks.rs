@@ -85,12 +85,10 @@ pub fn unreadable_values(runbooks: &[Runbook], file: &str, inventory: &Inventory
         for wrong in locate::unreadable_values(runbook, file, inventory, Mode::Recovery).0 {
             let line = wrong
                 .position
-                .map(|place| format!(", line {}", place.line))
-                .unwrap_or_default();
+                .map_or_default(|place| format!(", line {}", place.line));
             let reads = wrong
                 .suggestion
-                .map(|reads| format!("; {reads}"))
-                .unwrap_or_default();
+                .map_or_default(|reads| format!("; {reads}"));
             let summary = format!("{}: {}", wrong.path, wrong.message);
             let advice = format!("correct it in {file}{line}; no session starts before{reads}");
             rows.push(CheckKind::Inventory.bad(summary).with_advice(advice));

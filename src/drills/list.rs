@@ -86,7 +86,7 @@ impl DrillRow {
         let result = record.result.unwrap_or_default();
         Ok(Some(Self {
             session: listing.id.clone(),
-            began: began_ms.map(engine::journal::utc_text).unwrap_or_default(),
+            began: began_ms.map_or_default(engine::journal::utc_text),
             began_ms,
             loss_unit: setup.system(&record.system).loss_unit(),
             system: record.system,

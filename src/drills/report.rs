@@ -74,10 +74,7 @@ fn drill_section(
     }
     let debrief = fs::read_to_string(dir.path().join(DEBRIEF_FILE)).unwrap_or_default();
     Ok(Some(DrillSection {
-        people: record
-            .result
-            .map(|result| result.people)
-            .unwrap_or_default(),
+        people: record.result.map_or_default(|result| result.people),
         debrief: debrief.lines().map(str::to_owned).collect(),
         drills: list::comparable_drills(sessions, id, &record.system, setup)?,
     }))

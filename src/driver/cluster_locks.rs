@@ -418,8 +418,7 @@ pub fn describe_lock(lock: &FoundLock) -> String {
     });
     let silent = lock
         .silent_for
-        .map(|silent| format!("; last active {} ago", words::std_duration(silent)))
-        .unwrap_or_default();
+        .map_or_default(|silent| format!("; last active {} ago", words::std_duration(silent)));
     format!("{operator} on {machine}, since {since}: session {session}, {status}{silent}")
 }
 

@@ -49,6 +49,5 @@ pub fn prompt(question: &str) -> io::Result<Option<String>> {
 
 /// Returns an optional part of a sentence with the separator before it.
 pub fn prefixed(separator: &str, part: Option<impl Display>) -> String {
-    part.map(|part| format!("{separator}{part}"))
-        .unwrap_or_default()
+    part.map_or_default(|part| format!("{separator}{part}"))
 }

@@ -149,6 +149,10 @@ pub(crate) fn config(
             }
         }
     }
+    #[expect(
+        deprecated,
+        reason = "ring lacks only the post-quantum key exchange, which no cluster requires"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()

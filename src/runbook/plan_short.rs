@@ -14,9 +14,7 @@ const HOST: &str = "<host>";
 /// Returns the items that are no branches.
 pub fn short(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> String {
     let context = RowContext::new(runbook, inventory, known);
-    let cluster = inventory
-        .map(|inventory| format!(", on {}", inventory.cluster))
-        .unwrap_or_default();
+    let cluster = inventory.map_or_default(|inventory| format!(", on {}", inventory.cluster));
     let mut lines = vec![
         format!("{}{cluster}: the usual route, by hand", runbook.title),
         "Fill in each <value>. Go on only if the check passes on every host. Without --short, you get".to_owned(),

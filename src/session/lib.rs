@@ -260,7 +260,7 @@ impl Report {
 
     #[must_use]
     pub fn with_cause(mut self, cause: Cause) -> Self {
-        self.cause = Some(cause).filter(|_| self.finding != Finding::Holds);
+        self.cause = (self.finding != Finding::Holds).then_some(cause);
         self
     }
 

@@ -18,19 +18,9 @@ mod pty;
 mod recovery;
 mod replay;
 mod replog;
-#[expect(
-    dead_code,
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "made for tests, which use all of it"
-)]
+#[expect(dead_code, reason = "made for tests, which use all of it")]
 #[path = "../it/hosts/ssh/rig.rs"]
 mod rig;
-#[expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a measurement that cannot be made panics"
-)]
 mod ssh;
 mod table;
 mod verify;

@@ -1,10 +1,5 @@
 //! All integration tests in one binary. Most folders test the folder of `src` with the same name.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::too_many_lines,
-    reason = "a test that cannot go on panics, in its helpers as well; a long one tells one story"
-)]
+#![expect(clippy::too_many_lines, reason = "a long test tells one story")]
 
 mod actions;
 mod adversary;

@@ -1,10 +1,5 @@
 //! Helpers for the tests of several packages.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::missing_panics_doc,
-    reason = "a test that cannot go on panics"
-)]
+#![expect(clippy::missing_panics_doc, reason = "a test that cannot go on panics")]
 
 pub mod aurora;
 pub mod master_state;

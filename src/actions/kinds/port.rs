@@ -182,6 +182,10 @@ impl Probe for Port {
 
 /// Reads an address that is in a file of the host, as the Mesos library does. Sites use such a file to hide a password,
 /// so no message quotes its content.
+#[expect(
+    clippy::result_large_err,
+    reason = "the error is the result of the check"
+)]
 async fn follow_files(
     context: &Context<'_>,
     mut address: MasterAddress,

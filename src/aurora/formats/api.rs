@@ -159,8 +159,7 @@ pub fn query_arg(query: &TaskQuery) -> Struct {
 pub fn query_from_args(args: &Struct) -> TaskQuery {
     args.get_struct(1)
         .cloned()
-        .map(TaskQuery::from_struct)
-        .unwrap_or_default()
+        .map_or_default(TaskQuery::from_struct)
 }
 
 /// Returns whether a name may be staged. A scheduler accepts any path that starts at its backup directory, `../`

@@ -78,7 +78,7 @@ impl<'a> TaskBrief<'a> {
         let assigned = &task.assigned_task;
         let config = assigned.task.as_ref();
         let (role, environment, name) = config.and_then(TaskConfig::job_parts).unwrap_or_default();
-        let (cpus, ram_mb, disk_mb) = config.map(TaskConfig::resources_flat).unwrap_or_default();
+        let (cpus, ram_mb, disk_mb) = config.map_or_default(TaskConfig::resources_flat);
         Self {
             id: &assigned.task_id,
             role,

@@ -97,7 +97,7 @@ impl ConsistencyCheck {
         let summary = update.summary();
         match (began, summary) {
             (None, _) => {
-                let name = summary.map(JobUpdateSummary::name).unwrap_or_default();
+                let name = summary.map_or_default(JobUpdateSummary::name);
                 self.found.push(Inconsistency::UpdateWithoutEvent(name));
             }
             (Some(began), Some(summary))

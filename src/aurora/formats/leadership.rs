@@ -279,8 +279,7 @@ fn describe_span(span: &LeaderSpan) -> String {
     let node = span
         .leading_node
         .as_ref()
-        .map(|name| format!(" ({})", truncate_name(name)))
-        .unwrap_or_default();
+        .map_or_default(|name| format!(" ({})", truncate_name(name)));
     format!(
         "{time} {prefix}{}{node}, for {}",
         span.status.describe(),

@@ -103,7 +103,7 @@ fn add_lost_jobs(outputs: &mut Value, prediction: Option<&Value>) {
         return;
     };
     if lacking(outputs, "lost_jobs").is_some() {
-        let prediction = prediction.map(ImpactOutputs::read).unwrap_or_default();
+        let prediction = prediction.map_or_default(ImpactOutputs::read);
         counted.lost_jobs = jobs_by_id(&counted, &prediction);
         add(outputs, "lost_jobs", counted.lost_jobs.to_json());
     }
@@ -127,10 +127,7 @@ fn jobs_by_id(counted: &CountedTasks, prediction: &ImpactOutputs) -> Vec<Counted
         };
         let job = by_job.entry(name).or_insert_with(|| CountedJob {
             job: name.clone(),
-            owners: matching
-                .last()
-                .map(|job| job.owners.clone())
-                .unwrap_or_default(),
+            owners: matching.last().map_or_default(|job| job.owners.clone()),
             ..CountedJob::default()
         });
         job.tasks += 1;

@@ -306,7 +306,7 @@ fn make_plan(options: &Options) -> Result<ClusterPlan> {
     Ok(ClusterPlan {
         format: FORMAT,
         cluster: "practice".to_owned(),
-        scenario: Some(options.scenario).filter(|_| !options.hide_scenario),
+        scenario: (!options.hide_scenario).then_some(options.scenario),
         release: options.release,
         seed: options.seed,
         tasks: options.tasks,

@@ -76,7 +76,7 @@ pub fn write(layout: &Layout, plan: &ClusterPlan, scenario: Scenario) -> Result<
 
 /// Returns the last line of a scheduler's log before the damage: the last write to its replica.
 fn last_line(position: usize) -> String {
-    let at = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f");
+    let at = jiff::ZonedDateTime::now().strftime("%m%d %H:%M:%S%.6f");
     format!("I{at}     1 replica.cpp:537] Replica received write request for position {position}\n")
 }
 
@@ -91,14 +91,14 @@ fn write_backups(layout: &Layout, plan: &ClusterPlan, history: &mut ClusterHisto
             continue;
         };
         let at = jiff::Timestamp::from_millisecond(backup.at_ms).unwrap_or_default();
-        let name = file_name(&at.to_zoned(jiff::tz::TimeZone::system()));
+        let name = file_name(&at.to_zoned_datetime(jiff::tz::TimeZone::system()));
         let path = layout.home(&scheduler.name).backup_dir().join(name);
         fs::write(&path, backup.encode_with(&mut history.bulk, encode_struct))
             .and_then(|()| {
                 File::options()
                     .write(true)
                     .open(&path)?
-                    .set_modified(at.into())
+                    .set_modified(at.try_into().map_err(std::io::Error::other)?)
             })
             .context("writing", &path)?;
     }
@@ -117,8 +117,7 @@ fn master_state(
         webui_url: plan
             .schedulers
             .first()
-            .map(|first| format!("http://{}", first.http_address()))
-            .unwrap_or_default(),
+            .map_or_default(|first| format!("http://{}", first.http_address())),
         registered_time: registered,
         reregistered_time: registered,
         failover_timeout: FAILOVER_SECONDS,

@@ -280,7 +280,7 @@ impl<'a> Import<'a> {
                 &format!("`{name}` is not copied. Set up this login in your ssh configuration"),
             );
         }
-        let to = user.map(|user| user + "@").unwrap_or_default() + &address;
+        let to = user.map_or_default(|user| user + "@") + &address;
         Ok(Reach::Ssh(SshReach {
             to,
             port,

@@ -398,9 +398,7 @@ fn unknown_ids(
         .filter(|name| !known.contains(&name.as_str()));
     let problems = names.map(|name| {
         let suggestion = did_you_mean(&name, known.iter().copied());
-        let suggestion = suggestion
-            .map(|suggestion| format!(" ({suggestion})"))
-            .unwrap_or_default();
+        let suggestion = suggestion.map_or_default(|suggestion| format!(" ({suggestion})"));
         format!("{key}: the runbook has no {what} `{name}`{suggestion}")
     });
     problems.collect()

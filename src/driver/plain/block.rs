@@ -21,8 +21,7 @@ pub(super) fn choose(state: &State, words: &str) -> Result<BlockChoice, String> 
     let (named, others): (Vec<_>, Vec<_>) = words.split_whitespace().partition(is_host);
     let blocks = hosts
         .first()
-        .map(|host| state.blocks_on(model, host))
-        .unwrap_or_default();
+        .map_or_default(|host| state.blocks_on(model, host));
     let index = match others[..] {
         [] if blocks.len() <= 1 => 0,
         [number] if let Ok(number @ 1..) = number.parse::<usize>() => number - 1,
@@ -110,8 +109,7 @@ impl Dialogue {
                 let handle = self.handle.clone();
                 let rest = choice
                     .question(state)
-                    .map(|question| question.rest)
-                    .unwrap_or_default();
+                    .map_or_default(|question| question.rest);
                 let result =
                     tokio::task::spawn_blocking(move || ui::run_block(&handle, command, &rest))
                         .await;

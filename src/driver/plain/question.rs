@@ -128,11 +128,10 @@ fn next_of_step(state: &State, question: &StepQuestion<'_>) -> Option<LineQuesti
                 state
                     .skippable_sections()
                     .first()
-                    .map(|section| wrapped(
+                    .map_or_default(|section| wrapped(
                         "",
                         &format!(":S skips “{}”, if it does not apply.", section.title)
-                    ))
-                    .unwrap_or_default(),
+                    )),
                 optional_secrets(state, &model.inputs),
                 if model.is_manual() {
                     "Answer when you have done it. "
@@ -184,8 +183,7 @@ pub fn secret_question(state: &State, step: Option<&StepId>, input: &Input) -> L
 
 fn input_help(state: &State, input: &Input) -> String {
     let help = input.help.as_ref();
-    help.map(|help| wrapped("", RenderContext::local(state).display(help).trim_end()))
-        .unwrap_or_default()
+    help.map_or_default(|help| wrapped("", RenderContext::local(state).display(help).trim_end()))
 }
 
 /// Optional secrets, with the command to enter them.
@@ -251,9 +249,7 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<LineQues
         );
     }
     let index = preset.and_then(|preset| offered.iter().position(|offer| offer.value == preset));
-    let default = index
-        .map(|index| format!(" [{}]", index + 1))
-        .unwrap_or_default();
+    let default = index.map_or_default(|index| format!(" [{}]", index + 1));
     let is_pick = matches!(input.kind, InputKind::Pick { .. });
     // The decision has only shown the answers to the first question.
     let first = decision_question(state, model).map(|first| &first.id);

@@ -291,9 +291,7 @@ fn repair_commands(cluster: &ComparedMembers<'_>, unlisted: &Unlisted) -> Vec<St
         .members
         .iter()
         .find(|member| !member.frees_space.is_empty());
-    let mut commands = full
-        .map(|member| member.frees_space.clone())
-        .unwrap_or_default();
+    let mut commands = full.map_or_default(|member| member.frees_space.clone());
     let mut silent = cluster.silent_members();
     silent.extend(unlisted.with(|sign| sign == UnlistedSign::Silent));
     let serving = cluster.members.iter().find(|member| {

@@ -98,9 +98,7 @@ pub(crate) async fn commit_argument(
     let (log, last) = (files.whole(), ends.last_to_replay(files.whole()));
     // A cut would hide the damage, and the result would pass for the member's whole data.
     let ending = LogEnding::new(log, None, last).filter(|_| !log.is_cut && last > log.committed());
-    Ok(ending
-        .map(|ending| bytes_argument(ending.offset, &ending.records))
-        .unwrap_or_default())
+    Ok(ending.map_or_default(|ending| bytes_argument(ending.offset, &ending.records)))
 }
 
 /// A place, and bytes for `printf %b`.

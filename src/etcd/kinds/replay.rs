@@ -110,9 +110,7 @@ pub(crate) fn log_arguments(
     Ok([
         bytes_argument(ending.offset, &ending.records),
         log.files.iter().map(|(_, file)| &file.name).joined(" "),
-        start
-            .map(|start| bytes_argument(start.file_name(), &start.file()))
-            .unwrap_or_default(),
+        start.map_or_default(|start| bytes_argument(start.file_name(), &start.file())),
     ])
 }
 

@@ -65,7 +65,7 @@ pub(crate) async fn run(
     };
     let compare = |result: &Database| {
         let with = |log| Comparison::of_replay(log, ends.last_to_replay(log), result);
-        member.log().map(with).unwrap_or_default()
+        member.log().map_or_default(with)
     };
     let mut found = None;
     if let Some(rescue) = member.rewound()

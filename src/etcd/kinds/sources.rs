@@ -478,10 +478,7 @@ pub fn report(survey: &SourceSurvey, later: Vec<LaterEntry>, chosen: Option<&Cho
     let outputs = SourcesOutputs {
         unfit,
         can_choose: !(choices.is_empty() || ranking.is_split),
-        file_on: agreed
-            .or(best)
-            .map(|one| one.file_on.clone())
-            .unwrap_or_default(),
+        file_on: agreed.or(best).map_or_default(|one| one.file_on.clone()),
         agreed: agreed.map(|one| one.id.clone()),
         stands: chosen.is_some() && differs.is_none(),
         better: differs.is_some()

@@ -86,7 +86,7 @@ impl ShellHost {
             &[
                 &quote_path(&staged_path(target))?,
                 &quote_path(target)?,
-                &attributes.as_ref().map(attribute_words).unwrap_or_default(),
+                &attributes.as_ref().map_or_default(attribute_words),
             ],
         );
         self.change(

@@ -181,8 +181,7 @@ impl ScriptOutput<'_> {
 pub(super) fn last_line(stderr: &[u8]) -> String {
     let lines = clean::lines(stderr, usize::MAX);
     let last = lines.iter().rfind(|line| !line.is_blank());
-    last.map(|line| line.trimmed().to_string())
-        .unwrap_or_default()
+    last.map_or_default(|line| line.trimmed().to_string())
 }
 
 /// Runs a script that only reads, or that needs no check of the machine.

@@ -112,8 +112,7 @@ impl PracticeSystem {
             Self::Shipped(shipped) => shipped.name.to_owned(),
             Self::Own(dir) => dir
                 .file_name()
-                .map(|name| text::clean::line(name.as_encoded_bytes()).to_string())
-                .unwrap_or_default(),
+                .map_or_default(|name| text::clean::line(name.as_encoded_bytes()).to_string()),
         }
     }
 

@@ -318,8 +318,7 @@ impl Inventory {
     pub fn hosts_of(&self, group: &GroupName) -> Vec<HostName> {
         self.groups
             .get(group)
-            .map(|group| group.hosts.iter().map(|host| host.name.clone()).collect())
-            .unwrap_or_default()
+            .map_or_default(|group| group.hosts.iter().map(|host| host.name.clone()).collect())
     }
 
     /// Returns a host's variable: its own, or else its group's, or else the cluster's. `name` always exists.

@@ -89,7 +89,7 @@ pub fn written_blocks(instructions: &str) -> Vec<WrittenBlock> {
                 let own = languages
                     .iter()
                     .position(|(text, _)| text.trim_end() == code.trim_end());
-                let language = own.map(|at| languages.remove(at).1).unwrap_or_default();
+                let language = own.map_or_default(|at| languages.remove(at).1);
                 let parts = parts_of(code, &language, &std::mem::take(&mut before));
                 all.push(WrittenBlock {
                     code: code.clone(),

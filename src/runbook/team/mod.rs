@@ -126,7 +126,7 @@ fn steps_at(team: &Runbook, point: Point) -> Vec<Step> {
         .phases
         .iter()
         .find(|phase| phase.id.as_str() == point.key());
-    let mut steps = phase.map(|phase| phase.steps.clone()).unwrap_or_default();
+    let mut steps = phase.map_or_default(|phase| phase.steps.clone());
     for step in &mut steps {
         own_names::prefix_ids(step);
         // A team's service can neither hold up the recovery, nor prove that the cluster is down.

@@ -366,8 +366,7 @@ impl State {
     ) -> ApplyResult {
         let actions = self
             .runbook_step(step)
-            .map(|model| model.actions.as_slice())
-            .unwrap_or_default();
+            .map_or_default(|model| model.actions.as_slice());
         let action_count = actions.len();
         // What is read before a change cannot be read afterwards.
         let last_reads = actions

@@ -111,7 +111,7 @@ impl State {
                     answer: name
                         .filter(is_named)
                         .or_else(|| exact_answer(input, &entries, entry))?,
-                    means: problem.map(|problem| problem.0).unwrap_or_default(),
+                    means: problem.map_or_default(|problem| problem.0),
                 })
             });
             return ways.collect();

@@ -616,8 +616,7 @@ impl<'a> RenderContext<'a> {
             "current_operator" => self.state.current_operator.clone(),
             "mode" => opened.mode.as_str().to_owned(),
             "started" => jiff::Timestamp::from_millisecond(self.state.session.opened_at.utc_ms)
-                .map(|at| at.to_string())
-                .unwrap_or_default(),
+                .map_or_default(|at| at.to_string()),
             "ending" => match &self.state.lifecycle {
                 SessionLifecycle::Ending {
                     why: EndReason::Abandoned { .. },

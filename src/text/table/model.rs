@@ -184,8 +184,7 @@ impl Table {
     pub(super) fn kind(&self, column: usize) -> ColumnKind {
         self.columns
             .get(column)
-            .map(|column| column.kind)
-            .unwrap_or_default()
+            .map_or_default(|column| column.kind)
     }
 
     /// Returns the number of rows.

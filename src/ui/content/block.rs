@@ -88,8 +88,7 @@ impl BlockChoice {
         let hosts = state.block_hosts(model);
         let blocks = hosts
             .first()
-            .map(|host| state.blocks_on(model, host))
-            .unwrap_or_default();
+            .map_or_default(|host| state.blocks_on(model, host));
         let open =
             parts_of(&blocks, index).find(|part| !has_succeeded(state, &model.id, *part, None));
         Self::new(state, model, open.unwrap_or(index))
@@ -127,8 +126,7 @@ impl BlockChoice {
         );
         model
             .zip(host)
-            .map(|(model, host)| state.blocks_on(model, host))
-            .unwrap_or_default()
+            .map_or_default(|(model, host)| state.blocks_on(model, host))
     }
 
     fn block(&self, state: &State) -> Result<CodeBlock, String> {

@@ -121,9 +121,7 @@ impl<'a> Decision<'a> {
             is_bad_news: decision.warns
                 || context.render_if_known(decision.alert.as_ref()).is_some()
                 || model.danger >= Danger::Destroys,
-            reason: reason
-                .map(|text| single_spaced(&context.display(text)))
-                .unwrap_or_default(),
+            reason: reason.map_or_default(|text| single_spaced(&context.display(text))),
             costs: Costs {
                 rows,
                 warnings: warnings(state, pending),
@@ -173,11 +171,7 @@ pub fn facts(state: &State, decision: &DecisionScreen) -> Vec<Fact> {
 fn evidence(state: &State, decision: &DecisionScreen) -> Vec<(Fact, bool)> {
     let mut all = Vec::new();
     for (label, id) in &decision.evidence {
-        for (report, hosts) in state
-            .step(id)
-            .map(model::grouped_reports)
-            .unwrap_or_default()
-        {
+        for (report, hosts) in state.step(id).map_or_default(model::grouped_reports) {
             let is_of_hosts = hosts.iter().any(|host| host.as_str() != LOCAL);
             let text = only_if(is_of_hosts, model::host_list(&hosts) + ": ") + report;
             all.push((Fact::new(label, &text), is_of_hosts));

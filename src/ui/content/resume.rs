@@ -87,5 +87,5 @@ pub fn question_id(situation: Situation<'_>, ui: &UiState) -> Option<QuestionId>
         && !ui.shows_details
         && !is_checking(situation, ui)
         && state.problem(situation.now).is_none();
-    Some((state.position(&step.id)?, u64::MAX - 1)).filter(|_| is_shown)
+    is_shown.then_some((state.position(&step.id)?, u64::MAX - 1))
 }

@@ -57,7 +57,7 @@ impl DialogContent for Checklist {
             doc.text(TextRole::Strong, &section.heading());
             for item in section.items {
                 let (symbol, role) = item_mark(doc.theme, &item);
-                let time = item.took_ms.map(text::words::clock).unwrap_or_default();
+                let time = item.took_ms.map_or_default(text::words::clock);
                 let line = format!(
                     "{:<28} {time:<5}  {}",
                     item.title,

@@ -19,7 +19,7 @@ const FRAME_SECONDS: usize = 4;
 /// Draws frames of one size as a picture that shows them in turn. Screen readers get the title. A viewer that does not
 /// animate shows the first frame.
 pub fn snapshot_svg(frames: &[Buffer], title: &str) -> String {
-    let area = frames.first().map(|buffer| buffer.area).unwrap_or_default();
+    let area = frames.first().map_or_default(|buffer| buffer.area);
     let width = usize::from(area.width) * CELL_WIDTH + 2 * MARGIN;
     let height = usize::from(area.height) * CELL_HEIGHT + 2 * MARGIN;
     let groups = frames.iter().enumerate().map(|(index, buffer)| {
@@ -58,7 +58,7 @@ fn frame(buffer: &Buffer) -> String {
 
 /// Neighbouring cells with the same style become one text that is stretched to their width.
 fn elements(run: &[Cell], left: usize, top: usize) -> String {
-    let (foreground, background, modifier) = run.first().map(cell_style).unwrap_or_default();
+    let (foreground, background, modifier) = run.first().map_or_default(cell_style);
     let width = run.len() * CELL_WIDTH;
     let text: String = run.iter().map(Cell::symbol).collect();
     let rect = background.map(|background| format!("<rect x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{CELL_HEIGHT}\" fill=\"{background}\"/>\n"));

@@ -120,11 +120,7 @@ pub struct Binding {
 impl Binding {
     /// The name of its first key.
     pub fn key_name(&self) -> String {
-        self.keys
-            .first()
-            .copied()
-            .map(KeyCombo::name)
-            .unwrap_or_default()
+        self.keys.first().copied().map_or_default(KeyCombo::name)
     }
 }
 

@@ -125,7 +125,7 @@ fn step_entry(
         None => prefixed(" in ", step.worked_ms.map(duration)),
     };
     TimelineItem {
-        when: when.map(|at| report.clock(at)).unwrap_or_default(),
+        when: when.map_or_default(|at| report.clock(at)),
         tone: match step.status {
             "done" => Tone::Good,
             "failed" | "blocked" | "in doubt" => Tone::Bad,

@@ -464,11 +464,7 @@ fn known_facts(state: &State, model: &Step, step: &StepState) -> Vec<DecisionFac
             facts.push(new_fact(&fact.label, fact.text));
         }
         for (label, id) in &decision.evidence {
-            for (report, hosts) in state
-                .step(id)
-                .map(model::grouped_reports)
-                .unwrap_or_default()
-            {
+            for (report, hosts) in state.step(id).map_or_default(model::grouped_reports) {
                 let seen = match hosts.as_slice() {
                     [host] if host.as_str() == LOCAL => report.clone(),
                     _ => format!("{}: {report}", hosts.iter().joined(", ")),

@@ -313,8 +313,7 @@ fn describe_losses(state: &State, summary: &SessionSummary, losses: &Losses, now
     };
     let amount = losses
         .predicted()
-        .map(|prediction| prediction.loss.say(Topic::Amount))
-        .unwrap_or_default();
+        .map_or_default(|prediction| prediction.loss.say(Topic::Amount));
     let (title, at) = (&clock.title, utc_time(clock.at_ms));
     match ahead {
         Some(_) => format!("nothing yet. {amount}; the {title} comes at {at}"),

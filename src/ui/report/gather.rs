@@ -81,8 +81,7 @@ fn empty_report(records: &[JournalRecord], state: &State) -> SessionReport {
         records: records.len() as u64,
         head: records
             .last()
-            .map(|record| record.hash.to_string())
-            .unwrap_or_default(),
+            .map_or_default(|record| record.hash.to_string()),
         summary,
         drill: None,
         decisions: decisions::gather(records, state),

@@ -61,9 +61,7 @@ impl Leftovers {
                 host: excluded.host.clone(),
                 at: excluded.at.into(),
                 reason: excluded.reason.clone(),
-                todo: follow_up
-                    .map(|follow_up| follow_up.tasks.clone())
-                    .unwrap_or_default(),
+                todo: follow_up.map_or_default(|follow_up| follow_up.tasks.clone()),
                 seen_to: excluded.repair_note.clone(),
                 when: state.when_to_repair(&excluded.host),
                 missed: state.missed_changes(&excluded.host),

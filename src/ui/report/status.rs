@@ -642,23 +642,19 @@ impl Losses {
     }
 
     pub fn facts(&self) -> LossFacts {
-        self.to_tell()
-            .map(|impact| impact.loss.facts())
-            .unwrap_or_default()
+        self.to_tell().map_or_default(|impact| impact.loss.facts())
     }
 
     /// Words a part of that loss; empty if there is none.
     pub fn say(&self, topic: Topic) -> String {
         self.to_tell()
-            .map(|impact| impact.loss.say(topic))
-            .unwrap_or_default()
+            .map_or_default(|impact| impact.loss.say(topic))
     }
 
     /// The same for what only the prediction of a commit knows.
     pub fn say_committed(&self, topic: Topic) -> String {
         self.committed()
-            .map(|impact| impact.loss.say(topic))
-            .unwrap_or_default()
+            .map_or_default(|impact| impact.loss.say(topic))
     }
 
     /// The losses that the final checks found; empty without such a check.

@@ -77,8 +77,7 @@ fn current(fixture: &Fixture) -> String {
     fixture
         .state
         .current_step()
-        .map(|step| step.id.to_string())
-        .unwrap_or_default()
+        .map_or_default(|step| step.id.to_string())
 }
 
 #[test]

@@ -167,7 +167,7 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
     let changed = changed.map(|change| {
         (
             change.finished_at,
-            Some(change.is_start).filter(|_| !change.must_repeat),
+            (!change.must_repeat).then_some(change.is_start),
         )
     });
     let runs = seen

@@ -142,8 +142,7 @@ fn try_isolation(cluster: &mut Cluster, at: usize, isolation: &Isolation) -> Out
 /// Extracts the session from a name of the form `SESSION-ATTEMPT`.
 fn session_of(by: Option<&runbook::text::Text>) -> String {
     by.and_then(|by| by.as_str().rsplit_once('-'))
-        .map(|(session, _)| session.to_owned())
-        .unwrap_or_default()
+        .map_or_default(|(session, _)| session.to_owned())
 }
 
 /// False if another session blocks the start.

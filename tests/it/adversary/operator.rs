@@ -372,8 +372,7 @@ impl Simulation<'_> {
                 .sim
                 .state
                 .step(&step.id)
-                .map(|step| step.rows.clone())
-                .unwrap_or_default();
+                .map_or_default(|step| step.rows.clone());
             for row in rows.iter().filter(|row| row.by_hand.is_some()) {
                 self.do_by_hand(&step.id, &row.host);
             }

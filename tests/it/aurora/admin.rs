@@ -48,12 +48,7 @@ fn call_of(line: &str) -> Option<AdminCall> {
     let at = words
         .iter()
         .position(|word| word.starts_with("scheduler_"))?;
-    let arg = || {
-        words
-            .get(at + 2)
-            .map(|word| (*word).to_owned())
-            .unwrap_or_default()
-    };
+    let arg = || words.get(at + 2).map_or_default(|word| (*word).to_owned());
     Some(match words[at] {
         "scheduler_list_backups" => AdminCall::ListBackups,
         "scheduler_stage_recovery" => AdminCall::Stage(arg()),

@@ -1,9 +1,5 @@
 //! `firstlight backup …`: the real program on intact and damaged recorded backups, and the
 //! comparison of two backups.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     collections::BTreeSet,

@@ -1,7 +1,5 @@
 //! `can_start` on a stopped scheduler, with real files and sockets.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{fs, net::TcpListener, os::unix::fs::PermissionsExt as _, path::Path, sync::Arc};
 
 use serde_json::json;

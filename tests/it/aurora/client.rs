@@ -1,9 +1,4 @@
 //! The client against scripted servers on loopback: recorded answers, and servers that misbehave.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     io::{Read, Write},

@@ -1,9 +1,5 @@
 //! Malicious or broken servers: each kind of bad response is tested against each call. The error says what is wrong, no
 //! call exceeds its time limit, and an endless response is not read to the end.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     io::{Read, Write},

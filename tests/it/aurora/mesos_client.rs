@@ -1,8 +1,4 @@
 //! Fetching the master's state, from masters and from servers that are not masters.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, sync::Arc, time::Duration};
 
@@ -393,6 +389,7 @@ async fn a_certificate_with_only_a_common_name_counts_if_the_inventory_has_it() 
     let own = own
         .signed_by(&key, &Issuer::new(params, authority_key))
         .unwrap();
+    #[expect(deprecated, reason = "the program has the same provider")]
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let config = config
         .with_safe_default_protocol_versions()

@@ -46,6 +46,7 @@ pub fn mutual(name: &str, asks_who: bool) -> (String, ServerConfig, [String; 2])
         .unwrap()
         .signed_by(&key, &issuer)
         .unwrap();
+    #[expect(deprecated, reason = "the program has the same provider")]
     let provider = Arc::new(ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
@@ -261,6 +262,7 @@ async fn a_server_is_trusted_by_its_own_certificate() {
             params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
             params.self_signed(&key).unwrap()
         };
+        #[expect(deprecated, reason = "the program has the same provider")]
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
         let config = config
             .with_safe_default_protocol_versions()

@@ -1,8 +1,4 @@
 //! A session's lock and the copies of its journal. The hosts are local directories.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     fs,

@@ -1,7 +1,5 @@
 //! Aborts a shipped runbook after each of its changing steps, and compares the hosts' files with those before.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

@@ -1,8 +1,6 @@
 //! Bad input, a full disk and unreachable hosts. Each ends with a clear message and its own exit
 //! code, and nothing is lost.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{
     fs,
     net::{Ipv4Addr, TcpStream},

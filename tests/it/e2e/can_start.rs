@@ -1,7 +1,5 @@
 //! Schedulers that cannot start are named before the stop.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{fs, net::TcpListener, process::Command, time::Duration};
 
 use super::{

@@ -1,8 +1,6 @@
 //! A host dies before or during a session, and returns. The tests check which scheduler leads then,
 //! and with which state.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{path::PathBuf, time::Duration};
 
 use super::{

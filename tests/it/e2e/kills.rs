@@ -211,8 +211,7 @@ fn asides(log: &Path) -> usize {
     let name = format!(
         "{}.aside-",
         log.file_name()
-            .map(|name| name.to_string_lossy())
-            .unwrap_or_default()
+            .map_or_default(|name| name.to_string_lossy())
     );
     let Some(Ok(entries)) = log.parent().map(std::fs::read_dir) else {
         return 0;

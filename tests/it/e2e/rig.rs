@@ -1,8 +1,6 @@
 //! The fixture of every end-to-end test: a temporary directory, the program with a time limit, and
 //! a practice cluster that stops with the test.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{
     fs::File,
     io::{Read as _, Write as _},

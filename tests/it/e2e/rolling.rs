@@ -1,7 +1,5 @@
 //! A rolling restart of real servers, with a runbook that uses only the generic kinds.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{
     fs,
     io::{BufRead as _, BufReader, Write as _},

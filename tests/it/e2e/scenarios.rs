@@ -1,11 +1,5 @@
 //! Every scenario of the practice cluster, run without a terminal until the cluster is healthy.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::collections::BTreeSet;
 
 use serde_json::Value;

@@ -1,7 +1,5 @@
 //! One good copy of the log is left, and is copied to the other replicas.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::path::{Path, PathBuf};
 
 use super::{

@@ -312,7 +312,7 @@ pub fn with_secrets(dir: &std::path::Path, secrets: &[&str]) -> String {
 #[ignore = "long"]
 fn a_recovery_completes_if_secrets_are_parts_of_its_paths() {
     let dir = tempfile::tempdir().unwrap();
-    let year = jiff::Zoned::now().year().to_string();
+    let year = jiff::ZonedDateTime::now().year().to_string();
     for scenario in [SCENARIO, Scenario::CorruptLog] {
         let rig = Rig::up(scenario, 3);
         let team = with_secrets(

@@ -1,8 +1,6 @@
 //! The promise that a plan which is called ready runs to its end, on the sites of `tests/data/wrong-sites.yaml`.
 //! `FIRSTLIGHT_SITES=log_dir,mount` runs only the rows that contain one of these texts.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use std::{collections::BTreeMap, fs, process::Command};
 
 use serde::Deserialize;

@@ -1,9 +1,4 @@
 //! The journal: records read back as written, a crash leaves a prefix of them, and any other content is refused.
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     fs,

@@ -1,11 +1,5 @@
 //! Damages real databases page by page. Wherever the log covers the damage, the result is exact, or says that it is not.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::{collections::BTreeMap, fs};
 
 use fastrand::Rng;

@@ -1,11 +1,5 @@
 //! What a session proves on a real etcd: that the members have stopped, serve every key, and tell their watchers.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::{collections::BTreeMap, fs};
 
 use serde_json::json;

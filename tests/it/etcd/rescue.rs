@@ -1,11 +1,5 @@
 //! The rescue of a damaged database: each page of a recorded one, and each kind of page on a real etcd.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::fs;
 
 use serde_json::Value;

@@ -2,12 +2,6 @@
 //!
 //! `tests/data/etcd` has those of 3.5.16. `FIRSTLIGHT_RECORD=DIRECTORY` records them again, from the etcd on the `PATH`.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::{
     fs,
     io::{Read as _, Write as _},

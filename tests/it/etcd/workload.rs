@@ -1,11 +1,5 @@
 //! Seeded requests of every kind for a real etcd, also those that fail.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::{
     fs,
     io::{Read as _, Write as _},

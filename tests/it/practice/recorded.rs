@@ -3,12 +3,6 @@
 //! The tests compare the status, the headers that a client acts on, and the body. The body is compared completely if the
 //! practice scheduler has the exact state of the recording, and otherwise by its code, texts and result fields.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    reason = "a test that cannot go on fails"
-)]
-
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},

@@ -2,10 +2,6 @@
 //!
 //! A block of `text screen` is part of a snapshot of the wizard. In a block of `console`, the commands behind `$` run, and
 //! print the lines below them. In both, `…` stands for any text, and numbers and spacing may differ.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 

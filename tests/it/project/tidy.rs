@@ -1,9 +1,5 @@
 //! Rules that the compiler cannot enforce. Each rule is a row of a table. The manifests define which package may use
 //! which.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{fs, path::PathBuf};
 
@@ -80,7 +76,7 @@ const IMPURE: &[&str] = &[
     "std::process",
     "std::thread",
     "Timestamp::now",
-    "Zoned::now",
+    "ZonedDateTime::now",
     "async",
     "await",
     "fastrand",

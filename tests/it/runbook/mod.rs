@@ -578,7 +578,10 @@ fn what_pasting_leaves_in_a_file_is_named() {
     let shipped = runbook::shipped::RUNBOOKS.first().unwrap().yaml();
     let runbook = load_runbook("r.yaml", shipped.as_bytes()).unwrap();
     for end in ["\r", "\r\n"] {
-        assert!(load_runbook("r.yaml", shipped.replace('\n', end).as_bytes()).unwrap() == runbook);
+        assert_eq!(
+            load_runbook("r.yaml", shipped.replace('\n', end).as_bytes()).unwrap(),
+            runbook
+        );
     }
 }
 

@@ -1,7 +1,5 @@
 //! A group of steps finishes on one host before the next begins.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use serde_json::json;
 
 use super::sim::{Sim, World};

@@ -1,7 +1,5 @@
 //! The order of an abort: a restart comes after the change that it has loaded, and one host does not hold up the others.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
-
 use serde_json::{Value, json};
 
 use super::sim::{Sim, World};

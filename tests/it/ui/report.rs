@@ -1,8 +1,4 @@
 //! A session with many kinds of trouble: its journal must stay readable, and its report must say what happened.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{fs, io::Write as _, path::PathBuf};
 
@@ -379,7 +375,7 @@ fn a_journal_of_format_1_keeps_its_bytes_and_its_state() {
 fn a_journal_that_is_read_back_gives_the_same_state() {
     let sim = troubled();
     let (records, _) = read(journal_of(&sim).as_slice(), &data("none")).unwrap();
-    assert!(ordered_state(&fold(&records)) == ordered_state(&sim.replay()));
+    assert_eq!(ordered_state(&fold(&records)), ordered_state(&sim.replay()));
     assert_eq!(records.last().unwrap().seq, sim.state.seq);
 }
 

@@ -74,8 +74,7 @@ impl ShellState {
         for name in login.0.keys().filter(|name| !self.0.contains_key(*name)) {
             code.extend(
                 name.strip_prefix('$')
-                    .map(|name| format!("unset -v {name}\n"))
-                    .unwrap_or_default()
+                    .map_or_default(|name| format!("unset -v {name}\n"))
                     .bytes(),
             );
         }

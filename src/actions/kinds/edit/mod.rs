@@ -559,7 +559,7 @@ async fn restore(
         }));
     };
     let original = text_of(file, &saved).map_err(ActionError::Failed)?;
-    let current = current.map(|current| current.bytes).unwrap_or_default();
+    let current = current.map_or_default(|current| current.bytes);
     if current != saved.bytes {
         let expected = wanted.results(original);
         if expected.iter().all(|text| current != text.as_bytes()) {

@@ -465,8 +465,7 @@ fn reload_command(templates: &ServiceTemplates) -> Vec<Text> {
     templates
         .managed
         .as_ref()
-        .map(ManagedService::reload_command)
-        .unwrap_or_default()
+        .map_or_default(ManagedService::reload_command)
 }
 
 async fn run_if_given(
@@ -585,7 +584,7 @@ fn lock_file_text(
     by: Option<&Text>,
     was_blocked: bool,
 ) -> Result<String, String> {
-    let by = by.map(Text::as_str).unwrap_or_default();
+    let by = by.map_or_default(Text::as_str);
     let (session, attempt) = by.rsplit_once('-').unwrap_or((by, ""));
     let manager = match &templates.managed {
         Some(managed) => {

@@ -793,7 +793,7 @@ async fn stop(
         }
         ran => ran?,
     };
-    let lines = ran.as_ref().map(output_lines).unwrap_or_default();
+    let lines = ran.as_ref().map_or_default(output_lines);
     let summary = match ran {
         _ if templates.managed.is_some() => {
             wait_until_down(context, templates, name, ran.err(), stopping, watch).await?

@@ -352,7 +352,7 @@ mod tests {
                 wanted.map(|(finding, _)| finding),
                 "{signs:?}"
             );
-            let said = found.map(|(_, words)| words).unwrap_or_default();
+            let said = found.map_or_default(|(_, words)| words);
             assert!(
                 said.contains(wanted.map_or("", |(_, words)| words)),
                 "{said}"

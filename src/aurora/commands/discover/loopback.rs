@@ -14,8 +14,7 @@ pub(super) fn addresses_in(value: &str) -> Vec<HostPort> {
         Ok(MasterAddress::ZooKeeper { hosts, .. }) => hosts,
         _ => value
             .parse::<Ensemble>()
-            .map(|ensemble| ensemble.servers)
-            .unwrap_or_default(),
+            .map_or_default(|ensemble| ensemble.servers),
     };
     addresses.retain(|address| host::is_loopback(&address.host));
     addresses

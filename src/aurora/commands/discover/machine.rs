@@ -275,8 +275,7 @@ impl MachineReader<'_> {
         let root = scheduler
             .practice
             .as_ref()
-            .map(practice::PracticeHome::root)
-            .unwrap_or_default();
+            .map_or_default(practice::PracticeHome::root);
         let before = Timestamp::now().as_millisecond();
         let mut machine_facts = MachineFacts::parse(
             &command_stdout(self.host, &["sh", "-c", &machine_facts_script(&root, &[])]).await?,

@@ -111,8 +111,7 @@ pub(super) fn known_places(
     let mut named = before
         .inventory
         .as_ref()
-        .map(places_from_inventory)
-        .unwrap_or_default();
+        .map_or_default(places_from_inventory);
     for scheduler in &args.scheduler {
         let (host, port) = split_host_port(scheduler);
         if !is_safe_host_name(host) {

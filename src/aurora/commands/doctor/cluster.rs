@@ -343,7 +343,7 @@ async fn backups(
     }
     // If the master refuses them all, the prediction says so.
     let best = best_backup(&judged).or_else(|| (0..judged.len()).max_by_key(|at| judged.get(*at)));
-    let (newest, age_ms) = best.map(|at| found.swap_remove(at)).unwrap_or_default();
+    let (newest, age_ms) = best.map_or_default(|at| found.swap_remove(at));
     let interval = schedulers
         .values()
         .find_map(|scheduler| {

@@ -150,8 +150,7 @@ async fn ask_for_owners(
     };
     let answer = tasks::ask(doctor, &url, &query)
         .await
-        .map(|(_, tasks)| tasks)
-        .unwrap_or_default();
+        .map_or_default(|(_, tasks)| tasks);
     for task in answer.iter().map(TaskBrief::from_task) {
         if task.status.is_active() && !task.owner().is_empty() {
             owners

@@ -223,10 +223,7 @@ fn position_row(line: &PositionInfo, json: bool, hidden: bool) -> String {
         });
         return format!("{value}\n");
     }
-    let bytes = line
-        .bytes
-        .map(|bytes| bytes.to_string())
-        .unwrap_or_default();
+    let bytes = line.bytes.map_or_default(|bytes| bytes.to_string());
     let kind = line.kind.as_deref().unwrap_or_default().to_lowercase();
     let contents = match change {
         Some(TransactionWords {

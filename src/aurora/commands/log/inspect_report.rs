@@ -167,9 +167,7 @@ fn read_histories(
         .map(|(dir, (inspection, _))| (ReplicaSource::new(&inspection.path, dir), inspection))
         .collect();
     let reading = Reading::of_inspected(&replicas, options.quorum.map(|quorum| quorum as usize));
-    reading
-        .map(|reading| reading.summaries())
-        .unwrap_or_default()
+    reading.map_or_default(|reading| reading.summaries())
 }
 
 fn compare_directories(

@@ -415,8 +415,7 @@ fn describe_pointer(pointer: &EvidencePointer) -> Option<String> {
     let file = pointer.file.as_ref()?;
     let at = pointer
         .offset
-        .map(|offset| format!(" at {offset}"))
-        .unwrap_or_default();
+        .map_or_default(|offset| format!(" at {offset}"));
     let positions = match pointer.positions.as_slice() {
         [] => String::new(),
         spans => format!(", positions {}", describe_spans(spans)),

@@ -128,7 +128,7 @@ impl FoundLog {
         let (base, age) = parse_rotated_name(&file_name(&file));
         Self {
             host,
-            dir: file.parent().map(Path::to_path_buf).unwrap_or_default(),
+            dir: file.parent().map_or_default(Path::to_path_buf),
             base,
             age,
             location: LogLocation::File(file),

@@ -163,8 +163,7 @@ fn format_sample(sample: &SampleLine) -> String {
 /// Formats a time in UTC without the year.
 fn format_time(ms: i64) -> String {
     jiff::Timestamp::from_millisecond(ms)
-        .map(|at| at.strftime("%m-%d %H:%M:%S").to_string())
-        .unwrap_or_default()
+        .map_or_default(|at| at.strftime("%m-%d %H:%M:%S").to_string())
 }
 
 /// Returns a file's name. If all logs have the same name, adds the directories.
@@ -351,7 +350,7 @@ fn add_host(page: &mut TextPage, name: &str, log: &HostLog, all: bool) {
     let rows: Vec<Vec<String>> = kinds
         .into_iter()
         .map(|(name, kind)| {
-            let last = kind.last_ms.map(format_time).unwrap_or_default();
+            let last = kind.last_ms.map_or_default(format_time);
             vec![
                 grouped(kind.count),
                 health_label(kind.health).to_owned(),

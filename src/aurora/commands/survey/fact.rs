@@ -216,7 +216,7 @@ pub(super) fn choose_among(candidates: &[(Option<&str>, &Fact)]) -> Option<Chose
                 None => sources.push((&fact.source, Vec::from_iter(host))),
             }
         } else if fact.rank < SourceRank::Earlier && !fact.agrees_with(chosen) {
-            let host = host.map(|host| format!("{host} ")).unwrap_or_default();
+            let host = host.map_or_default(|host| format!("{host} "));
             against.push(format!(
                 "{host}says {} ({})",
                 scalar_text(&fact.value),

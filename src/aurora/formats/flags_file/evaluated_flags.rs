@@ -527,7 +527,7 @@ impl FlagsFile {
             return Err(FlagsFileError::FlagsUnknown(why));
         }
         let main_list = lists.first().copied();
-        let words = main_list.map(|list| list.words.clone()).unwrap_or_default();
+        let words = main_list.map_or_default(|list| list.words.clone());
         let listed = Flags::from_words(&words);
         let mut flags: Vec<Flag> = FLAG_VARIABLES
             .iter()

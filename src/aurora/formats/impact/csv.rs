@@ -144,7 +144,7 @@ fn owners_source(job: &JobGroup) -> &'static str {
 }
 
 fn number(value: Option<impl ToString>) -> String {
-    value.map(|number| number.to_string()).unwrap_or_default()
+    value.map_or_default(|number| number.to_string())
 }
 
 /// Makes a text safe for a spreadsheet, which would take some texts for formulas.

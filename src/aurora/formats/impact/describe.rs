@@ -284,8 +284,7 @@ impl ImpactWriter {
         let writer = backup
             .build_version
             .as_deref()
-            .map(|writer| format!(" (written by Aurora {writer})"))
-            .unwrap_or_default();
+            .map_or_default(|writer| format!(" (written by Aurora {writer})"));
         self.line(
             "",
             &format!("Effect of restoring the backup {backup_time}{writer}"),
@@ -295,8 +294,7 @@ impl ImpactWriter {
         let live = &impact.live;
         let live_time = live
             .at_ms
-            .map(|ms| format!(" at {}", utc_time(ms)))
-            .unwrap_or_default();
+            .map_or_default(|ms| format!(" at {}", utc_time(ms)));
         let running = match (live.running, impact.counts.get(TaskFate::Unreachable)) {
             (None, _) => "unknown".to_owned(),
             (Some(count), 0) => count.to_string(),

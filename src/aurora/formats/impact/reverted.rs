@@ -384,11 +384,7 @@ fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> RevertedSection {
         .map(|config| {
             (
                 &config.role,
-                config
-                    .quota
-                    .as_ref()
-                    .map(Quota::from_aggregate)
-                    .unwrap_or_default(),
+                config.quota.as_ref().map_or_default(Quota::from_aggregate),
             )
         })
         .collect();

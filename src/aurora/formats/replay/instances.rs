@@ -30,11 +30,7 @@ pub(super) fn assign(
     running: &TaskView<'_, TaskState>,
     host: &str,
 ) -> Option<String> {
-    let names = task
-        .task
-        .as_ref()
-        .map(TaskConfig::port_names)
-        .unwrap_or_default();
+    let names = task.task.as_ref().map_or_default(TaskConfig::port_names);
     let only_name = names
         .first()
         .copied()

@@ -387,10 +387,7 @@ fn cron_name(cron: &StoredCronJob) -> Option<String> {
 }
 
 fn update_name(update: &StoredJobUpdateDetails) -> String {
-    update
-        .summary()
-        .map(JobUpdateSummary::name)
-        .unwrap_or_default()
+    update.summary().map_or_default(JobUpdateSummary::name)
 }
 
 fn key_name(key: Option<&Struct>) -> String {

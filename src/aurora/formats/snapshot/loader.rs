@@ -122,7 +122,7 @@ impl LoaderCheck {
             self.add(
                 CHECKED_STORES,
                 "cron job",
-                &key.map(ToString::to_string).unwrap_or_default(),
+                &key.map_or_default(ToString::to_string),
                 "has no valid key",
             );
         }
@@ -163,8 +163,7 @@ impl LoaderCheck {
             "update",
             &stored
                 .summary()
-                .map(crate::types::JobUpdateSummary::name)
-                .unwrap_or_default(),
+                .map_or_default(crate::types::JobUpdateSummary::name),
             problem,
         );
     }

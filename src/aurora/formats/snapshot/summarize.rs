@@ -266,7 +266,7 @@ impl SnapshotSink for SnapshotTally<'_> {
         };
         let summary = update.summary().cloned().unwrap_or_default();
         let brief = UpdateBrief {
-            job: summary.job().map(ToString::to_string).unwrap_or_default(),
+            job: summary.job().map_or_default(ToString::to_string),
             id: summary.id().unwrap_or_default().to_owned(),
             status: status.to_string(),
             user: summary.user.unwrap_or_default(),

@@ -122,9 +122,7 @@ impl Expected {
             *of.by_status.entry(task.status.to_string()).or_default() += 1;
             count(
                 &mut of.by_job,
-                task.job_key()
-                    .map(|key| key.to_string())
-                    .unwrap_or_default(),
+                task.job_key().map_or_default(|key| key.to_string()),
                 active,
             );
             count(&mut of.by_role, brief.role.to_owned(), active);

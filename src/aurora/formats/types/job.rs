@@ -284,9 +284,7 @@ impl JobConfiguration {
 
     /// Returns `role/environment/name`; empty if it is unknown.
     pub(crate) fn name(&self) -> String {
-        self.job_key()
-            .map(|key| key.to_string())
-            .unwrap_or_default()
+        self.job_key().map_or_default(|key| key.to_string())
     }
 
     /// Returns when it runs; empty if it is not a cron job.
@@ -298,7 +296,7 @@ impl JobConfiguration {
 impl JobUpdateSummary {
     /// Returns the job and the id, separated by a space.
     pub fn name(&self) -> String {
-        let job = self.job().map(ToString::to_string).unwrap_or_default();
+        let job = self.job().map_or_default(ToString::to_string);
         format!("{job} {}", self.id().unwrap_or_default())
     }
 

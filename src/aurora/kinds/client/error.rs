@@ -71,7 +71,7 @@ pub enum ClientError {
     #[error("the connection to {url} broke: {why}")]
     ConnectionLost { url: String, why: String },
     /// The HTTP status was not 200.
-    #[error("{url} answered with status {status}{}: {body_start}", location.as_ref().map(|to| format!(" to {to}")).unwrap_or_default())]
+    #[error("{url} answered with status {status}{}: {body_start}", location.as_ref().map_or_default(|to| format!(" to {to}")))]
     Status {
         url: String,
         /// 307 or 302: another scheduler leads; 401: wrong credentials; 503: the leader is unknown or not

@@ -462,8 +462,7 @@ fn redirect_target(url: &Url, response: &Response, followed: usize) -> Result<Ur
     let to = response
         .headers()
         .get(LOCATION)
-        .map(|to| String::from_utf8_lossy(to.as_bytes()))
-        .unwrap_or_default();
+        .map_or_default(|to| String::from_utf8_lossy(to.as_bytes()));
     allowed_target(url, &to, followed).map_err(|why| MasterError::BadRedirect {
         url: url.to_string(),
         to: printable_start(&to),

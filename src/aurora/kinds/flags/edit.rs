@@ -136,7 +136,7 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
 /// Reports a change by somebody else, if that is why nothing was changed.
 async fn report_other_change(store: &FlagsStore<'_>, original: &[u8], edited: &[u8]) {
     let Ok(now) = store.read().await else { return };
-    let now = now.map(|current| current.bytes).unwrap_or_default();
+    let now = now.map_or_default(|current| current.bytes);
     if !store.is_same(&now, original) && !store.is_same(&now, edited) {
         let since = diff(
             &String::from_utf8_lossy(original),

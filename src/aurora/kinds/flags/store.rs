@@ -347,11 +347,7 @@ impl<'a> FlagsStore<'a> {
                         describe_exit_and_output(&ran, &run)
                     ));
                 }
-                let written = self
-                    .read()
-                    .await?
-                    .map(|current| current.bytes)
-                    .unwrap_or_default();
+                let written = self.read().await?.map_or_default(|current| current.bytes);
                 if !self.is_same(&written, bytes) {
                     return in_doubt(
                         "the command that reads the flags does not show the new flags",
@@ -498,7 +494,7 @@ pub(super) struct ResolvedFlags {
 impl ResolvedFlags {
     /// Selects the flags. A flag that is already given proves that the release knows it.
     pub fn new(requested: RequestedFlags<'_>, given: &Given) -> Result<Self, String> {
-        let text = requested.version.map(Text::as_str).unwrap_or_default();
+        let text = requested.version.map_or_default(Text::as_str);
         let version = AuroraVersion::parse(text).unwrap_or_default();
         let mut set: BTreeMap<String, String> = requested
             .set

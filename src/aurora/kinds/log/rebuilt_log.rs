@@ -132,8 +132,7 @@ impl Probe for RebuiltLog {
             .files
             .into_iter()
             .next()
-            .map(|(_, bytes)| bytes)
-            .unwrap_or_default();
+            .map_or_default(|(_, bytes)| bytes);
         let saved = context
             .save_as_output(SAVED_LOG_NAME, log, &mut details)
             .await;
@@ -229,7 +228,7 @@ async fn build_again(
         .map(|row| row.host.clone())
         .collect();
     // The first row is the host whose log counts. The replicas were read in the order of their names.
-    let around = hosts.first().map(|host| host.0.clone()).unwrap_or_default();
+    let around = hosts.first().map_or_default(|host| host.0.clone());
     hosts.sort();
     let results = join_all(hosts.iter().map(async |host| {
         if context.is_excluded(host) {

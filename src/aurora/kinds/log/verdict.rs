@@ -151,8 +151,7 @@ impl Probe for Verdict {
         let summaries = self
             .logs
             .as_ref()
-            .map(|logs| log_summaries(context, logs))
-            .unwrap_or_default();
+            .map_or_default(|logs| log_summaries(context, logs));
         let (leadership, leading) = judge_leadership(&summaries);
         let frameworks = ClusterFrameworks::recorded(context);
         let mut evidence = VerdictInput {
@@ -507,7 +506,7 @@ pub(crate) fn known_lost_positions(
 ) -> Vec<PositionSpan> {
     let judged =
         brought_back.and_then(|register| context.first_result::<VerdictOutputs>(register)?.verdict);
-    judged.map(|judged| judged.lacks).unwrap_or_default()
+    judged.map_or_default(|judged| judged.lacks)
 }
 
 /// Describes an answer that contradicts the evidence.

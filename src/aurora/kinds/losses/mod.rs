@@ -144,7 +144,7 @@ mod tests {
     fn counted(outputs: &Value, predicted: Option<&Value>) -> TaskLoss {
         TaskLoss::counted(
             Output::read(outputs),
-            predicted.map(Output::read).unwrap_or_default(),
+            predicted.map_or_default(Output::read),
         )
     }
 

@@ -186,9 +186,7 @@ impl Comparison {
                 .filter(|_| first.is_none_or(|first| first.way != way))
                 .map(Offer::shown)
         };
-        let (now, differs) = chosen
-            .map(|chosen| self.revisit(chosen))
-            .unwrap_or_default();
+        let (now, differs) = chosen.map_or_default(|chosen| self.revisit(chosen));
 
         let survivor = now.map(|now| match now.way {
             Way::Log => SurvivorUse::Copy,

@@ -160,8 +160,7 @@ impl Sources {
 
     fn setbacks_of(&self, backup: &[u8]) -> BTreeSet<Setback> {
         let both = Wanted::read(backup).ok().zip(self.applied.as_ref());
-        both.map(|(own, newest)| own.setbacks(&newest.log.wanted))
-            .unwrap_or_default()
+        both.map_or_default(|(own, newest)| own.setbacks(&newest.log.wanted))
     }
 
     /// The costs of a listed backup as it is.
@@ -219,9 +218,7 @@ impl Sources {
             None
         };
         self.compute(context, move |sources| {
-            let setbacks = bytes
-                .map(|bytes| sources.setbacks_of(&bytes))
-                .unwrap_or_default();
+            let setbacks = bytes.map_or_default(|bytes| sources.setbacks_of(&bytes));
             Ok(Costs::of(way, what, &side, setbacks, &sources.live))
         })
         .await

@@ -875,8 +875,7 @@ async fn check_ready(
     let known = client
         .get_jobs(None)
         .await
-        .map(|jobs| jobs.value)
-        .unwrap_or_default();
+        .map_or_default(|jobs| jobs.value);
     let outputs = StoredTasks {
         living_jobs: tasks.value.living_jobs(&known),
         counts: count_tasks(&tasks.value),

@@ -288,7 +288,7 @@ pub(crate) async fn read_tail(
             .into_iter()
             .rev()
             .max_by_key(LogSource::written_ms);
-        let newest = newest.map(|source| source.name()).unwrap_or_default();
+        let newest = newest.map_or_default(|source| source.name());
         return Ok(host.read_tail(&newest, bytes).await?);
     }
     Ok(host.read_tail(log_name, bytes).await?)

@@ -74,8 +74,7 @@ fn resources(task: &ScheduledTask) -> (Option<f64>, Option<i64>, Option<i64>) {
     task.assigned_task
         .task
         .as_ref()
-        .map(aurora::types::TaskConfig::resources_flat)
-        .unwrap_or_default()
+        .map_or_default(aurora::types::TaskConfig::resources_flat)
 }
 
 /// Formats a constraint as `name = a, b`, `name != a` or `at most n per name`.

@@ -197,7 +197,7 @@ impl Probe for Master {
             }
             None => (false, "the master knows no Aurora framework".to_owned()),
         };
-        let (ids, by_job) = chosen.map(running_tasks).unwrap_or_default();
+        let (ids, by_job) = chosen.map_or_default(running_tasks);
         let unlisted = why_tasks_are_unlisted(state);
         let unreachable = chosen.map_or(0, MesosFramework::unreachable_tasks);
         let orphaned = chosen

@@ -82,7 +82,7 @@ impl Spec for Outcome {
     fn loss(&self, outputs: &Value, predicted: Option<&Value>) -> Option<Arc<dyn Loss>> {
         Some(Arc::new(TaskLoss::counted(
             Output::read(outputs),
-            predicted.map(Output::read).unwrap_or_default(),
+            predicted.map_or_default(Output::read),
         )))
     }
 
@@ -143,8 +143,7 @@ impl Probe for Outcome {
         // The prediction knows the owners best.
         let owners = match context.read_evidence(files.evidence.as_ref()).await {
             Ok(bytes) => serde_json::from_slice::<RestoreImpact>(&bytes)
-                .map(|impact| owners_by_job(&impact))
-                .unwrap_or_default(),
+                .map_or_default(|impact| owners_by_job(&impact)),
             Err(_) => BTreeMap::new(),
         };
         let registered = observed.framework == outcome::FrameworkOutcome::AsPredicted;

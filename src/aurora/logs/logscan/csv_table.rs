@@ -16,7 +16,7 @@ use super::{
 /// The largest row in bytes. Anything longer is not a line.
 const ROW_BYTES_MAX: usize = 1 << 20;
 /// The separators of a table's cells.
-const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+const SEPARATORS: [u8; 3] = *b",;\t";
 
 /// A table, row by row.
 #[derive(Default)]

@@ -82,9 +82,7 @@ impl JsonDocument {
         if !outermost && value.as_ref().is_some_and(is_column) {
             return;
         }
-        let entries = value
-            .map(|value| entries_in_value(&value, out.clock))
-            .unwrap_or_default();
+        let entries = value.map_or_default(|value| entries_in_value(&value, out.clock));
         if !entries.is_empty() {
             out.entries.extend(entries);
             self.lines_found = LinesFound::InThisDocument;

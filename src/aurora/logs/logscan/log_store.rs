@@ -128,9 +128,7 @@ pub(super) fn entries_in_line(line: &str, clock: &LogClock) -> Vec<StoreEntry> {
     if let Some(entry) = journal_entry(line, clock) {
         return vec![entry];
     }
-    serde_json::from_str(line)
-        .map(|value| entries_in_value(&value, clock))
-        .unwrap_or_default()
+    serde_json::from_str(line).map_or_default(|value| entries_in_value(&value, clock))
 }
 
 /// Returns the entries in a value.

@@ -110,9 +110,7 @@ fn parse_numeric_date<'a>(text: &'a str, clock: &LogClock) -> Option<ZonedTime<'
         return None;
     }
     let (meridiem, rest) = split_meridiem(rest);
-    let meridiem = meridiem
-        .map(|meridiem| format!(" {meridiem}"))
-        .unwrap_or_default();
+    let meridiem = meridiem.map_or_default(|meridiem| format!(" {meridiem}"));
     let wall = parse_spreadsheet_time(
         &format!("{date} {}{meridiem}", time.replace(',', ".")),
         clock,

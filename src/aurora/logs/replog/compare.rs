@@ -151,9 +151,7 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Replica
             .inspection
             .filter(|_| matches!(age, None | Some(Staleness::Unclear)));
         current.extend(inspection.map(|_| member));
-        let actions = inspection
-            .map(ReplicaInspection::actions)
-            .unwrap_or_default();
+        let actions = inspection.map_or_default(ReplicaInspection::actions);
         contents.push(ReplicaContent {
             actions,
             spans: spans_of_actions(actions, |_| true),

@@ -148,7 +148,7 @@ impl ReplayedState {
     }
 
     fn set_quota(&mut self, role: String, amounts: ResourceAggregate) {
-        let resources = amounts.resources.map(|set| set.0).unwrap_or_default();
+        let resources = amounts.resources.map_or_default(|set| set.0);
         let quota = QuotaSummary {
             role: role.clone(),
             cpus: resources
@@ -354,7 +354,7 @@ fn update_key(key: &JobUpdateKey) -> (String, String) {
 
 /// Returns a value as text, which is empty if the value is absent.
 fn text_of(value: Option<impl ToString>) -> String {
-    value.map(|value| value.to_string()).unwrap_or_default()
+    value.map_or_default(|value| value.to_string())
 }
 
 impl SnapshotSink for ReplayedState {

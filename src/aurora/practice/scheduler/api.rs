@@ -123,10 +123,7 @@ async fn reply_to(core: &Core, message: &ThriftMessage) -> Result<ThriftMessage,
             (code::TRANSIENT, None, vec![field(1, text)])
         }
         Err(CallError::Thrown(class, text)) => {
-            let suffix = text
-                .as_deref()
-                .map(|text| format!(": {text}"))
-                .unwrap_or_default();
+            let suffix = text.as_deref().map_or_default(|text| format!(": {text}"));
             let line = format!("Uncaught exception while handling {call_text} {class}{suffix}");
             log_warn("qtp-api", "LoggingInterceptor", &line);
             let detail = text.map_or_else(Struct::new, |text| field(1, text));

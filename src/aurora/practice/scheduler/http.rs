@@ -66,7 +66,7 @@ pub async fn handle(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse
     let response = finish_response(response, &request).await;
     let code = response.status().as_u16();
     if *method != Method::GET || code >= 400 {
-        let now = jiff::Zoned::now().strftime("%d/%b/%Y:%H:%M:%S %z");
+        let now = jiff::ZonedDateTime::now().strftime("%d/%b/%Y:%H:%M:%S %z");
         let bytes = hyper::body::Body::size_hint(response.body())
             .exact()
             .unwrap_or(0);

@@ -500,7 +500,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
 fn java_date(ms: i64) -> String {
     let at = jiff::Timestamp::from_millisecond(ms)
         .unwrap_or_default()
-        .to_zoned(jiff::tz::TimeZone::system());
+        .to_zoned_datetime(jiff::tz::TimeZone::system());
     at.strftime("%a %b %d %H:%M:%S %Z %Y").to_string()
 }
 

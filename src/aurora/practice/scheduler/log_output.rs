@@ -48,7 +48,7 @@ pub fn log_state_change(thread: &str, machine: &str, from: &str, to: &str) {
 
 /// Writes a line of the Java part: `I1122 16:27:23.719 [thread, Logger] text `.
 fn logback(level: char, thread: &str, logger: &str, text: &str) {
-    let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.3f");
+    let now = jiff::ZonedDateTime::now().strftime("%m%d %H:%M:%S%.3f");
     if RELEASE.get().is_some_and(|release| release.is_old()) {
         let origin = match logger {
             "StateMachine" => "com.twitter.common.util.StateMachine$Builder$1.execute".to_owned(),
@@ -62,13 +62,13 @@ fn logback(level: char, thread: &str, logger: &str, text: &str) {
 
 /// Writes as 0.8 does before it has set up its log.
 pub fn log_early(origin: &str, text: &str) {
-    let now = jiff::Zoned::now().strftime("%b %d, %Y %-I:%M:%S %p");
+    let now = jiff::ZonedDateTime::now().strftime("%b %d, %Y %-I:%M:%S %p");
     log_raw(&format!("{now} {origin}\nINFO: {text}"));
 }
 
 /// Writes a line of libmesos: `I1122 16:27:23.719123 48658 replica.cpp:656] text`.
 fn glog(level: char, location: &str, text: &str) {
-    let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f");
+    let now = jiff::ZonedDateTime::now().strftime("%m%d %H:%M:%S%.6f");
     let thread = std::process::id();
     log_raw(&format!("{level}{now} {thread:>5} {location}] {text}"));
 }

@@ -295,7 +295,7 @@ pub fn backup_now(core: &Core) -> Result<(), CallError> {
 fn save(core: &Core, snapshot: &Struct) {
     core.last_backup.set(Instant::now());
     // The name is in the zone of the host, to the minute. A second backup in the same minute replaces the first.
-    let name = file_name(&jiff::Zoned::now());
+    let name = file_name(&jiff::ZonedDateTime::now());
     let temp = dir(core).join(format!("temp_{name}"));
     log_info(
         "qtp-api",
@@ -320,7 +320,7 @@ fn save(core: &Core, snapshot: &Struct) {
 }
 
 /// Returns the name of a backup that is made at this time.
-pub fn file_name(at: &jiff::Zoned) -> String {
+pub fn file_name(at: &jiff::ZonedDateTime) -> String {
     at.strftime("scheduler-backup-%Y-%m-%d-%H-%M").to_string()
 }
 

@@ -371,8 +371,7 @@ pub fn update_key(stored: &Struct) -> Option<&Struct> {
 
 pub fn task_id(task: &Struct) -> String {
     task.get_struct(1)
-        .map(|assigned| text(assigned, 1))
-        .unwrap_or_default()
+        .map_or_default(|assigned| text(assigned, 1))
 }
 
 pub fn task_status(task: &Struct) -> i32 {
@@ -489,6 +488,5 @@ pub fn job_key_struct(key: &JobKey) -> Struct {
 
 /// Returns the fields of a `JobKey`; blank if there is none.
 pub fn job_key(key: Option<&Struct>) -> JobKey {
-    key.map(|key| (text(key, 1), text(key, 2), text(key, 3)))
-        .unwrap_or_default()
+    key.map_or_default(|key| (text(key, 1), text(key, 2), text(key, 3)))
 }

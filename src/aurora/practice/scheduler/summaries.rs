@@ -254,7 +254,7 @@ fn next_run(schedule: &str) -> Option<i64> {
             let Ok(at) = jiff::Timestamp::from_millisecond(*ms) else {
                 return false;
             };
-            let at = at.to_zoned(jiff::tz::TimeZone::UTC);
+            let at = at.to_zoned_datetime(jiff::tz::TimeZone::UTC);
             let parts = [
                 (minute, at.minute()),
                 (hour, at.hour()),

@@ -102,7 +102,7 @@ impl<'a> DamagedMember<'a> {
         if !knows_auth || !pages.is_whole("auth") || stored.has_auth && !pages.has_all_users() {
             return Err(NoRescue::NoUsers);
         }
-        pages.add_leases(&log.map(LogPart::entries).unwrap_or_default());
+        pages.add_leases(&log.map_or_default(LogPart::entries));
         Ok(Self { pages, log })
     }
 
@@ -185,7 +185,7 @@ impl<'a> DamagedMember<'a> {
 
     /// True if the replay has given the revision that the newest intact row has. A wrong beginning would shift all later ones.
     pub fn agrees_with(&self, result: &Database) -> bool {
-        let entries = self.log.map(LogPart::entries).unwrap_or_default();
+        let entries = self.log.map_or_default(LogPart::entries);
         let writers = rewind::writers(&entries);
         let mut rows = BTreeMap::new();
         for row in self.pages.rows() {

@@ -303,7 +303,10 @@ async fn runit_stops_blocks_and_starts_a_service() {
         "stopped twice"
     );
 
-    assert!(bench.check(bench.free("scheduler")).await.finding == Finding::Holds);
+    assert_eq!(
+        bench.check(bench.free("scheduler")).await.finding,
+        Finding::Holds
+    );
     assert!(
         bench
             .done(bench.hold("scheduler", OURS))

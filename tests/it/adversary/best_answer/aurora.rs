@@ -68,7 +68,7 @@ fn has_holes(changes: Changes) -> bool {
 }
 
 fn end_of(changes: Changes) -> u32 {
-    Changes::BITS - changes.leading_zeros()
+    changes.bit_width()
 }
 
 /// Reads the number at the end of a name.

@@ -466,10 +466,7 @@ impl Member {
                     MemberState::Stopped
                 };
                 facts.set_revision(self.data.map_or(0, |data| data.database().revision));
-                facts.list = self
-                    .data
-                    .map(|data| data.database().members)
-                    .unwrap_or_default();
+                facts.list = self.data.map_or_default(|data| data.database().members);
                 if self.has_damaged_log && self.data.is_some() {
                     facts.set_damage("its log is damaged".to_owned());
                 }

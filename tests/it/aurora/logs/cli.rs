@@ -1,8 +1,4 @@
 //! `firstlight log …`: runs the real program on recorded directories, intact and damaged, and on paths that are not logs.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     collections::BTreeMap,

@@ -1,8 +1,4 @@
 //! Inspects directories on a real disk. Nothing in them changes, and hostile files are reported and read within limits.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     fs::{self, File, Permissions},
@@ -601,7 +597,10 @@ fn a_live_directory_is_read_again_until_it_stops_changing() {
     // A manifest that grew lists other tables, though no name in the directory changed.
     let mut before = directory("replicated-log/small-healthy");
     before.get_mut("MANIFEST-000025").unwrap().truncate(100);
-    assert!(inspect(&before).summary.worst_severity() == Some(FindingSeverity::Damage));
+    assert_eq!(
+        inspect(&before).summary.worst_severity(),
+        Some(FindingSeverity::Damage)
+    );
     let after = directory("replicated-log/small-healthy");
     let summary = inspect(&ChangingDir {
         before,

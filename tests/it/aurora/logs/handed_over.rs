@@ -1,9 +1,5 @@
 //! Logs as people hand them over: exported from a log store, pasted into a ticket, saved on Windows, or in svlogd's
 //! directories.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     fs,

@@ -1,9 +1,5 @@
 //! Logs collected from a whole site: clock skew, directories named after dates, dangling links, and time zone
 //! abbreviations.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{
     fs,
@@ -355,7 +351,7 @@ fn an_ambiguous_time_zone_is_not_guessed() {
         (Some("-06:00"), "UTC", "s 22 16:00"),
         (None, "Asia/Shanghai", "s 22 02:00"),
     ] {
-        let named = zone.map(|zone| vec!["--zone", zone]).unwrap_or_default();
+        let named = zone.map_or_default(|zone| vec!["--zone", zone]);
         let (code, out, error) = run(&[&["--json"], &named[..], &[&log]].concat(), machine);
         assert_eq!(
             (code, started(&out).as_str()),

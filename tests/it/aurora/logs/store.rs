@@ -1,8 +1,4 @@
 //! Checks the files of the practice store: with our reader, with a complete LevelDB library, and byte for byte.
-#![expect(
-    clippy::unwrap_used,
-    reason = "helpers of tests, beside the tests themselves"
-)]
 
 use std::{collections::BTreeMap, fs, path::Path};
 

@@ -564,9 +564,7 @@ impl RawTask<'_> {
             name: &self.name.0,
             state,
             agent_id: &self.slave_id.0,
-            resources: resources
-                .map(|used| (used.cpus, used.mem, used.disk))
-                .unwrap_or_default(),
+            resources: resources.map_or_default(|used| (used.cpus, used.mem, used.disk)),
             newest_status_ms: millis(self.statuses),
             ports: &self.ports(),
             ..TaskView::default()

@@ -79,7 +79,7 @@ impl<'e> VerdictBuilder<'e> {
     /// Notes what a log lacks that is built around this replica.
     pub fn report_losses(&mut self, survivor: &ReplicaEvidence) {
         let (host, history) = (&survivor.host, self.history_of(survivor));
-        let lost = history.map(HistorySummary::lost).unwrap_or_default();
+        let lost = history.map_or_default(HistorySummary::lost);
         if !lost.is_empty() {
             let text = format!(
                 "no replica has {}: this data is lost, and a backup may be newer",
