@@ -86,19 +86,9 @@ impl LocalHost {
     }
 }
 
-/// Returns `stub`, or else a path of the running program that remains valid after an upgrade. The test program of
-/// cargo is in `deps`, next to the directory of the real one.
+/// Returns `stub`, or else a path of the running program that remains valid after an upgrade.
 pub(super) fn stub_path(stub: Option<&Path>) -> PathBuf {
-    if let Some(stub) = stub {
-        return stub.to_owned();
-    }
-    let current_exe = std::env::current_exe().unwrap_or_default();
-    match current_exe.parent() {
-        Some(directory) if directory.file_name().is_some_and(|name| name == "deps") => {
-            directory.with_file_name("firstlight")
-        }
-        _ => PathBuf::from("/proc/self/exe"),
-    }
+    stub.unwrap_or(Path::new("/proc/self/exe")).to_owned()
 }
 
 #[async_trait]

@@ -55,7 +55,8 @@ impl CopiesFixture {
             host("b")
         );
         let inventory = load_inventory("west.yaml", text.as_bytes()).unwrap();
-        let places = LockLocations::from_inventory(&inventory, &Hosts::new(&inventory, None)).await;
+        let hosts = Hosts::new(&inventory, Some(Path::new(crate::binary())));
+        let places = LockLocations::from_inventory(&inventory, &hosts).await;
         let journal = SessionStore::new(dir.path().join("sessions"))
             .create(&opened(ID), at(0))
             .unwrap();
