@@ -47,6 +47,8 @@ struct Subject {
     earlier: Vec<Vec<u8>>,
     truth: Database,
     log: RaftFiles,
+    /// Keys with a put that keeps their value, which may be older than the log.
+    kept: Vec<String>,
 }
 
 impl Subject {
@@ -56,6 +58,7 @@ impl Subject {
             log: files.log_from(first_entry),
             files,
             earlier,
+            kept: Vec::new(),
         }
     }
 
@@ -99,11 +102,14 @@ impl Subject {
         let since = Comparison::of(self.log.whole(), &self.truth).since.unwrap();
         let logged = |version: &KeyVersion| (version.revision, version.value_crc, version.lease);
         // The first writes of a log cannot be told from transactions that have failed.
-        let keys = self
-            .truth
-            .keys
-            .iter()
-            .filter(|(_, version)| version.revision > since + 2);
+        let keys = self.truth.keys.iter().filter(|(key, version)| {
+            let oldest = if self.kept.contains(key) {
+                version.created
+            } else {
+                version.revision
+            };
+            oldest > since + 2
+        });
         let wrong =
             keys.filter(|(key, version)| found.keys.get(*key).map(logged) != Some(logged(version)));
         let back = (found.keys.iter()).filter(|(key, version)| {
@@ -240,7 +246,10 @@ fn real_subject(drill: &Drill, seed: u64) -> Subject {
     drill.shell(
         "for m in m1 m2 m3; do ./member stop $m; done; cp -a --sparse=always m1/data damaged",
     );
-    Subject::new(MemberFiles::of(drill), earlier, 0)
+    Subject {
+        kept: workload.kept,
+        ..Subject::new(MemberFiles::of(drill), earlier, 0)
+    }
 }
 
 /// `FIRSTLIGHT_RESTORES` is the number of noticed damages that a whole session repairs.
@@ -311,4 +320,17 @@ fn a_wrong_lease_is_damage_and_comes_back_from_the_log() {
             .describe()
             .is_some()
     );
+}
+
+/// The log has puts without a value, which would fit any value.
+#[test]
+fn a_changed_value_is_noticed_in_every_key_that_the_log_has_created() {
+    let subject = Subject::new(MemberFiles::recorded("new"), Vec::new(), 0);
+    let unnoticed = subject.truth.keys.keys().filter(|key| {
+        let mut damaged = subject.truth.clone();
+        damaged.keys.get_mut(*key).unwrap().value_crc = Some(0xdead);
+        let found = Comparison::of(subject.log.whole(), &damaged);
+        found.differences.is_empty()
+    });
+    assert_eq!(unnoticed.collect::<Vec<_>>(), [""; 0]);
 }

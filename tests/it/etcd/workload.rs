@@ -11,6 +11,7 @@ use fastrand::Rng;
 use serde_json::{Value, json};
 
 use super::Drill;
+use etcd_formats::database::key_name;
 
 pub struct Workload {
     address: String,
@@ -18,6 +19,8 @@ pub struct Workload {
     leases: Vec<String>,
     /// False if every write is a transaction, as with Kubernetes.
     pub has_plain_writes: bool,
+    /// The keys that have got a put without a value.
+    pub kept: Vec<String>,
 }
 
 pub fn text(bytes: impl AsRef<[u8]>) -> String {
@@ -35,6 +38,7 @@ impl Workload {
             rng: Rng::with_seed(seed),
             leases: vec!["1234".to_owned()],
             has_plain_writes: true,
+            kept: Vec::new(),
         }
     }
 
@@ -91,7 +95,10 @@ impl Workload {
         };
         let mut put = json!({ "key": text(key), "value": text(value) });
         match self.rng.u8(..40) {
-            0 => put = json!({ "key": text(key), "ignore_value": true }),
+            0 => {
+                self.kept.push(key_name(key));
+                put = json!({ "key": text(key), "ignore_value": true });
+            }
             1 => put["ignore_lease"] = true.into(),
             2..7 => put["lease"] = json!(self.rng.choice(&self.leases)),
             _ => {}

@@ -184,6 +184,16 @@ impl<'a> Writes<'a> {
         writes.is_some_and(|writes| writes.iter().all(|one| one.put.key == key))
     }
 
+    /// A put can keep the value of its key. That explains a value without a put only if the key is older than the log.
+    /// `log_from` is a revision from which the log has every write.
+    fn can_have_value(&self, key: &[u8], version: &KeyVersion, log_from: Option<u64>) -> bool {
+        let mut with_value = (self.of_key(key).iter()).filter(|one| one.put.value_crc.is_some());
+        let may_be_older = version.puts > 1
+            && log_from.is_none_or(|from| version.created < from)
+            && !with_value.clone().any(|one| one.is_certain);
+        may_be_older || with_value.any(|one| one.put.value_crc == version.value_crc)
+    }
+
     fn compare(&self, keys: &Keys<'_>, began_empty: bool) -> Comparison<'a> {
         let with_index = keys.iter().map(|(key, version)| {
             let first = self.of_key(key).iter().find(|one| one.put.gives(version));
@@ -194,7 +204,7 @@ impl<'a> Writes<'a> {
         rows.sort_by_key(|(_, version, index)| (version.revision, index.is_none()));
         let newest = rows.last().map_or(0, |(_, version, _)| version.revision);
         let (mut found, mut older, mut suspects) = (Comparison::default(), None, 0);
-        let (mut is_in_log, mut run) = (began_empty, (0, 0));
+        let (mut log_from, mut run) = (began_empty.then_some(0), (0, 0));
         for (key, version, index) in rows {
             let revision = version.revision;
             let mut differs = |writer| {
@@ -205,26 +215,30 @@ impl<'a> Writes<'a> {
                     writer,
                 });
             };
-            if let Some(index) = index {
+            if let Some(index) = index
+                && self.can_have_value(key, version, log_from)
+            {
                 if version.is_garbled {
                     let mut puts = self.of_key(key).iter().map(|one| one.put);
                     differs(puts.find(|put| put.gives(version)));
                 }
-                is_in_log |= self.of_key(key).iter().any(|one| one.is_certain);
+                if self.of_key(key).iter().any(|one| one.is_certain) {
+                    log_from.get_or_insert(revision);
+                }
                 let (length, last) = run;
                 let mut writes = self.of_key(key).iter();
                 run = match writes.find(|one| one.index >= last && one.put.gives(version)) {
                     Some(next) => (length + 1, next.index),
                     None => (1, index),
                 };
-                if is_in_log || run.0 >= RUN_MIN || self.is_only_key_with(key, version) {
+                if log_from.is_some() || run.0 >= RUN_MIN || self.is_only_key_with(key, version) {
                     older = Some(Anchor { revision, index });
                 }
                 found.since.get_or_insert(revision);
                 continue;
             }
             let has_certain_put = self.of_key(key).iter().any(|one| one.is_certain);
-            let is_wrong = is_in_log || has_certain_put || version.is_garbled;
+            let is_wrong = log_from.is_some() || has_certain_put || version.is_garbled;
             if (is_wrong || older.is_some()) && suspects < SUSPECTS_MAX {
                 suspects += 1;
                 let near = self.near_misses(key, version, keys, older, newest);
