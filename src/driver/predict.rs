@@ -69,6 +69,13 @@ impl StepPrediction {
         self.add_finding(finding, format!("{host}: {verb}: {why}"));
     }
 
+    /// Completes the last line. A finding does without the action's parameters.
+    fn add_action(&mut self, kind: &Kind) {
+        if let Some(line) = self.lines.last_mut() {
+            *line = format!("{line} ({})", describe(kind));
+        }
+    }
+
     fn add_finding(&mut self, finding: Finding, line: String) {
         self.findings.push(line.clone());
         self.lines.push(line);
@@ -231,13 +238,12 @@ fn add_prediction(
     );
     match prediction.possible {
         Finding::Fails if !is_early => {
-            predicted.fail(host, &format!("{would} ({})", describe(kind)), is_certain);
+            predicted.fail(host, would, is_certain);
+            predicted.add_action(kind);
         }
         Finding::Unknown if !is_early => {
-            predicted.add_finding(
-                Finding::Unknown,
-                format!("{host}: cannot tell: {would} ({})", describe(kind)),
-            );
+            predicted.add_finding(Finding::Unknown, format!("{host}: cannot tell: {would}"));
+            predicted.add_action(kind);
         }
         _ => predicted.lines.push(format!("{host}: {would}")),
     }

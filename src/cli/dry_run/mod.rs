@@ -264,7 +264,7 @@ impl Findings {
         }
         match (refusal.map(|refusal| refusal.exit), self.possible) {
             _ if self.has_wrong_answer => {
-                tell!("firstlight: the run would end at a wrong answer: correct the answers file");
+                tell!("firstlight: the run would end at a question: the page says what goes on");
                 Exit::MissingAnswer
             }
             (Some(Exit::Unknown), Finding::Fails) => Exit::Unhealthy,

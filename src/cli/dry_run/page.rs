@@ -67,9 +67,10 @@ pub(super) fn text(trial: &Trial, findings: &Findings) -> String {
         findings.warnings.iter().map(String::as_str).collect(),
     );
     let refusal = trial.refusal.iter().map(|refusal| refusal.why.as_str());
-    let mut stops: Vec<_> = refusal
-        .chain(findings.problems.iter().map(String::as_str))
-        .collect();
+    let repeats_refusal = |problem: &&str| refusal.clone().any(|why| problem.contains(why));
+    let problems = findings.problems.iter().map(String::as_str);
+    let problems = problems.filter(|problem| !repeats_refusal(problem));
+    let mut stops: Vec<_> = refusal.clone().chain(problems).collect();
     if stops.is_empty() {
         stops.push("Nothing is known to stop it.");
     }

@@ -256,6 +256,15 @@ pub fn load_yaml<T: DeserializeOwned, U>(
 }
 
 impl AnswersFile {
+    /// Says why a run ends at a step. Ids and hints help only someone who has a file.
+    pub(super) fn describe_stop(&self, step: &Step, why: &str, hint: &str) -> String {
+        if self.is_preview {
+            format!("\u{201c}{}\u{201d}{why}", step.title)
+        } else {
+            format!("step `{}`{why}{hint}", step.id)
+        }
+    }
+
     /// Returns the answers as they count for a session.
     pub fn for_session(&self, state: &State) -> Cow<'_, Self> {
         let mut fitted = (self.for_turns(state.runbook())).map_or(Cow::Borrowed(self), Cow::Owned);

@@ -622,7 +622,7 @@ impl CurrentStep<'_> {
         }
         Some(DriverMove::End(
             Exit::Blocked,
-            describe_block(state, model, self.now),
+            describe_block(state, model, answers, self.now),
         ))
     }
 
@@ -687,7 +687,7 @@ impl CurrentStep<'_> {
         let host = state.blocking_undo().map_or(host, |entry| &entry.host);
         DriverMove::End(
             Exit::Failed,
-            format!("step `{}` on {host}: {why}{hint}", model.id),
+            answers.describe_stop(model, &format!(" on {host}: {why}"), &hint),
         )
     }
 
@@ -757,7 +757,12 @@ fn count_reopened_before(state: &State, id: &StepId) -> u32 {
     u32::try_from(before.filter(|step| step.reopen_reason.is_some()).count()).unwrap_or(u32::MAX)
 }
 
-pub(super) fn describe_block(state: &State, model: &Step, now: Stamp) -> String {
+pub(super) fn describe_block(
+    state: &State,
+    model: &Step,
+    answers: &AnswersFile,
+    now: Stamp,
+) -> String {
     let lines = block_reasons(state, &model.id, now)
         .into_iter()
         .map(|(host, why)| match host {
@@ -771,7 +776,7 @@ pub(super) fn describe_block(state: &State, model: &Step, now: Stamp) -> String 
         ""
     };
     let leave_out = super::leave_out::hint(state, model);
-    format!("step `{}`: {lines}{leave_out}{hint}", model.id)
+    answers.describe_stop(model, &format!(": {lines}"), &(leave_out + hint))
 }
 
 #[cfg(test)]

@@ -105,7 +105,9 @@ impl Trial {
             trial.note_early_end(&decision.events);
             if let Some(step) = trial.first_untried(&decision.events) {
                 trial.look_behind(&step, answers);
-                trial.stop_before(&env, step, &decision.effects).await;
+                trial
+                    .stop_before(&env, step, &decision.effects, answers)
+                    .await;
                 break;
             }
             for effect in decision.effects {
@@ -238,14 +240,17 @@ impl Trial {
     }
 
     /// Ends before a step. The guards of its first actions only read, so they still run.
-    async fn stop_before(&mut self, env: &Environment, step: StepId, effects: &[Effect]) {
-        let has_own_guards = self
-            .state
-            .runbook_step(&step)
-            .is_some_and(Step::is_for_cluster);
+    async fn stop_before(
+        &mut self,
+        env: &Environment,
+        step: StepId,
+        effects: &[Effect],
+        answers: &AnswersFile,
+    ) {
+        let model = self.state.runbook_step(&step);
         for effect in effects {
             if let Effect::Attempt(request) = effect
-                && has_own_guards
+                && let Some(model) = model.filter(|model| model.is_for_cluster())
                 && request.step == step
                 && let Some(Outcome::Refused {
                     why, unknown_guard, ..
@@ -253,7 +258,7 @@ impl Trial {
             {
                 self.refusal = Some(Refusal::new(
                     unknown_guard.is_some(),
-                    format!("step `{step}` on {}: {why}", request.host),
+                    answers.describe_stop(model, &format!(" on {}: {why}", request.host), ""),
                 ));
                 break;
             }
@@ -298,7 +303,7 @@ impl Trial {
             .iter()
             .all(|(_, seen)| seen.finding == Finding::Unknown);
         let refusal = (!stuck.is_empty())
-            .then(|| Refusal::new(is_unknown, describe_block(&self.state, model, now)));
+            .then(|| Refusal::new(is_unknown, describe_block(&self.state, model, answers, now)));
         self.end(refusal);
         true
     }

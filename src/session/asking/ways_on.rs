@@ -14,6 +14,7 @@ use runbook::{
 
 /// A message lists this many answers.
 const LINES_MAX: usize = 6;
+const NO_WAY: &str = "No answer goes on. The wizard shows what else you can do";
 
 /// An answer, and what it means.
 struct WayOn {
@@ -31,6 +32,7 @@ impl State {
     ) -> Result<Option<GivenAnswer>, String> {
         match self.ways_on(input).into_iter().next() {
             Some(first) if file.is_preview() => Ok(Some(GivenAnswer::Text(first.answer))),
+            None if file.is_preview() => Err(format!("\u{201c}{}\u{201d}: {NO_WAY}", input.title)),
             _ => Err(self.describe_ways_on(input, why)),
         }
     }
@@ -62,7 +64,7 @@ impl State {
         }
         let ways = self.ways_on(input);
         lines.push(match ways.len() {
-            0 => "No answer goes on. `firstlight resume` shows the question".to_owned(),
+            0 => NO_WAY.to_owned(),
             1 => "To go on, write this line under `inputs:`".to_owned(),
             _ => "To go on, write one of these lines under `inputs:`".to_owned(),
         });
