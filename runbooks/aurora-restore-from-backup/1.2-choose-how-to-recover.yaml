@@ -174,6 +174,7 @@ steps:
   when: has_limit
   danger: reads
   confirm: key
+  with: decide
   timeout: 30min
   inputs:
     # It gets the file's answer to `backup`.
@@ -221,23 +222,6 @@ steps:
   warning: "{{ outputs.routes.obstacle }}"
   do:
     - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
-
-- id: within-limit
-  title: Compare the kills with the limit of the answers file
-  why: A run that would end at its limit must end before the stop. The guards of the later steps compare it again.
-  expect: The plan kills no more tasks than `kills_at_most`.
-  by_hand: firstlight backup impact BACKUP --cluster {{ cluster.name }}
-  when: has_limit
-  danger: reads
-  may_skip: true
-  holds_until: stop-schedulers
-  # The action ends the run at once. The gate is checked again after a resume.
-  do:
-    - kill_limit: { plan: plan, master: "{{ cluster.master_url }}" }
-  gates:
-    - kill_limit: { plan: plan, master: "{{ cluster.master_url }}" }
-      say: the kills are within the limit
-      within: 10s
 
 - include: rare/a-new-host.yaml
   when: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }

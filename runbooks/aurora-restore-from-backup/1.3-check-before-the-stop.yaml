@@ -120,6 +120,23 @@ steps:
       every: 5s
       within: 30s
 
+- id: within-limit
+  title: Compare the kills with the limit of the answers file
+  why: A run that would end at its limit must end before the stop. The guards of the later steps compare it again.
+  expect: The plan kills no more tasks than `kills_at_most`.
+  by_hand: firstlight backup impact BACKUP --cluster {{ cluster.name }}
+  when: has_limit
+  danger: reads
+  may_skip: true
+  holds_until: stop-schedulers
+  # The action ends the run at once. The gate is checked again after a resume.
+  do:
+    - kill_limit: { plan: plan, master: "{{ cluster.master_url }}" }
+  gates:
+    - kill_limit: { plan: plan, master: "{{ cluster.master_url }}" }
+      say: the kills are within the limit
+      within: 10s
+
 - id: plan-updates
   title: Pause the rolling updates?
   why: Aurora goes on with an update as soon as it registers, and kills its next instance. Its owner may have aborted it since.

@@ -30,7 +30,7 @@
   damage: [mkdir away && mv s1/var/lib/aurora/scheduler/backups/* away, mv away/* s1/var/lib/aurora/scheduler/backups]
   ends: before-the-stop
   codes: [22, 4]
-  says: no usable entry
+  says: No scheduler host has a usable backup
   doctor: there is none
 - on: stopped-aurora
   set: { mesos_master_address: "127.0.0.1:9" }

@@ -1,7 +1,7 @@
 //! The book of the pages off the usual path, at 80x24: resumes, aborts, a failed action, a simulation, a brief and the
 //! closing lines. Read it from top to bottom after you have changed one. The findings come from the model cluster.
 
-use std::{cell::RefCell, fmt::Write as _};
+use std::{cell::RefCell, collections::BTreeSet, fmt::Write as _};
 
 use ratatui::crossterm::event::KeyCode;
 
@@ -225,32 +225,52 @@ fn a_question_mark_opens_the_help_only_in_an_empty_phrase_field() {
     });
 }
 
+/// Returns whether the loss of the staged backup has needed a page of its own.
+fn repeat_outdated_steps(walk: &mut Simulation<'_>) -> bool {
+    let since = walk.sim.events.len();
+    let mut wizard = ScriptedWizard::default();
+    walk.wait_for(&mut wizard, " steps, from “Isolate the schedulers");
+    wizard.press(walk, &[KeyCode::Enter]);
+    let mut asks_again = false;
+    for _ in 0..300 {
+        let screen = crate::screen::flowed(&wizard.screen(walk));
+        if !asks_again && screen.contains("has changed: none staged") {
+            wizard.press(walk, &[KeyCode::Enter]);
+            asks_again = true;
+        }
+        walk.run_next();
+    }
+    walk.wait_for(&mut wizard, "type to confirm: overwrite");
+    let confirmed = walk.sim.events[since..]
+        .iter()
+        .filter_map(|(_, event)| match event {
+            Event::Confirmed { step, .. } => Some(step.as_str()),
+            _ => None,
+        });
+    let confirmed: Vec<_> = confirmed.collect();
+    assert!(
+        confirmed.starts_with(&["set-flags", "start-initialized"])
+            && confirmed.ends_with(&["stage", "modify"]),
+        "{confirmed:?}"
+    );
+    asks_again
+}
+
+/// The same host leads again, so only its answer can show that the staged backup is gone. That answer comes before or
+/// after the last of the other steps.
 #[test]
 fn one_page_repeats_all_outdated_steps_in_their_order() {
-    corrupt(|walk, text| {
-        walk.sim.world.favourite = Some(0);
-        revert_while_away(walk, text);
-        let since = walk.sim.events.len();
-        let mut wizard = ScriptedWizard::default();
-        walk.wait_for(&mut wizard, " steps, from “Isolate the schedulers");
-        wizard.press(walk, &[KeyCode::Enter]);
-        // The same host leads again. Only its answer can show that the staged backup is gone.
-        walk.wait_for(&mut wizard, "has changed: none staged");
-        wizard.press(walk, &[KeyCode::Enter]);
-        walk.wait_for(&mut wizard, "type to confirm: overwrite");
-        let confirmed = walk.sim.events[since..]
-            .iter()
-            .filter_map(|(_, event)| match event {
-                Event::Confirmed { step, .. } => Some(step.as_str()),
-                _ => None,
-            });
-        let confirmed: Vec<_> = confirmed.collect();
-        assert!(
-            confirmed.starts_with(&["set-flags", "start-initialized"])
-                && confirmed.ends_with(&["stage", "modify"]),
-            "{confirmed:?}"
-        );
+    let mut orders = BTreeSet::new();
+    let has_both = (0..30).any(|seed| {
+        story([Some(Damaged); 3], |walk| {
+            walk.sim.world.favourite = Some(0);
+            revert_while_away(walk, &answers(Scenario::CorruptLog));
+            walk.rng.seed(seed);
+            orders.insert(repeat_outdated_steps(walk));
+        });
+        orders.len() == 2
     });
+    assert!(has_both, "{orders:?}");
 }
 
 #[test]

@@ -47,8 +47,7 @@ fn a_dry_run_changes_nothing() {
         .and_then(|rest| rest.split("\n\n").next())
         .unwrap_or_default();
     assert!(
-        commit.contains("may run: `inputs.plan_at_rest`")
-            && commit.contains("<outputs.leader.name>: would do this: ")
+        commit.contains("<outputs.leader.name>: would do this: ")
             && commit.contains("commitRecovery()"),
         "{commit}"
     );

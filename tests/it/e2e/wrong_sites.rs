@@ -134,6 +134,9 @@ impl Site {
                 .service("s1", PracticeService::Scheduler, ControlVerb::Stop)
                 .unwrap();
         }
+        if !is_etcd {
+            site.answers["inputs"]["route"] = "official".into();
+        }
         let file = if is_etcd { "practice" } else { "inventory" };
         site.inventory = read_yaml(&format!("{dir}/{file}.yaml"));
         site.answers["retries"] = 0.into();

@@ -14,7 +14,7 @@ fn a_misspelt_name_or_value_is_one_warning_on_its_line() {
         ("plans.adopt.costs", "plans.adopt.cost", "costs"),
         ("plans.adopt.costs", "plans.adopt", "map"),
         ("last.start_loses", "last.start_looses", "start_loses"),
-        ("doomed.rows.kills", "doomed.rwos.kills", "rwos"),
+        ("plans.undo.row.kills", "plans.undo.rwo.kills", "rwo"),
         ("show: [time, change,", "show: [time, chnage,", "chnage"),
     ] {
         let text = aurora_runbook().replacen(right, wrong, 1);

@@ -202,6 +202,7 @@ fn a_script_that_failed_halfway_is_undone() {
             "./shop.yaml",
             "--answers",
             "answers.yaml",
+            "--verbose",
         ])
     };
     let key = || fs::read_to_string(home.path().join("key")).unwrap();
