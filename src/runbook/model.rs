@@ -728,6 +728,11 @@ impl From<&str> for Choice {
 }
 
 impl InputKind {
+    /// True if the answer is one of a list.
+    pub fn has_list(&self) -> bool {
+        matches!(self, Self::Choice(_) | Self::Pick { .. })
+    }
+
     /// Returns every answer of a choice. Empty for other inputs.
     pub fn choice_values(&self) -> Vec<&str> {
         match self {

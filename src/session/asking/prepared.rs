@@ -47,15 +47,13 @@ impl State {
         if !open.is_required {
             return Ok(None);
         }
-        match input.kind {
-            InputKind::Choice(_) | InputKind::Pick { .. } => {
-                self.way_on(input, "is not answered", file)
-            }
-            _ => Err(format!(
-                "input `{}` is not answered: {}",
-                input.id, input.title
-            )),
+        if input.kind.has_list() {
+            return self.way_on(input, "is not answered", file);
         }
+        Err(format!(
+            "input `{}` is not answered: {}",
+            input.id, input.title
+        ))
     }
 
     /// Returns the file's own answer to a question, unless an earlier question has taken it.
@@ -118,9 +116,11 @@ impl State {
     /// An entry that only the later list will have is chosen there.
     fn answer_ahead(&self, input: &Input, later: &Input, text: &str) -> Prepared {
         let entries = RenderContext::local(self).pick_entries(input);
+        // The later question also takes an entry that is not usable.
+        let is_listed = picks::choose(later, &entries, text).is_ok();
         match picks::choose(input, &entries, text) {
             Ok(_) => Ok(Some(GivenAnswer::Text(text.to_owned()))),
-            Err(_) if input.optional && self.will_list(later, text) => Ok(None),
+            Err(_) if input.optional && !is_listed && self.will_list(later, text) => Ok(None),
             Err(why) => Err(format!(
                 "input `{0}`: {why}. Write an entry as `{0}` under `inputs:`, or bring a file with --backup",
                 later.id

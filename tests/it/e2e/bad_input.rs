@@ -13,7 +13,7 @@ use std::{
 use rustix::net::{AddressFamily, SocketAddrV4, SocketType, bind, getsockname, listen, socket};
 
 use super::{
-    cluster_checks::{Before, log_lines},
+    cluster_checks::Before,
     rig::{RECOVERY_TIMEOUT, RUNBOOK, Rig, SHORT, answers, answers_text, get, wait_for},
 };
 use practice::Scenario;
@@ -196,7 +196,7 @@ fn incomplete_answers_start_no_session() {
     for (from, to, says) in [
         ("  stop-schedulers: stop practice\n", "", "stop practice"),
         ("stop practice", "stop west", "stop-schedulers"),
-        ("  commit:", "  comit:", "did you mean `commit`?"),
+        ("  purge:", "  prge:", "did you mean `purge`?"),
     ] {
         assert!(text.contains(from), "{from}");
         let answers = rig.file("answers.yaml", &text.replace(from, to));
@@ -222,7 +222,7 @@ fn incomplete_answers_start_no_session() {
 
 #[test]
 #[ignore = "long"]
-fn a_backup_that_does_not_decode_is_not_staged() {
+fn a_backup_that_does_not_decode_is_refused_before_the_stop() {
     let rig = Rig::up(Scenario::WipedLog, 1);
     let home = rig
         .cluster()
@@ -240,7 +240,8 @@ fn a_backup_that_does_not_decode_is_not_staged() {
         .wait(RECOVERY_TIMEOUT);
     let ran = ran.expect(4);
     assert!(ran.err.contains("cannot be chosen"), "{}", ran.err);
-    assert_eq!(log_lines(&rig, "] stageRecovery("), 0);
+    let is_stop = |event: &Event| matches!(event, Event::StepStarted { step, .. } if step.as_str() == "stop-schedulers");
+    assert!(!rig.events().iter().any(is_stop), "{}", ran.out);
     rig.verify();
 }
 
@@ -288,7 +289,9 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
         .stop_at_check(rig.start(&run), "correct http_at")
         .expect(11);
     assert!(!ran.err.contains("STOPPED"), "{}", ran.err);
-    let insist = format!("{text}override: {{ way-is-open: the address is that of a proxy }}\n");
+    let insist = format!(
+        "{text}override: {{ inventory-fits: it is a proxy, way-is-open: it is a proxy }}\n"
+    );
     let resumed = rig.start(&[
         "resume",
         &rig.id(),
