@@ -150,7 +150,7 @@ steps:
   confirm: key
   inputs:
     - id: pause_updates
-      title: Pause them in the restored file?
+      title: Pause the updates in the restored file?
       type: choice
       choices:
         - { choice: "yes", shown: pause them, means: "their owners resume them later", advised: updates_go_on }

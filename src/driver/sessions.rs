@@ -283,7 +283,7 @@ pub fn load(root: &Path, id: &str) -> Result<(Vec<JournalRecord>, State), Sessio
 }
 
 /// The last other sessions on this cluster, the newest first.
-pub(crate) fn earlier_sessions(
+pub fn earlier_sessions(
     sessions: &SessionStore,
     own: &str,
     inventory: &runbook::inventory::Inventory,

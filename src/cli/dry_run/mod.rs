@@ -26,6 +26,7 @@ use driver::{
     output::print,
     predict::{self, Actions, EarlierActions, StepPrediction},
     run::{SessionSetup, wait_for_signal},
+    sessions::earlier_sessions,
 };
 use engine::system_clock;
 use runbook::{
@@ -71,7 +72,9 @@ pub fn dry_run(
     }
     let runtime = driver::runtime()?;
     let hosts = connect::to_hosts(&setup.inventory)?;
-    let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone());
+    let earlier = earlier_sessions(&locate::sessions()?, "", &setup.inventory);
+    let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone())
+        .with_earlier_sessions(earlier);
     // The steps save files for each other, such as a copy of a log.
     let scratch = tempfile::Builder::new()
         .prefix("firstlight-dry-run-")

@@ -187,8 +187,16 @@ fn write_plan(page: &mut TextPage, trial: &Trial) {
 
 fn answer_text(state: &State, input: &Input) -> Option<String> {
     let context = RenderContext::local(state);
+    // The default of such a question is no answer.
+    if !state.is_asked(input)
+        || state.may_recommend(input) && !state.answers.contains_key(&input.id)
+    {
+        return None;
+    }
+    let open = || RecordedAnswer::Text("not answered yet".to_owned());
+    let is_typed = !input.optional && matches!(input.kind, InputKind::Text(_));
     let answer = match (
-        context.answer(input).filter(|_| state.is_asked(input))?,
+        context.answer(input).or_else(|| is_typed.then(open))?,
         &input.kind,
     ) {
         (RecordedAnswer::Picked { entry, value }, _) => entry
@@ -269,7 +277,7 @@ fn write_list(page: &mut TextPage, heading: &str, mut items: Vec<&str>) {
     for line in items.iter().take(LINES_MAX).flat_map(|item| item.lines()) {
         // The lines for an answers file must stay whole.
         match line.strip_prefix("    ") {
-            Some(answer) => page.code(answer),
+            Some(answer) => page.code(&format!("  {answer}")),
             None => page.hanging("  ", line.trim_start()),
         }
     }

@@ -331,7 +331,7 @@ impl AnswersFile {
             None
         } else if !self.run.all {
             Some(format!(
-                "step `{id}` is not allowed to run (`run:`): {title}"
+                "step `{id}` is not allowed to run: {title}. To allow it, add `{id}` to `only` under `run:`"
             ))
         } else {
             (state.has_shipped_runbook() && id.is_of_team() && is_unproven_work(step)).then(|| {

@@ -87,6 +87,12 @@ impl Trial {
                     }
                     _ => continue,
                 },
+                DriverMove::End(Exit::MissingAnswer, _)
+                    if answers.is_preview && trial.awaits_text() =>
+                {
+                    trial.end(None);
+                    break;
+                }
                 DriverMove::End(exit, why) => {
                     trial.give_up(exit, why);
                     break;
@@ -306,6 +312,22 @@ impl Trial {
             .then(|| Refusal::new(is_unknown, describe_block(&self.state, model, answers, now)));
         self.end(refusal);
         true
+    }
+
+    /// True at a question that only a person or a file can answer.
+    fn awaits_text(&self) -> bool {
+        let state = &self.state;
+        let of_step = state
+            .current_step()
+            .and_then(|step| state.runbook_step(&step.id));
+        let inputs = state
+            .runbook()
+            .inputs
+            .iter()
+            .chain(of_step.into_iter().flat_map(|step| &step.inputs));
+        let open = state.open_inputs(inputs);
+        open.iter()
+            .any(|open| open.is_required && !open.input.kind.has_list())
     }
 
     fn give_up(&mut self, exit: Exit, why: String) {

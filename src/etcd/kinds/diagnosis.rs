@@ -178,7 +178,7 @@ impl Probe for EtcdDiagnosis {
             course: Some(diagnosis.course),
             instead: match diagnosis.course {
                 Course::Repair | Course::Undecided => "changes nothing; you repair it by hand",
-                Course::Nothing => "if nothing was deleted by mistake",
+                Course::Nothing => "no restore is needed, unless keys were lost",
                 Course::Replace | Course::Restore => "changes nothing",
             }
             .to_owned(),

@@ -238,7 +238,8 @@ impl<'a> Walk<'a> {
             && !RenderContext::local(&self.state)
                 .pick_entries(input)
                 .is_empty();
-        let is_known = is_certain && (!is_open || has_list);
+        let is_left_to_person = file.is_preview() && !input.kind.has_list();
+        let is_known = is_certain && (!is_open || has_list) && !is_left_to_person;
         Asked {
             input,
             is_certain,

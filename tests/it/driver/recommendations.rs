@@ -114,6 +114,26 @@ fn a_dry_run_without_a_file_shows_the_way_past_a_recommendation_to_change_nothin
 }
 
 #[test]
+fn a_dry_run_shows_only_answers_that_were_given() {
+    let text = STEPS.replace("type: choice, QUESTION", "type: text");
+    let page = own(&text).shell("firstlight start own.yaml --dry-run");
+    let page = page.expect(0).out;
+    assert!(
+        page.contains("How: not answered yet") && page.contains("1  Write"),
+        "{page}"
+    );
+    let question =
+        "choices: [{ choice: fast, advised: { mode: recovery } }, slow, never], default: slow";
+    let page = own(&STEPS.replace("QUESTION", question))
+        .shell("firstlight run own.yaml --answers answers.yaml --dry-run");
+    let page = page.expect(4).out;
+    assert!(
+        !page.contains("How: slow") && page.contains("1  Write"),
+        "{page}"
+    );
+}
+
+#[test]
 fn lint_names_the_line_of_a_key_that_was_only_for_answers_files() {
     let rig = Rig::bare();
     let steps =

@@ -240,7 +240,7 @@ fn after_a_failed_start_the_official_route_restores_another_backup() {
     )
     .unwrap();
     let text = fs::read_to_string(with_route(&rig, Scenario::WipedLog, "direct")).unwrap()
-        + "override: { way-is-open: the release is right }\n";
+        + "override: { inventory-fits: the release is right, way-is-open: the release is right }\n";
     let failed = rig
         .start_recovery(&rig.file("wrong.yaml", &text))
         .wait(RECOVERY_TIMEOUT)

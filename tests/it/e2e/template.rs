@@ -108,6 +108,7 @@ fn aurora(scenario: Scenario) {
     let line = match scenario {
         Scenario::KilledJobs => Some("course: undo a mistake"),
         Scenario::StaleBackup => Some("“restore an old backup of practice”"),
+        Scenario::NewFramework => Some("add `meant` to `only` under `tick:`"),
         Scenario::DeadHost => Some("`leave_out: { s3: WHY }`"),
         _ => None,
     };
@@ -232,4 +233,22 @@ fn a_dry_run_without_a_file_is_one_page_for_an_approver() {
         );
         assert_eq!(rig.sessions().len(), 0);
     }
+}
+
+/// The logs still have the elections of the outage, and the stops of its recovery.
+#[test]
+#[ignore = "long"]
+fn a_dry_run_names_a_drain_and_knows_the_earlier_sessions() {
+    let rig = Rig::up(Scenario::WipedLog, 3);
+    let page = || {
+        let ran = rig.run(&["start", "--cluster", &rig.inventory(), "--dry-run"]);
+        ran.expect(0).out
+    };
+    let before = page();
+    assert!(before.contains("resumes the drain of agent-08"), "{before}");
+    rig.start_recovery(&super::rig::answers(Scenario::WipedLog))
+        .wait(super::rig::RECOVERY_TIMEOUT)
+        .expect(0);
+    let after = page();
+    assert!(after.contains("The replicated log is healthy"), "{after}");
 }

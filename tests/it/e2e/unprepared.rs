@@ -69,7 +69,7 @@ fn an_old_release_ends_well_while_its_unknown_tasks_still_run() {
     let before = Before::of(&rig);
     let answers = rig.file(
         "old.yaml",
-        &(direct_answers() + "override: { way-is-open: it stands in for 0.7 }\n"),
+        &(direct_answers() + "override: { inventory-fits: it stands in for 0.7, way-is-open: it stands in for 0.7 }\n"),
     );
     rig.start_recovery(&answers)
         .wait(RECOVERY_TIMEOUT)

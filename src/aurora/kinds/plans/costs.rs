@@ -71,6 +71,7 @@ impl Costs {
                 .filter_map(|name| name.split(' ').next())
                 .map(str::to_owned)
                 .collect(),
+            drains: resumed(&impact.reverted.maintenance),
             soundness: if is_refused {
                 Soundness::Unsound
             } else {

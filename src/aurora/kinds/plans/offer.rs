@@ -73,6 +73,8 @@ pub struct Offer {
     pub awaits_files: bool,
     /// The jobs whose updates go on.
     pub updates: Vec<String>,
+    /// The agents whose drains go on.
+    pub drains: Vec<String>,
     /// Why it may kill more tasks than were counted.
     pub kill_doubt: Option<String>,
     /// The updates that a repair has paused.
@@ -406,6 +408,10 @@ impl Offer {
                     "the log has a gap: other changes after {} may be lost, too",
                     utc_time(ms)
                 )
+            }),
+            (!self.drains.is_empty()).then(|| {
+                let agents = self.drains.iter().first_few(DETAILS_MAX);
+                format!("resumes the drain of {agents}, which may kill more tasks")
             }),
             (self.paused_by_repair > 0)
                 .then(|| format!("pauses {}", count(self.paused_by_repair, "rolling update"))),
