@@ -374,7 +374,8 @@ impl Choice {
         })
     }
 
-    /// True if it was the best, and another one now is, which loses no more than it did.
+    /// True if it was the best, and another one now is, which loses no more than it did. The revision of a replay is
+    /// unknown before the stop.
     pub(crate) fn is_outdone(&self, now: &[Self], ranking: &SourceRanking<'_>) -> bool {
         let best = now
             .iter()
@@ -382,6 +383,7 @@ impl Choice {
             .find(|(one, _)| one.is_best);
         best.is_some_and(|(best, judged)| {
             self.is_best
+                && !self.is_replay
                 && best.snapshot != self.snapshot
                 && best.revision >= self.revision
                 && self.exceeded_by(judged).is_none()
