@@ -90,12 +90,16 @@ impl State {
         let InputKind::Choice(choices) = &input.kind else {
             let mut entries = context.nameable_entries(input);
             if entries.is_empty()
-                && let InputKind::Pick {
-                    preview_from: Some(preview),
-                    ..
-                } = &input.kind
+                && let Some(preview) = self.preview_entries(input)
             {
-                entries = context.pick_entries_in(input, preview);
+                entries = preview;
+                // One without a name repeats an entry that has one.
+                if entries
+                    .iter()
+                    .any(|entry| EntryName::read(entry).name.is_some())
+                {
+                    entries.retain(|entry| EntryName::read(entry).name.is_some());
+                }
             }
             let usable = entries.iter().filter(|entry| is_usable(entry));
             let ways = usable.filter_map(|entry| {
