@@ -111,6 +111,7 @@ fn a_named_backup_is_looked_up_before_the_stop() {
         ran.err
     );
     assert!(!has_confirmed(&rig, "stop-schedulers"));
+    std::fs::remove_dir_all(rig.sessions().pop().unwrap()).unwrap();
     let dir = rig.cluster().layout().home("s1").backup_dir();
     let oldest = std::fs::read_dir(dir)
         .unwrap()

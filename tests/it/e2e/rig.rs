@@ -493,10 +493,9 @@ pub fn answers(scenario: Scenario) -> String {
 pub fn answers_text(scenario: Scenario) -> String {
     let course = match scenario {
         Scenario::KilledJobs => "",
-        Scenario::LostQuorum
-        | Scenario::NewFramework
-        | Scenario::BrokenSnapshot
-        | Scenario::PowerCut => "  course: restore\n",
+        Scenario::LostQuorum | Scenario::NewFramework | Scenario::BrokenSnapshot => {
+            "  course: restore\n"
+        }
         Scenario::Healthy => "  course: backup\n  keep_log: \"yes\"\n",
         _ => "  course: backup\n",
     };

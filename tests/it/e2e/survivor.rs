@@ -139,9 +139,8 @@ fn miss_a_position(rig: &Rig, host: &str) {
 fn surviving_log_with_a_gap_is_recovered() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     miss_a_position(&rig, "s1");
-    rig.start_recovery(&answers(Scenario::LostQuorum))
-        .wait(RECOVERY_TIMEOUT)
-        .expect(9);
+    let text = answers_text(Scenario::LostQuorum).replace("course: restore", "course: log");
+    recover(&rig, &text).expect(9);
     assert!(
         rig.report().contains("Lost: the entries at 1 position"),
         "{}",

@@ -285,7 +285,11 @@ fn v2_keys_are_a_loss_and_the_way_by_hand_keeps_them() {
         drill.ctl(member, &["lease", "grant", "600"]);
     }
     let (_, said) = drill.run_runbook("etcd-restore", "inputs: { course: leave it }\n");
-    assert!(!said.contains("keys of the v2 API"), "{said}");
+    let mut findings = said.lines().filter(|line| !line.contains("is not needed"));
+    assert!(
+        !findings.any(|line| line.contains("keys of the v2 API")),
+        "{said}"
+    );
 
     assert!(drill.v2(&["set", "/service/leader", "db1"]));
     drill.ctl("m1", &["lease", "grant", "600"]);

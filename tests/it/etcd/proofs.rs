@@ -282,8 +282,11 @@ fn data_that_etcd_does_not_serve_is_never_final() {
         code == Some(4) && said.contains("etcd did not serve its keys"),
         "{said}"
     );
-    let (code, said) =
-        drill.run_runbook("etcd-restore", &format!("wait: 5s\n{}", from("data of m1")));
+    let keep = from("data of m1").replace(
+        "inputs: { ",
+        "inputs: { not_served: keep the restored data, ",
+    );
+    let (code, said) = drill.run_runbook("etcd-restore", &format!("wait: 5s\n{keep}"));
     assert!(
         code != Some(0) && said.contains("differs from the file in 2 keys"),
         "{said}"

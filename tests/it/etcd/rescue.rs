@@ -208,7 +208,7 @@ impl Drill {
     fn rescue_incomplete(&self, truth: &Value, says: &str) -> Vec<Value> {
         let (code, said) = self.run_runbook("etcd-restore", RESTORE);
         assert!(
-            code == Some(4) && said.contains("has to be named"),
+            code == Some(4) && said.contains("source: rescue of m1"),
             "{said}"
         );
         assert!(!said.contains("stop service etcd"), "{said}");

@@ -139,7 +139,7 @@ impl Drill {
         fs::write(self.cluster().join("answers.yaml"), head + answers).unwrap();
         let script = format!(
             r#"set -e; {STAND_IN}; {script}
-            "$0" run {runbook} --cluster ./practice.yaml --answers answers.yaml --beside {options} || :; "$0" report last"#
+            "$0" run {runbook} --cluster ./practice.yaml --answers answers.yaml --beside --verbose {options} || :; "$0" report last"#
         );
         let ran = Command::new("unshare")
             .args(["--mount", "sh", "-c", &script, crate::binary()])

@@ -496,7 +496,11 @@ fn tls_members_in_static_pods_are_restored_and_replaced() {
         &inventory,
         "type: { stop: replace s2 }\n",
     );
-    members.rig.run(&["doctor", &inventory]).expect(0);
+    let found = members.rig.run(&["doctor", &inventory]).expect(22).out;
+    assert!(
+        found.contains("To fix: 1; unknown: 0") && found.contains("NO SNAPSHOT"),
+        "{found}"
+    );
 }
 
 #[test]
