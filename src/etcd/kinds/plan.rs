@@ -400,14 +400,15 @@ impl Choice {
         let is_same = |one: &Self| {
             one.snapshot == self.snapshot && (self.is_best || one.is_replay == self.is_replay)
         };
-        let same = now.iter().find(|one| is_same(one));
-        let new_loss = || {
-            let (_, judged) = now
-                .iter()
-                .zip(&ranking.sources)
-                .find(|(one, _)| is_same(one))?;
-            self.exceeded_by(judged)
-        };
+        // Among equal files, the one that the engineer has named stays the chosen one.
+        let is_named = |one: &Self| !self.is_best && one.id == self.id;
+        let (same, judged) = now
+            .iter()
+            .zip(&ranking.sources)
+            .filter(|(one, _)| is_same(one))
+            .min_by_key(|(one, _)| !is_named(one))
+            .unzip();
+        let new_loss = || self.exceeded_by(judged?);
         let (next, why) = match (same, now.iter().find(|one| one.is_best)) {
             _ if self.is_replay && !now.iter().any(|one| one.is_replay) => {
                 (None, "The log was not replayed".to_owned())
