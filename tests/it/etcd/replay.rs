@@ -103,7 +103,8 @@ fn a_log_with_a_gap_or_of_another_history_is_refused() {
         (&own, applied + 5..applied + 6, Some(NoReplay::Gap)),
         (&own, applied + 5..u64::MAX, Some(NoReplay::Gap)),
         (&earlier_life, 0..0, Some(NoReplay::OtherHistory)),
-        (&earlier_life, 0..10, Some(NoReplay::OtherHistory)),
+        // The keys may be older than this part of the log. Its transactions would then have failed.
+        (&earlier_life, 0..10, Some(NoReplay::Unproven)),
         (
             &super::snapshots::hourly(1),
             0..0,
