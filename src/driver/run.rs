@@ -413,7 +413,7 @@ async fn run_engine(
                 .unwrap_or_else(|| Hosts::new(&inventory, None));
             let env = Environment::with_hosts(inventory, secrets.clone(), hosts)
                 .with_journal(journal.file())
-                .with_earlier_sessions(earlier_sessions(sessions, &id, state.inventory()));
+                .with_earlier_sessions(earlier_sessions(sessions, Some(&id), state.inventory()));
             let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(env, dir.clone()));
             let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
             if let Some((copies, _)) = &locks {

@@ -285,14 +285,14 @@ pub fn load(root: &Path, id: &str) -> Result<(Vec<JournalRecord>, State), Sessio
 /// The last other sessions on this cluster, the newest first.
 pub fn earlier_sessions(
     sessions: &SessionStore,
-    own: &str,
+    own: Option<&str>,
     inventory: &runbook::inventory::Inventory,
 ) -> Vec<State> {
     const SESSIONS_MAX: usize = 10;
     let others = sessions
         .newest_on(&inventory.cluster, SESSIONS_MAX)
         .into_iter()
-        .filter(|id| id != own);
+        .filter(|id| Some(id.as_str()) != own);
     others
         .filter_map(|id| load(sessions.root(), &id).ok())
         .map(|(_, state)| state)

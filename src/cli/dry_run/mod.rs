@@ -72,7 +72,7 @@ pub fn dry_run(
     }
     let runtime = driver::runtime()?;
     let hosts = connect::to_hosts(&setup.inventory)?;
-    let earlier = earlier_sessions(&locate::sessions()?, "", &setup.inventory);
+    let earlier = earlier_sessions(&locate::sessions()?, None, &setup.inventory);
     let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone())
         .with_earlier_sessions(earlier);
     // The steps save files for each other, such as a copy of a log.

@@ -22,14 +22,12 @@ const COLUMN_WIDTH_MIN: usize = 12;
 const HOST_IS_EXCLUDED: &str = "host_is_excluded";
 const EXCLUDED_MARK: &str = "  (host EXCLUDED)";
 /// Members that are not shown.
-const HIDDEN_MEMBERS: [&str; 13] = [
+const HIDDEN_MEMBERS: [&str; 11] = [
     HOST_IS_EXCLUDED,
     "changes_nothing",
     "problems",
     "never_recommended",
     "advised",
-    "counts",
-    "last_resort",
     "never_first",
     "rank",
     "timestamp_ms",

@@ -105,7 +105,7 @@ fn an_entry_can_refuse_to_be_the_default_and_is_chosen_by_a_name_that_only_it_ha
 
 #[test]
 fn the_only_entry_still_has_to_be_named_if_it_is_never_first() {
-    let entry = json!({ "id": "a", "name": "old.db", "never_first": true, "last_resort": true });
+    let entry = json!({ "id": "a", "name": "old.db", "never_first": true });
     let state = listed("", json!({ "files": [entry] }));
     let (_, input) = state.runbook().input(&"file".into()).unwrap();
     assert_eq!(RenderContext::local(&state).proposed_answer(input), None);
