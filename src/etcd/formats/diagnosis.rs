@@ -295,12 +295,17 @@ impl<'a> ComparedMembers<'a> {
     }
 
     fn stopped_from_outside(&self) -> Option<String> {
-        self.members.iter().find_map(|member| {
+        let stopped = self.members.iter().filter_map(|member| {
             Some(format!(
-                "{} {}. Unless that was a person, ask the log of kubelet or its service manager why. ",
+                "{} {}. ",
                 member.host,
                 member.log.describe_stops()?
             ))
+        });
+        let stopped: String = stopped.collect();
+        (!stopped.is_empty()).then(|| {
+            stopped
+                + "Unless that was a person, ask the log of kubelet or its service manager why. "
         })
     }
 

@@ -20,7 +20,13 @@ const BARE_ERRORS: [&str; 6] = [
     "cannot ",
     "error ",
 ];
-const START_LINES: [&str; 3] = ["etcd Version: ", "starting an etcd server", "Running: "];
+/// A start can fail at its listeners, before it logs any of the other lines.
+const START_LINES: [&str; 4] = [
+    "etcd Version: ",
+    "configuring peer listeners",
+    "starting an etcd server",
+    "Running: ",
+];
 /// A new member would meet these, too.
 const HOST_FAULTS: [&str; 5] = [
     "permission denied",

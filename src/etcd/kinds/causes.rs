@@ -107,7 +107,7 @@ pub async fn port_holder(host: &MemberHost<'_>, member: &EtcdMemberFacts) -> Opt
         .is_some_and(|error| error.contains("address already in use"));
     if holder.has("frozen") {
         Some(format!(
-            "the frozen process {pid} ({name}) holds its port {port}. End it: kill -9 {pid}"
+            "the frozen process {pid} ({name}) holds its port {port}. Wake it with kill -CONT {pid}, or end it: kill -9 {pid}"
         ))
     } else {
         (has_failed || !holder.has("member-runs"))

@@ -135,6 +135,10 @@ pub async fn observe(
                 let log = causes::read_log(host, facts).await;
                 member.log.peer_error = log.peer_error.filter(|_| !member.has_leader());
                 member.log.id_mismatch = log.id_mismatch;
+                // The log of a member that serves also has its planned restarts.
+                if !member.has_leader() {
+                    member.log.stops = log.stops;
+                }
             }
             if depth == Depth::Thorough
                 && (member.list.is_empty() || member.has_v2_keys)

@@ -58,6 +58,13 @@ fn a_log_shows_panics_and_unreachable_peers_but_no_clean_stop() {
         LogFindings::read(&[start, signal, start, signal, start, panic]).stops,
         0
     );
+    let listens = r#"{"level":"info","msg":"configuring peer listeners"}"#;
+    let taken =
+        r#"{"level":"fatal","msg":"discovery failed","error":"bind: address already in use"}"#;
+    assert_eq!(
+        LogFindings::read(&[start, signal, start, signal, listens, taken]).stops,
+        0
+    );
 }
 
 #[test]

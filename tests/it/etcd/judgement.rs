@@ -111,6 +111,14 @@ fn no_plan_that_loses_v2_keys_is_recommended() {
 }
 
 #[test]
+fn every_member_that_is_stopped_from_outside_is_named() {
+    let members = members("leaderless 9, leaderless 9 ended, stopped 9 ended");
+    let advice = ComparedMembers::new(&members).diagnose(None).advice;
+    let is_named = |host| advice.contains(&format!("{host} was stopped from outside"));
+    assert_eq!(["m1", "m2", "m3"].map(is_named), [false, true, true]);
+}
+
+#[test]
 fn each_state_has_its_way_on() {
     for (state, course, says) in [
         ("up 9 a, up 9 a, up 9 compacted", Course::Nothing, "deleted"),
