@@ -177,10 +177,13 @@ pub fn first_and_last(
             .filter(|turn| turn.phase.serves)
             .map(|turn| (CheckKind::Serves, turn));
         for (row, Turn { step, need, .. }) in first.chain(last) {
-            let advice = format!(
-                "\u{201c}{}\u{201d} failed. To list the procedures that can repair it, run `firstlight runbooks`",
-                step.title
-            );
+            let way_on = if state.has_shipped_runbook() {
+                let cluster = &target.doctor.cluster_arg;
+                format!("For the diagnosis, run `firstlight start --cluster {cluster} --dry-run`")
+            } else {
+                "To list the procedures that can repair it, run `firstlight runbooks`".to_owned()
+            };
+            let advice = format!("\u{201c}{}\u{201d} failed. {way_on}", step.title);
             // The procedures for one system end with the same step.
             let is_new = checks.iter().all(|check| check.advice != advice);
             if !is_new || need.is_no() || !matches!(&step.on, Target::Group(of) if of == group) {
