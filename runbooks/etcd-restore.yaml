@@ -367,7 +367,7 @@ phases:
         confirm: key
         inputs:
           - id: v2_keys
-            title: What happens to them?
+            title: What happens to the keys of the v2 API?
             type: choice
             choices:
               - { choice: keep them, means: ends without a change, advised: has-v2-keys }

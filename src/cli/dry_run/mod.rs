@@ -100,7 +100,7 @@ pub fn dry_run(
         if is_verbose {
             print(&(findings.trace.join("\n") + "\n"))?;
         }
-        print(&page::text(&trial, &findings))?;
+        print(&page::text(&trial, &findings, file.is_some()))?;
         Ok(findings.exit(trial.refusal.as_ref()))
     };
     let exit = runtime.block_on(async {

@@ -2,9 +2,18 @@
 
 use super::Findings;
 use driver::{headless::trial::Trial, page::TextPage};
-use runbook::model::{Danger, Input, InputKind, Step, Target, UndoPolicy};
-use session::{EndReason, Need, RecordedAnswer, RenderContext, State, StepState, Turn};
-use text::{compose::JoinExt as _, words::count};
+use runbook::{
+    model::{Danger, Input, InputKind, Step, Target, UndoPolicy},
+    output::Output as _,
+};
+use session::{
+    EndReason, Need, RecordedAnswer, RenderContext, State, StepState, Turn,
+    shared_outputs::{EntryLimits, EntryName, EntryNotes},
+};
+use text::{
+    compose::{JoinExt as _, only_if},
+    words::count,
+};
 
 /// Most lines of details below the plan, and most problems.
 const LINES_MAX: usize = 8;
@@ -50,7 +59,7 @@ impl Change {
     }
 }
 
-pub(super) fn text(trial: &Trial, findings: &Findings) -> String {
+pub(super) fn text(trial: &Trial, findings: &Findings, has_file: bool) -> String {
     let state = &trial.state;
     let mut page = TextPage::default();
     page.paragraph(&format!(
@@ -70,12 +79,35 @@ pub(super) fn text(trial: &Trial, findings: &Findings) -> String {
     let repeats_refusal = |problem: &&str| refusal.clone().any(|why| problem.contains(why));
     let problems = findings.problems.iter().map(String::as_str);
     let problems = problems.filter(|problem| !repeats_refusal(problem));
+    let at_questions = stops_at_questions(state, has_file);
     let mut stops: Vec<_> = refusal.clone().chain(problems).collect();
-    if stops.is_empty() {
+    stops.extend(at_questions.iter().map(String::as_str));
+    if stops.is_empty() && state.end_reason().is_none() {
         stops.push("Nothing is known to stop it.");
     }
     write_list(&mut page, "What would stop the run", stops);
     page.text().to_owned()
+}
+
+/// A file's answer can end the run. Without a file, the page has taken entries that a run would not.
+fn stops_at_questions(state: &State, has_file: bool) -> Vec<String> {
+    let inputs = reached(state).flat_map(|step| &step.inputs);
+    let stops = inputs.filter_map(|input| {
+        if has_file {
+            let ends = state.end_reason().is_some() && state.ends_with_answer(input);
+            return ends.then(|| state.describe_ways_on(input, "ends the run"));
+        }
+        let Some(RecordedAnswer::Picked { entry, .. }) = state.answers.get(&input.id) else {
+            return None;
+        };
+        EntryLimits::read(entry).never_first.then(|| {
+            format!(
+                "Nothing is recommended for \u{201c}{}\u{201d}. This page shows the first entry, which someone would have to choose.",
+                input.title
+            )
+        })
+    });
+    stops.collect()
 }
 
 /// The steps that have really run, and the one at which the trial has ended.
@@ -199,10 +231,13 @@ fn answer_text(state: &State, input: &Input) -> Option<String> {
         context.answer(input).or_else(|| is_typed.then(open))?,
         &input.kind,
     ) {
-        (RecordedAnswer::Picked { entry, value }, _) => entry
-            .get("name")
-            .and_then(|name| name.as_str())
-            .map_or(value, str::to_owned),
+        (RecordedAnswer::Picked { entry, value }, _) => {
+            let name = EntryName::read(&entry).name.unwrap_or(value);
+            let mark = only_if(EntryLimits::read(&entry).never_first, " (NOT recommended)");
+            let problems = EntryNotes::read(&entry).problems.into_iter();
+            let problems: String = problems.map(|problem| format!(". {}", problem.0)).collect();
+            name + mark + &problems
+        }
         (RecordedAnswer::Text(text), _)
             if input.switch
                 && context.render_if_known(input.default.as_ref()).as_ref() == Some(&text) =>
@@ -212,12 +247,12 @@ fn answer_text(state: &State, input: &Input) -> Option<String> {
         (RecordedAnswer::Text(text), InputKind::Choice(choices)) => {
             let choice = choices.iter().find(|choice| choice.value == text)?;
             let is_recommended = context.recommended_choice(input) == Some(choice);
-            context.choice_label(choice) + text::compose::only_if(is_recommended, " (recommended)")
+            context.choice_label(choice) + only_if(is_recommended, " (recommended)")
         }
         (RecordedAnswer::Text(text), _) => text,
         (RecordedAnswer::Secret, _) => return None,
     };
-    let colon = text::compose::only_if(!input.title.ends_with('?'), ":");
+    let colon = only_if(!input.title.ends_with('?'), ":");
     Some(format!(
         "{}{colon} {answer}",
         text::words::capitalized(&input.title)

@@ -256,13 +256,10 @@ pub fn load_yaml<T: DeserializeOwned, U>(
 }
 
 impl AnswersFile {
-    /// Says why a run ends at a step. Ids and hints help only someone who has a file.
+    /// Says why a run ends at a step. The hint helps only someone who has a file.
     pub(super) fn describe_stop(&self, step: &Step, why: &str, hint: &str) -> String {
-        if self.is_preview {
-            format!("\u{201c}{}\u{201d}{why}", step.title)
-        } else {
-            format!("step `{}`{why}{hint}", step.id)
-        }
+        let hint = text::compose::only_if(!self.is_preview, hint);
+        format!("\u{201c}{}\u{201d}{why}{hint}", step.title)
     }
 
     /// Returns the answers as they count for a session.

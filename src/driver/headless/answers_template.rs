@@ -214,7 +214,7 @@ fn accepted_answers(input: &Input) -> String {
         InputKind::YesNoUnsure => one_of(input.kind.choice_values()),
         InputKind::Text(None) | InputKind::Secret => "any text".to_owned(),
         InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
-        InputKind::Pick { value, .. } => format!("the {value} of an entry"),
+        InputKind::Pick { value, .. } => format!("an entry of the list, by its name or {value}"),
         InputKind::Rows { .. } => "row ids separated by commas, or a query".to_owned(),
         InputKind::Duration => "a duration".to_owned(),
         InputKind::Limit => format!("a number, or `{NO_LIMIT}`"),

@@ -645,7 +645,7 @@ impl CurrentStep<'_> {
             if state.resumed_at.is_some() && tried.retries.insert(key.clone(), 1).is_none() {
                 return self.retry(key);
             }
-            return missing_answer(format!("step `{}`: {why}", model.id));
+            return missing_answer(answers.describe_stop(model, &format!(": {why}"), ""));
         }
         let hint = if cause == Some(&Cause::MissingPrograms) && !tried.is_inherited(&key) {
             // Another run would ignore the missing programs. Only a person may decide that.
@@ -770,13 +770,15 @@ pub(super) fn describe_block(
             None => why,
         });
     let lines = lines.collect::<Vec<_>>().join("; ");
-    let hint = if model.gates.iter().any(Gate::allows_override) {
-        " (`override:` in the answers file accepts it without this check)"
-    } else {
-        ""
-    };
+    let hint = text::compose::text_if(
+        model.gates.iter().any(Gate::allows_override),
+        format!(
+            " (`override: {{ {}: WHY }}` in the answers file accepts it without this check)",
+            model.id
+        ),
+    );
     let leave_out = super::leave_out::hint(state, model);
-    answers.describe_stop(model, &format!(": {lines}"), &(leave_out + hint))
+    answers.describe_stop(model, &format!(": {lines}"), &(leave_out + &hint))
 }
 
 #[cfg(test)]

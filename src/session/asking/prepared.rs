@@ -8,7 +8,7 @@ use crate::{
     shared_outputs::Advice,
 };
 use runbook::{
-    model::{Input, InputId, InputKind, Step, StepId},
+    model::{Choice, Input, InputId, InputKind, Step, StepId},
     shipped,
 };
 
@@ -36,6 +36,10 @@ impl State {
             return Ok(Some(GivenAnswer::Secret));
         }
         if let Some(text) = self.written_answer(input, file) {
+            if choice_of(input, text).is_some_and(|choice| self.is_ruled_out(choice)) {
+                let why = format!("is `{}`, which is not offered now", text.trim());
+                return self.way_on(input, &why, file);
+            }
             return Ok(Some(GivenAnswer::Text(text.to_owned())));
         }
         if let Some((later, text)) = self.answer_for_later(input, file) {
@@ -45,6 +49,9 @@ impl State {
             return self.recommended_answer(input, file);
         }
         if !open.is_required {
+            if file.is_preview() && self.ends_with_answer(input) {
+                return self.way_on(input, "ends the run", file);
+            }
             return Ok(None);
         }
         if input.kind.has_list() {
@@ -54,6 +61,23 @@ impl State {
             "input `{}` is not answered: {}",
             input.id, input.title
         ))
+    }
+
+    fn is_ruled_out(&self, choice: &Choice) -> bool {
+        let context = RenderContext::local(self);
+        choice
+            .when
+            .as_ref()
+            .is_some_and(|when| context.rules_out(when))
+    }
+
+    /// True if the answer or the default of a question ends the run before any change, and another answer would go on.
+    pub fn ends_with_answer(&self, input: &Input) -> bool {
+        let Some(RecordedAnswer::Text(text)) = RenderContext::local(self).answer(input) else {
+            return false;
+        };
+        let choice = choice_of(input, &text);
+        choice.is_some_and(|choice| !self.goes_on_with(input, choice)) && self.has_way_on(input)
     }
 
     /// Returns the file's own answer to a question, unless an earlier question has taken it.
@@ -229,6 +253,13 @@ impl State {
     pub(super) fn step_that_asks(&self, input: &Input) -> Option<&Step> {
         self.runbook().input(&input.id)?.0
     }
+}
+
+fn choice_of<'a>(input: &'a Input, text: &str) -> Option<&'a Choice> {
+    let InputKind::Choice(choices) = &input.kind else {
+        return None;
+    };
+    choices.iter().find(|choice| choice.value == text.trim())
 }
 
 fn is_preview_of(earlier: &Input, later: &Input) -> bool {

@@ -124,7 +124,11 @@ impl<'a> RenderContext<'a> {
         match condition {
             Condition::Mode(_) => self.describe_mode(),
             Condition::Is { text, values } => {
-                let values: Vec<_> = values.iter().map(|value| self.display(value)).collect();
+                let shown = |value| match self.display(value) {
+                    text if text.is_empty() => "empty".to_owned(),
+                    text => text,
+                };
+                let values: Vec<_> = values.iter().map(shown).collect();
                 let is_yes_or_no = self
                     .render(text)
                     .is_ok_and(|actual| matches!(actual.as_str(), "yes" | "no"));

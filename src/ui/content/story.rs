@@ -139,6 +139,8 @@ fn answer_text(state: &State, input: &Input) -> Option<String> {
         (RecordedAnswer::Text(text), _) => {
             let mut offers = pending_decision::offers(state, input).into_iter();
             Some(match offers.find(|offer| offer.value == text) {
+                // A switch has no question above it.
+                Some(offer) if input.switch => format!("{}: {}", input.title, offer.label),
                 Some(offer) => offer.label + only_if(offer.is_recommended, " (recommended)"),
                 None => format!("{}: {text}", input.title),
             })

@@ -171,7 +171,10 @@ fn a_resume_before_the_stop_needs_a_master_that_can_count() {
 
 #[test]
 fn the_last_guard_of_each_route_compares_the_limit_again() {
-    for (route, step) in [("official", "commit"), ("direct", "set-old-aside")] {
+    for (route, step) in [
+        ("official", "“Commit the backup”"),
+        ("direct", "“Replace the logs with the backup”"),
+    ] {
         story([None; 3], |walk| {
             let text = with_input(&answers(Scenario::WipedLog), &format!("route: {route}"));
             let low = text.replace("kills_at_most: 7", "kills_at_most: 2");
@@ -181,7 +184,7 @@ fn the_last_guard_of_each_route_compares_the_limit_again() {
             walk.reach(&text, "choose-backup");
             let why = walk.end_with(&low, Exit::MissingAnswer);
             assert!(
-                why.starts_with(&format!("step `{step}`")) && why.contains("the limit is 2"),
+                why.starts_with(step) && why.contains("the limit is 2"),
                 "{why}"
             );
             assert_eq!(walk.sim.world.commits, []);

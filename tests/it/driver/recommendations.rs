@@ -114,6 +114,66 @@ fn a_dry_run_without_a_file_shows_the_way_past_a_recommendation_to_change_nothin
 }
 
 #[test]
+fn a_dry_run_shows_the_way_past_a_default_that_ends_the_run() {
+    let rig = own(&STEPS.replace("QUESTION", "choices: [never, slow], default: never"));
+    let page = rig.shell("firstlight start own.yaml --dry-run");
+    let page = page.expect(0).out;
+    assert!(
+        page.contains("How: slow") && page.contains("1  Write"),
+        "{page}"
+    );
+    let page = rig.shell("firstlight run own.yaml --answers answers.yaml --dry-run");
+    let page = page.expect(0).out;
+    assert!(
+        page.contains("how: slow") && !page.contains("Nothing is known"),
+        "{page}"
+    );
+}
+
+#[test]
+fn a_dry_run_marks_an_entry_that_nothing_recommends() {
+    let list = r#"{"files": [{"id": "a", "name": "new.db", "never_first": true, "problems": ["It is foreign"]}]}"#;
+    let pick = "type: pick, from: found, list: files, value: id, show: [name]";
+    let rig = own(&format!(
+        "\n- {{ id: find, title: Find, do: [{{ command: {{ argv: [echo, '{list}'], capture: json, reads: true }}, register: found }}] }}{}",
+        STEPS.replace("type: choice, QUESTION", pick)
+    ));
+    let page = rig.shell("firstlight start own.yaml --dry-run");
+    let page = page.expect(0).out;
+    assert!(
+        page.contains("How: new.db (NOT recommended). It is foreign")
+            && page.contains("Nothing is recommended for “How”")
+            && !page.contains("Nothing is known"),
+        "{page}"
+    );
+}
+
+#[test]
+fn an_answer_that_is_not_offered_is_refused_once_with_those_that_go_on() {
+    let question = "choices: [{ choice: fast, when: { mode: training } }, slow, never]";
+    let rig = own(&STEPS.replace("QUESTION", question));
+    rig.shell(r#"sed -i 's/how: ""/how: fast/' answers.yaml"#)
+        .expect(0);
+    let page = rig.shell("firstlight run own.yaml --answers answers.yaml --dry-run");
+    let page = page.expect(4).out;
+    assert_eq!(page.matches("  how: slow").count(), 1, "{page}");
+}
+
+#[test]
+fn a_dry_run_names_the_step_that_refuses_by_its_title() {
+    let rig = own("
+- { id: look-here, title: Look around, gates: [{ files: { exists: { path: DIR/absent } }, within: 1s }], danger: reads, confirm: none }");
+    for command in ["start own.yaml", "run own.yaml --answers answers.yaml"] {
+        let page = rig.shell(&format!("firstlight {command} --dry-run"));
+        let page = page.expect(22).out;
+        assert!(
+            page.contains("“Look around”: ") && !page.contains("`look-here`"),
+            "{page}"
+        );
+    }
+}
+
+#[test]
 fn a_dry_run_shows_only_answers_that_were_given() {
     let text = STEPS.replace("type: choice, QUESTION", "type: text");
     let page = own(&text).shell("firstlight start own.yaml --dry-run");

@@ -63,7 +63,7 @@ fn assert_shows_error(ran: &Ran, words: &str) {
 #[ignore = "long"]
 fn a_start_with_the_new_log_shows_the_error_and_no_earlier_one() {
     let (_rig, ran) = recover(&["s3"], "start-initialized", FAILS, &patient("official"));
-    assert_shows_error(&ran, "step `start-initialized`");
+    assert_shows_error(&ran, "“Start every scheduler, isolated from Mesos”");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn the_start_with_a_recovered_log_shows_the_error() {
         FAILS,
         &answers,
     );
-    assert_shows_error(&ran, "step `start-normal`");
+    assert_shows_error(&ran, "“Start every scheduler normally”");
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn the_start_with_a_recovered_log_shows_the_error() {
 fn the_restart_after_the_commit_shows_the_error() {
     let hosts = ["s1", "s2", "s3"];
     let (_rig, ran) = recover(&hosts, "restart-committed", FAILS, &patient("official"));
-    assert_shows_error(&ran, "step `restart-committed`");
+    assert_shows_error(&ran, "“Restart every scheduler”");
 }
 
 #[test]
