@@ -10,6 +10,7 @@
 use super::types::{
     AssignedTask, JobKey, Response, ResponseCode, ScheduleStatus, ScheduledTask, TaskConfig,
 };
+use crate::mesos::state::job_in_task_id;
 use thiserror::Error;
 
 /// The name of the scheduler in the `clusters.json` that Firstlight writes. The user's own file must not have it,
@@ -283,9 +284,9 @@ fn parse_task(row: &str) -> Option<ScheduledTask> {
 /// A task's id is `role-environment-job-instance-uuid`.
 fn environment_of<'a>(id: &'a str, role: &str, job: &str, instance: i32) -> Option<&'a str> {
     let uuid_start = id.len().checked_sub(UUID_LEN)?;
-    let end = format!("-{job}-{instance}-");
+    let end = format!("-{}-{instance}-", job_in_task_id(job));
     let head = id.get(..uuid_start)?.strip_suffix(&end)?;
-    head.strip_prefix(role)?
+    head.strip_prefix(&job_in_task_id(role))?
         .strip_prefix('-')
         .filter(|environment| !environment.is_empty())
 }

@@ -12,7 +12,7 @@ use super::{
     sides::{BackupSide, LiveSide},
     version,
 };
-use crate::mesos::state::{MasterState, TaskState};
+use crate::mesos::state::{MasterState, TaskState, job_in_task_id};
 use crate::task_table::{MasterTasks, TaskTable, TaskView};
 use crate::types::ScheduleStatus;
 
@@ -173,23 +173,17 @@ fn from_schedule_status(status: ScheduleStatus) -> LiveStatus {
 /// Reads the instance from a task id: `role-environment-job-INDEX-uuid`, up to 0.12 after milliseconds and a
 /// dash.
 pub(super) fn instance_from_id(id: &str, job: &str) -> Option<i32> {
-    let rest = strip_job_prefix(id, job).or_else(|| {
+    let prefix = job_in_task_id(job) + "-";
+    let rest = id.strip_prefix(&prefix).or_else(|| {
         let (millis, rest) = id.split_once('-')?;
-        strip_job_prefix(rest, job).filter(|_| millis.bytes().all(|byte| byte.is_ascii_digit()))
+        rest.strip_prefix(&prefix)
+            .filter(|_| millis.bytes().all(|byte| byte.is_ascii_digit()))
     })?;
     rest.split_once('-')?
         .0
         .parse()
         .ok()
         .filter(|index| *index >= 0)
-}
-
-fn strip_job_prefix<'i>(id: &'i str, job: &str) -> Option<&'i str> {
-    let mut rest = id;
-    for part in job.splitn(3, '/') {
-        rest = rest.strip_prefix(part)?.strip_prefix('-')?;
-    }
-    Some(rest)
 }
 
 fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Assessment<'a> {
@@ -389,5 +383,17 @@ fn verdict(impact: &RestoreImpact, source: LiveSource<'_>) -> ImpactVerdict {
         ImpactVerdict::Unknown
     } else {
         ImpactVerdict::KillsNone
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_id_has_a_hyphen_for_each_dot_of_its_job() {
+        let id = "search-prod-api-v2-1-365a4926-3da9-46b9-83d5-2b0c1f051837";
+        for id in [id, &format!("1799151223669-{id}")] {
+            assert_eq!(super::instance_from_id(id, "search/prod/api.v2"), Some(1));
+            assert_eq!(super::instance_from_id(id, "search/prod/plain"), None);
+        }
     }
 }
