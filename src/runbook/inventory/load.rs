@@ -180,6 +180,7 @@ impl Checker<'_> {
         };
         self.resolve_host_vars(&mut inventory);
         self.check_command_placeholders(&inventory);
+        super::members::split_runit_units(&mut inventory);
         inventory
     }
 

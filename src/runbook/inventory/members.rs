@@ -6,11 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{HostVars, Inventory, InventoryHost, model::InventoryVars};
+use super::{
+    HostVars, Inventory, InventoryHost, ManagedService, ServiceManager, model::InventoryVars,
+    service::RUNIT_DIR,
+};
 use crate::{
     checker::Checker,
     problem::{DocPath, did_you_mean},
     template,
+    text::Text,
 };
 
 impl Checker<'_> {
@@ -121,6 +125,51 @@ impl Checker<'_> {
             );
         }
         rendered
+    }
+}
+
+/// A `unit` of runit is a name or a path. If a variable has a path on some hosts, each host gets its directory and its
+/// name as variables, so that one command fits all of them.
+pub(super) fn split_runit_units(inventory: &mut Inventory) {
+    for (name, service) in inventory.services.clone() {
+        let Some(managed) = service.managed.clone() else {
+            continue;
+        };
+        let render = |inventory: &Inventory, host: &InventoryHost, text: &Text| {
+            let host = &host.name;
+            template::render(text, &HostVars { inventory, host }).ok()
+        };
+        let has_path = inventory.all_hosts().any(|host| {
+            render(inventory, host, &managed.unit).is_some_and(|unit| unit.starts_with('/'))
+        });
+        if managed.manager != ServiceManager::Runit
+            || !has_path
+            || managed.unit.as_str().starts_with('/')
+        {
+            continue;
+        }
+        let [dir_var, unit_var] = ["dir", "unit"].map(|part| format!("runit_{name}_{part}"));
+        let usual_dir = managed.dir.clone().unwrap_or_else(|| RUNIT_DIR.into());
+        update_hosts(inventory, |inventory, host| {
+            let parts = render(inventory, host, &managed.unit).and_then(|unit| {
+                match unit.trim_end_matches('/').rsplit_once('/') {
+                    Some((dir, base)) if unit.starts_with('/') => Some([dir.into(), base.into()]),
+                    _ => Some([render(inventory, host, &usual_dir)?, unit]),
+                }
+            });
+            let values = parts.into_iter().flatten().map(Value::from);
+            [dir_var.clone(), unit_var.clone()]
+                .into_iter()
+                .zip(values)
+                .collect()
+        });
+        let of_host = |var: &str| Text(format!("{{{{ host.{var} }}}}"));
+        let split = ManagedService {
+            unit: of_host(&unit_var),
+            dir: Some(of_host(&dir_var)),
+            ..managed
+        };
+        inventory.services.insert(name, service.with_manager(split));
     }
 }
 

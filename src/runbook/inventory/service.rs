@@ -15,7 +15,7 @@ const SYSTEMD_DIR: &str = "/etc/systemd/system";
 /// The directory of Upstart's jobs.
 const UPSTART_DIR: &str = "/etc/init";
 /// The directory of runit's services.
-const RUNIT_DIR: &str = "/etc/service";
+pub(super) const RUNIT_DIR: &str = "/etc/service";
 
 /// The commands for one service. Texts can use `cluster.*` and `host.*`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -260,6 +260,24 @@ impl ServiceTemplates {
         self.managed
             .as_ref()
             .is_some_and(|managed| managed.manager == ServiceManager::Systemd)
+    }
+
+    /// Returns the same service with the commands of this manager. A `hold` of the inventory stays.
+    pub(super) fn with_manager(self, managed: ManagedService) -> Self {
+        let new = managed.templates();
+        let hold = if self.uses_manager_start_block() {
+            new.hold
+        } else {
+            self.hold
+        };
+        Self {
+            start: new.start,
+            stop: new.stop,
+            status: new.status,
+            managed: new.managed,
+            hold,
+            ..self
+        }
     }
 
     /// True if only the inventory's command blocks a start. A manager with a file for that comes first.

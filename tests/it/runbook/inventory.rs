@@ -102,6 +102,24 @@ fn an_inventory_with_ssh_settings_round_trips() {
     );
 }
 #[test]
+fn a_unit_of_runit_in_a_variable_can_be_a_path_on_one_host_and_a_name_on_another() {
+    let text = "format: 1\ncluster: { name: west }\nservices: { s: { manager: runit, unit: '{{ host.unit }}' } }\n\
+        groups: { g: { hosts: [{ name: a, reach: local, vars: { unit: /srv/sv/x } }, { name: b, reach: local, vars: { unit: x } }] } }";
+    let loaded = load_inventory("west.yaml", text.as_bytes()).unwrap();
+    let written = runbook::inventory::inventory_yaml(&loaded);
+    for inventory in [
+        load_inventory("west.yaml", written.as_bytes()).unwrap(),
+        loaded,
+    ] {
+        for (host, dir) in [("a", "/srv/sv/x"), ("b", "/etc/service/x")] {
+            let typed = |doing| inventory.service_command_lines(&host.into(), "s", doing);
+            assert_eq!(typed("start"), Some(format!("sv -w 30 start {dir}")));
+            assert_eq!(typed("hold"), Some(format!("touch {dir}/down")));
+        }
+    }
+}
+
+#[test]
 fn manual_commands_match_the_service_manager_and_sudo_user() {
     let text = |service: &str, reach: &str| {
         format!(
