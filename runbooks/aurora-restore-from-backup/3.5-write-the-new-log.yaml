@@ -97,6 +97,7 @@
       - { as: Guesses, text: "{{ outputs.doomed.rows.guesses }}" }
       - { as: Kills, text: "{{ outputs.doomed.rows.kills }}" }
       - { as: Loses, text: "{{ outputs.doomed.rows.loses }}" }
+      - { as: Revives, text: "{{ outputs.doomed.rows.revives }}" }
       - { as: Orphans, text: "{{ outputs.doomed.rows.orphans }}" }
       - { as: Resumes, text: "{{ outputs.doomed.rows.resumes }}" }
       - { as: Pauses, text: "{{ outputs.doomed.rows.pauses }}" }

@@ -36,6 +36,6 @@ pub use lost_jobs::LostJob;
 pub use model::{ImpactVerdict, RestoreImpact, schema};
 pub use outcome::RestoreOutcome;
 pub use prediction::ImpactPrediction;
-pub use reverted::{Reverted, RevertedChange, RevertedItem, RevertedSection};
+pub use reverted::{Reverted, RevertedChange, RevertedItem, RevertedSection, revived_jobs};
 pub use sides::{BackupSide, BackupSideError, LiveSide, MasterAnswer, SchedulerSide, TaskDetail};
 pub use version::VersionCompatibility;

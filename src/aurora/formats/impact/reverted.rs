@@ -131,6 +131,28 @@ pub(super) fn find_reverted(
     }
 }
 
+/// The jobs that a restore brings back, although they were killed since the backup and have no task now. A job whose tasks
+/// have failed is not among them. The master remembers only its latest ended tasks.
+pub fn revived_jobs(backup: &BackupSide, live: &LiveSide) -> BTreeSet<String> {
+    let id = backup.framework_id.as_deref();
+    let Some(framework) = live.master.state().and_then(|state| state.framework(id?)) else {
+        return BTreeSet::new();
+    };
+    if framework.killed_tasks.is_empty() {
+        return BTreeSet::new();
+    }
+    let killed = backup.tasks.iter().filter(|task| {
+        task.state.is_active()
+            && task.state != ScheduleStatus::Killing
+            && framework.killed_tasks.contains(task.id)
+    });
+    let mut jobs: BTreeSet<_> = killed.map(|task| task.name.to_owned()).collect();
+    for task in framework.tasks.alive() {
+        jobs.remove(task.name);
+    }
+    jobs
+}
+
 /// Configuration of a task: resources, service or not, owner.
 type ConfigKey<'a> = (TaskResources, bool, &'a str);
 

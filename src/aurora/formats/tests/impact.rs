@@ -85,6 +85,27 @@ fn brief<'a>(id: &'a str, job: &'a str, instance: i32, status: S) -> TaskBrief<'
 }
 
 #[test]
+fn a_job_is_revived_only_if_it_was_killed_and_has_no_task() {
+    let jobs = ["a/b/killed", "a/b/failed", "a/b/updated"];
+    let side = backup_side(&jobs.map(|job| (job, job, 0, S::Running)));
+    let mut state = state_json(
+        "1.6.1",
+        vec![framework_json("1.6.1", FRAMEWORK, "Aurora", false, &[])],
+    );
+    let task = |id: &str, job: &str, state: &str| json!({ "id": id, "name": job, "state": state, "slave_id": "agent-0" });
+    let framework = &mut state["frameworks"][0];
+    framework["tasks"] = json!([task("new", jobs[2], "TASK_RUNNING")]);
+    framework["completed_tasks"] = json!([
+        task(jobs[0], jobs[0], "TASK_KILLED"),
+        task("before-the-backup", jobs[1], "TASK_KILLED"),
+        task(jobs[1], jobs[1], "TASK_FAILED"),
+        task(jobs[2], jobs[2], "TASK_KILLED"),
+    ]);
+    let revived = impact::revived_jobs(&side, &LiveSide::from_master(parsed(&state)));
+    assert_eq!(Vec::from_iter(revived), [jobs[0]]);
+}
+
+#[test]
 fn a_tasks_fate_follows_from_its_backup_state_and_live_state() {
     use TaskFate as F;
     let states = [

@@ -54,6 +54,7 @@ outputs! {
         guesses: String,
         kills: String,
         loses: String,
+        revives: String,
         orphans: String,
         resumes: String,
         pauses: String,

@@ -15,7 +15,7 @@ use crate::{
     },
 };
 use aurora::{
-    impact::{BackupSide, LiveSide, TaskFate, predict},
+    impact::{BackupSide, LiveSide, TaskFate, predict, revived_jobs},
     replay::Setback,
 };
 use session::plans::Soundness;
@@ -64,6 +64,7 @@ impl Costs {
                 .collect(),
             killed: kills.exact().map(|_| prediction.killed_ids()),
             setbacks,
+            revives: revived_jobs(side, live),
             at_ms: side.timestamp_ms,
             kill_doubt: side.unknown.doubt().map(str::to_owned),
             updates: updates

@@ -59,6 +59,8 @@ pub struct Offer {
     /// Their ids; `None` if the master cannot name them all.
     pub killed: Option<BTreeSet<String>>,
     pub setbacks: BTreeSet<Setback>,
+    /// The jobs that come back, although the master has seen them killed.
+    pub revives: BTreeSet<String>,
     /// The running tasks of this cluster's other frameworks.
     pub orphans: u64,
     /// True if entries of the log are missing in it.
@@ -337,12 +339,18 @@ impl Offer {
         self.awaits_files && !self.loses_nothing()
     }
 
+    /// Only a log's setbacks rank the plans, because the master forgets its kills.
+    fn shown_setbacks(&self) -> BTreeSet<Setback> {
+        let revived = self.revives.iter().cloned().map(Setback::RevivedJob);
+        self.setbacks.iter().cloned().chain(revived).collect()
+    }
+
     fn other_costs(&self) -> Vec<String> {
         let mut costs = Vec::from_iter(self.kill_doubt.clone());
         if self.orphans > 0 {
             costs.push(format!("leaves {} orphaned", self.orphans));
         }
-        costs.extend(describe_setbacks(&self.setbacks));
+        costs.extend(describe_setbacks(&self.shown_setbacks()));
         match (self.completeness(), &self.lacks) {
             (Completeness::Whole, _) => {}
             (Completeness::Holes, Some(entries)) => costs.push(format!("lacks {entries}")),
@@ -394,12 +402,15 @@ impl Offer {
                 phrase(" (", owner, ")")
             )
         });
-        let losses = self
-            .setbacks
+        let setbacks = self.shown_setbacks();
+        let losses = setbacks
             .iter()
-            .map(|setback| format!("loses {setback}"))
+            .map(|setback| match setback {
+                Setback::RevivedJob(job) => format!("revives {job}, which was killed or has ended"),
+                _ => format!("loses {setback}"),
+            })
             .chain(kills);
-        let more = (jobs.len() + self.setbacks.len()).saturating_sub(DETAILS_MAX)
+        let more = (jobs.len() + setbacks.len()).saturating_sub(DETAILS_MAX)
             + self.adopts.len().saturating_sub(DETAILS_MAX);
         let remarks = [
             (more > 0).then(|| format!("and {more} more")),
@@ -492,6 +503,16 @@ mod tests {
         );
         offer.way = Way::Backup;
         assert!(offer.costs().ends_with("after 1970-01-01 00:00:00 UTC"));
+    }
+
+    #[test]
+    fn a_plan_names_a_killed_job_that_returns() {
+        let offer = Offer {
+            revives: ["ads/devel/old".to_owned()].into(),
+            ..Offer::default()
+        };
+        assert!(offer.costs().contains("revives 1 job"));
+        assert!(offer.details().starts_with("revives ads/devel/old"));
     }
 
     #[test]

@@ -27,6 +27,10 @@ pub(super) fn cost_rows(
     let changes = setbacks
         .iter()
         .filter(|setback| !matches!(setback, Setback::Job(_) | Setback::RevivedJob(_)));
+    let revived = setbacks
+        .iter()
+        .filter(|setback| matches!(setback, Setback::RevivedJob(_)))
+        .map(Setback::subject);
     let drains = resumed(&impact.reverted.maintenance)
         .iter()
         .first_few(NAMED_MAX);
@@ -47,6 +51,7 @@ pub(super) fn cost_rows(
             changes.first_few(NAMED_MAX),
             plan.gap,
         ]),
+        revives: revived.first_few(NAMED_MAX),
         orphans: text_if(
             orphans > 0,
             format!("{} of another framework", count(orphans, "task")),
@@ -132,11 +137,15 @@ mod tests {
             &impact,
             plan,
             &gone,
-            &[Setback::Quota("www".to_owned())],
+            &[
+                Setback::Quota("www".to_owned()),
+                Setback::RevivedJob("a/b/old".to_owned()),
+            ],
             2,
             &[],
         );
         assert_eq!(rows.kills, "an unknown number of tasks");
+        assert_eq!(rows.revives, "a/b/old");
         assert_eq!(rows.orphans, "2 tasks of another framework");
         for part in ["a/b/3 and 1 more", "quota of www", "a gap"] {
             assert!(rows.loses.contains(part), "{}", rows.loses);

@@ -37,7 +37,7 @@ use aurora::{
     impact::{
         BackupSide, CsvRows, ImpactPrediction, JobGroup, LiveSide, MasterAnswer,
         RestoreImpact as Assessment, Reverted, RevertedChange, TaskFate, TaskTable, assess,
-        predict,
+        predict, revived_jobs,
     },
     mesos::state::FrameworkStatus,
     replay::Setback,
@@ -54,7 +54,7 @@ fields! {
     /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
     ///   reconciliation. If the master does not list every task, `kills` is `at least N` or `an unknown number of`
     /// - `total`: all killed tasks, for a phrase, such as `7 tasks`
-    /// - `rows`: for the `facts` of a decision: `restores`, `guesses`, `kills`, `loses`, `orphans`, `resumes`, `pauses`, `tell`
+    /// - `rows`: for the `facts` of a decision: `restores`, `guesses`, `kills`, `loses`, `revives`, `orphans`, `resumes`, `pauses`, `tell`
     /// - `messages`: a `text` for each owner (`to`), which the wizard offers; `messages_file` has all of them
     /// - `setbacks_text`: with `plans`, the releases, instances, quotas and cron jobs that go back
     /// - `orphans_text`: the tasks of this cluster's other frameworks, in a sentence; otherwise empty
@@ -208,6 +208,7 @@ impl Probe for Impact {
         let orphans = live.orphans_with(side.framework_id.as_deref());
         let master_lists = crate::plans::lists_every_task(&live);
         let taken_ms = side.timestamp_ms;
+        let revived = revived_jobs(&side, &live);
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (mut impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
@@ -235,9 +236,11 @@ impl Probe for Impact {
             .unwrap_or_default();
         let setbacks = self.setbacks(context, &plans).await;
         let mut plain = plain_backup(&plans, setbacks.is_some());
-        let setbacks = setbacks.unwrap_or_default();
+        let mut setbacks = setbacks.unwrap_or_default();
         (plain.kills, plain.kills_later) = (kills, impact.counts.get(TaskFate::PendingRuns));
         plain.setbacks = setbacks.iter().cloned().collect();
+        let revived = revived.into_iter().map(Setback::RevivedJob);
+        setbacks.extend(revived.filter(|job| !plain.setbacks.contains(job)));
         let made = plans
             .backups
             .into_iter()

@@ -93,6 +93,8 @@ pub struct MesosFramework {
     pub has_completed_aurora_task: bool,
     /// The jobs of its completed tasks that were killed.
     pub jobs_with_kills: std::collections::BTreeSet<String>,
+    /// The ids of those tasks.
+    pub killed_tasks: std::collections::BTreeSet<String>,
 }
 
 /// When the master removes a framework without a scheduler, and kills its tasks.

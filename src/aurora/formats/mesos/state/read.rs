@@ -30,7 +30,7 @@ const TASKS_MAX: usize = 20_000_000;
 /// Maximum number of ports per task; Aurora's have a few.
 const PORTS_MAX: usize = 64;
 /// A master keeps 1,000 completed tasks by default.
-const KILLED_JOBS_MAX: usize = 100_000;
+const KILLED_TASKS_MAX: usize = 100_000;
 
 /// Mesos counts cores in thousandths, so a smaller difference comes from rounding.
 const CPUS_PRECISION: f64 = 0.0005;
@@ -216,6 +216,7 @@ impl RawFramework {
             completed_tasks: self.completed_tasks.count,
             has_completed_aurora_task: self.completed_tasks.has_aurora_task,
             jobs_with_kills: self.completed_tasks.killed,
+            killed_tasks: self.completed_tasks.killed_ids,
         }
     }
 }
@@ -367,6 +368,7 @@ struct CompletedTasks {
     count: u64,
     has_aurora_task: bool,
     killed: BTreeSet<String>,
+    killed_ids: BTreeSet<String>,
 }
 
 #[derive(Deserialize)]
@@ -387,10 +389,11 @@ fn completed<'de, D: Deserializer<'de>>(list: D) -> Result<CompletedTasks, D::Er
         |all: &mut CompletedTasks, task: RawCompleted<'_>| {
             all.count += 1;
             if TaskState::from_name(&task.state.0) == TaskState::Killed
-                && task.name.0.len() <= TEXT_BYTES_MAX
-                && all.killed.len() < KILLED_JOBS_MAX
+                && task.name.0.len().max(task.id.0.len()) <= TEXT_BYTES_MAX
+                && all.killed_ids.len() < KILLED_TASKS_MAX
             {
                 all.killed.insert(task.name.0.to_string());
+                all.killed_ids.insert(task.id.0.to_string());
             }
             all.has_aurora_task =
                 all.has_aurora_task || is_named_by_aurora(&task.id.0, &task.name.0);
