@@ -15,3 +15,8 @@ pub fn diff(before: &str, after: &str) -> String {
     // The first two lines name the files.
     text.split_inclusive('\n').skip(2).collect()
 }
+
+/// Returns `current` without the lines' changes from `before` to `after`. `None` if it has changed next to them.
+pub fn revert(before: &[u8], after: &[u8], current: &[u8]) -> Option<Vec<u8>> {
+    diffy::merge_bytes(after, before, current).ok()
+}

@@ -1150,9 +1150,11 @@ async fn flags_are_edited_in_place_and_restored_byte_for_byte() {
         "file": bench.text("defaults"), "keep": bench.text("keep"), "set": set, "unset": unset,
     } } }));
     fs::write(&file, format!("{wanted}# by someone else\n")).unwrap();
-    let why = bench.failed(restore.clone()).await;
-    assert!(why.contains("+# by someone else"), "{why}");
-    fs::write(&file, &wanted).unwrap();
+    bench.done(restore.clone()).await;
+    let merged = fs::read_to_string(&file).unwrap();
+    assert_eq!(merged, format!("{DEFAULTS}# by someone else\n"));
+    fs::write(&file, DEFAULTS).unwrap();
+    bench.done(edit.clone()).await;
     bench.done(restore.clone()).await;
     assert_eq!(fs::read_to_string(&file).unwrap(), DEFAULTS);
     assert!(!bench.path("keep").exists());

@@ -198,16 +198,6 @@ async fn every_form_is_edited_and_restored_byte_for_byte() {
                 .contains("already edited"),
             "{name}"
         );
-        // A change that someone else made meanwhile is not overwritten.
-        let theirs = [edited.as_slice(), b"# by someone else\n"].concat();
-        fs::write(bench.path(name), &theirs).unwrap();
-        let why = bench.failed(undo.clone()).await;
-        assert!(
-            why.contains("+# by someone else") && why.contains("was not touched"),
-            "{name}: {why}"
-        );
-        assert_eq!(fs::read(bench.path(name)).unwrap(), theirs, "{name}");
-        fs::write(bench.path(name), &edited).unwrap();
         let proof = bench.done(undo.clone()).await.seen;
         assert!(proof.contains("SHA-256"), "{name}: {proof}");
         assert_eq!(fs::read(bench.path(name)).unwrap(), before, "{name}");
@@ -228,6 +218,68 @@ async fn every_form_is_edited_and_restored_byte_for_byte() {
         };
         assert_eq!(bench.told(), reloads, "{name}");
     }
+}
+
+#[tokio::test]
+async fn an_undo_takes_back_only_its_own_flags() {
+    let before = "JAVA_OPTS=-Xmx1g\nA=1\nB=2\nC=3\nMESOS_MASTER='zk://m:2181/mesos'\nEXTRA_SCHEDULER_ARGS=\"-backup_interval=1hrs\"\n";
+    for (from, to) in [("-Xmx1g", "-Xmx2g"), ("=1hrs", "=2hrs")] {
+        // A colleague changes the edited file, or puts the original back with that change.
+        for has_merged in [false, true] {
+            let bench = Bench::new();
+            fs::write(bench.path("flags"), before).unwrap();
+            let edit = bench.edit("flags", &json!({}));
+            bench.done(edit.clone()).await;
+            let edited = fs::read_to_string(bench.path("flags")).unwrap();
+            let theirs = if has_merged { before } else { &edited };
+            fs::write(bench.path("flags"), theirs.replace(from, to)).unwrap();
+            let seen = bench.done(edit.inverse().unwrap()).await.seen;
+            assert!(seen.contains("changes stay"), "{seen}");
+            let after = fs::read_to_string(bench.path("flags")).unwrap();
+            let unquoted = |text: &str| text.replace(['\'', '"'], "");
+            assert_eq!(unquoted(&after), unquoted(&before.replace(from, to)));
+            assert!(!bench.path("keep").exists());
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_undo_that_is_impossible_names_the_host_the_file_and_the_values() {
+    let bench = Bench::new();
+    let file = bench.path("flags");
+    fs::write(&file, "MESOS_MASTER=zk://m:2181/mesos\n").unwrap();
+    let edit = bench.edit("flags", &json!({}));
+    bench.done(edit.clone()).await;
+    let edited = fs::read_to_string(&file).unwrap();
+    let broken = format!("{edited}A=\"open\n");
+    fs::write(&file, &broken).unwrap();
+    let why = bench.failed(edit.inverse().unwrap()).await;
+    let place = format!("{} on s1", file.display());
+    let values = "set -mesos_master_address=zk://m:2181/mesos, remove -max_registration_delay";
+    assert!(why.contains(&place) && why.contains(values), "{why}");
+    assert_eq!(fs::read_to_string(&file).unwrap(), broken);
+
+    fs::write(&file, edited).unwrap();
+    fs::remove_file(bench.path("keep")).unwrap();
+    let why = bench.failed(edit.inverse().unwrap()).await;
+    assert!(
+        why.contains(&place) && why.contains("-max_registration_delay=360mins"),
+        "{why}"
+    );
+}
+
+#[tokio::test]
+async fn a_repeated_edit_saves_no_isolated_file_as_the_original() {
+    let bench = Bench::new();
+    fs::write(bench.path("flags"), data("debian")).unwrap();
+    let [first, second] = ["flags.session-a9", "flags.session-a10"].map(|keep| bench.path(keep));
+    bench
+        .done(bench.edit("flags", &json!({ "keep": first })))
+        .await;
+    let again = bench.edit("flags", &json!({ "keep": second }));
+    let report = bench.done(again.clone()).await;
+    assert!(again.changed_nothing(&report.outputs) && !second.exists());
+    assert!(report.seen.ends_with("session-a9"), "{report:?}");
 }
 
 /// A shell script is edited according to the values that it evaluates to, and is restored byte for
@@ -413,8 +465,11 @@ async fn flags_behind_commands_are_read_and_written_through_them() {
     );
     let undo = edit.inverse().unwrap();
     fs::write(bench.path("odd"), format!("{wanted}-vlog=9\n")).unwrap();
-    assert!(bench.failed(undo.clone()).await.contains("-vlog=9"));
-    fs::write(bench.path("odd"), wanted).unwrap();
+    bench.done(undo.clone()).await;
+    let merged = fs::read_to_string(bench.path("odd")).unwrap();
+    assert_eq!(merged, format!("{original}-vlog=9\n"));
+    fs::write(bench.path("odd"), original).unwrap();
+    bench.done(edit).await;
     assert!(bench.done(undo).await.seen.contains("flag by flag"));
     assert_eq!(fs::read_to_string(bench.path("odd")).unwrap(), original);
 }

@@ -2,7 +2,8 @@
 
 use super::{
     Flags, MASTER_FLAG, flag_values,
-    redact::redacted_diff_lines,
+    redact::{masked_flag, redacted_diff_lines},
+    revert::{Versions, without_edit},
     running::startup_flags,
     store::{FlagsContent, FlagsStore, ResolvedFlags},
 };
@@ -53,7 +54,7 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
     let outputs = super::Outputs {
         file: Some(path.to_owned()),
         keep: Some(keep.to_owned()),
-        sha256: None,
+        ..super::Outputs::default()
     }
     .into();
     if let Some(saved) = saved
@@ -78,6 +79,20 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
         .edit(store, &current.bytes)
         .await
         .map_err(ActionError::into_refusal)?;
+    // This file is no original, and the undo of the earlier edit covers it.
+    if edited.diff.is_empty()
+        && let Some(earlier) = earlier_original(store, keep).await
+    {
+        store.reload(&current.bytes).await?;
+        let outputs = super::Outputs {
+            file: Some(path.to_owned()),
+            keep: Some(earlier.clone()),
+            sha256: None,
+            was_edited: true,
+        };
+        let message = format!("{path} is already edited; its original is at {earlier}");
+        return Ok(Report::passes(message).with_outputs(outputs.into()));
+    }
     let mut details = redacted_diff_lines(&edited.diff);
     context.sink.note(&details.join("\n"));
     if let Some(unchecked) = resolved.unchecked_note() {
@@ -166,7 +181,8 @@ pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -
         host.remove(keep).await?;
         return Ok(report);
     };
-    let edited = edited_text(store, &saved.bytes, flags).await?;
+    let edit = resolve_flags(store, &saved.bytes, flags).await?;
+    let edited = edit.edit(store, &saved.bytes).await?;
     let (now, attributes) = match current {
         Some(current) => (Some(current.bytes), current.attributes),
         None => (None, saved.attributes),
@@ -180,7 +196,39 @@ pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -
             )))
         }
         Some(now) if !store.is_same(&now, &edited.bytes) => {
-            failed(report_conflict(context, path, keep, &edited, &now))
+            let since = diff(&edited.text, &String::from_utf8_lossy(&now));
+            note_diff(context, "what someone changed since", &since);
+            let versions = Versions {
+                original: &saved.bytes,
+                edited: &edited.bytes,
+                current: &now,
+            };
+            let reverted = without_edit(store, &versions, &edit).await.map_err(|why| {
+                ActionError::Failed(format!(
+                    "someone has changed {path} on {}, and its flags cannot be taken back: {why}. Then undo again. The \
+                     original is at {keep}",
+                    context.host_name
+                ))
+            })?;
+            let seen = if reverted == now {
+                store.reload(&now).await?;
+                format!("{path} no longer has the edited flags")
+            } else {
+                let change = Replacement {
+                    old_content: Some(&now),
+                    new_content: &reverted,
+                    attributes: &attributes,
+                    backup_path: None,
+                };
+                store.replace(&change).await?;
+                format!("took the edited flags back in {path}")
+            };
+            host.remove(keep)
+                .await
+                .map_err(|error| partly_done(error, &seen))?;
+            Ok(Report::passes(format!(
+                "{seen}; someone else's changes stay; removed {keep}"
+            )))
         }
         // The file is gone or still as the edit left it.
         now => {
@@ -230,9 +278,19 @@ async fn restore_without_original(
                  restores {earlier}"
             )));
         }
-        let path = store.path;
+        let (path, host) = (store.path, store.context.host_name);
+        let edited = resolved.set.iter();
+        let edited = edited.map(|(flag, value)| masked_flag(&format!("-{flag}={value}")));
+        let master = store.context.env.inventory.host_text(host, MASTER_FLAG);
         return failed(format!(
-            "there is no original at {keep}, but {path} has the edited flags: remove them by hand"
+            "{path} on {host} still has {}, and its original {keep} is gone. Set these flags back by hand, and undo \
+             again. {}The session's evidence has the original, in a file that ends with flags-original",
+            edited.joined(" "),
+            phrase(
+                "The real master is ",
+                master.as_deref().map(masked_flag),
+                ". "
+            )
         ));
     }
     Ok(Report::passes(format!(
@@ -255,38 +313,12 @@ async fn earlier_original(store: &FlagsStore<'_>, keep: &str) -> Option<String> 
     let (directory, name) = keep.rsplit_once('/')?;
     let (session, _) = name.rsplit_once("-a")?;
     let names = store.context.host.list(directory, NAMES_MAX).await.ok()?;
-    let earlier = names.into_iter().find(|entry| {
-        entry
-            .name
-            .strip_prefix(session)
-            .is_some_and(|rest| rest.starts_with("-a"))
-    })?;
-    Some(format!("{directory}/{}", earlier.name))
-}
-
-fn report_conflict(
-    context: &Context<'_>,
-    path: &str,
-    keep: &str,
-    edited: &EditedFlagsFile,
-    now: &[u8],
-) -> String {
-    let since = diff(&edited.text, &String::from_utf8_lossy(now));
-    note_diff(context, "what the edit changed", &edited.diff);
-    note_diff(context, "what someone changed since", &since);
-    let changed: Vec<String> = redacted_diff_lines(&since)
-        .into_iter()
-        .filter(|line| {
-            line.starts_with(['+', '-']) && !line.starts_with("+++") && !line.starts_with("---")
-        })
-        .take(4)
-        .collect();
-    format!(
-        "{path} is neither the original nor the edited file: someone has changed it since ({}). It was not touched, \
-         and the original is at {keep}. Merge the two by hand, or change {path} back to the edited version and undo \
-         again",
-        changed.join("  ")
-    )
+    let attempts = names.iter().filter_map(|entry| {
+        let attempt = entry.name.strip_prefix(session)?.strip_prefix("-a")?;
+        Some((attempt.parse::<u64>().ok()?, &entry.name))
+    });
+    let (_, first) = attempts.min().filter(|(_, first)| *first != name)?;
+    Some(format!("{directory}/{first}"))
 }
 
 pub(super) async fn predict_edit(store: &FlagsStore<'_>, flags: &Flags) -> PredictResult {

@@ -2,9 +2,8 @@
 //! process.
 //!
 //! Flags that this release would not start with are refused before anything is written. The original is saved
-//! in the session and next to the file before the file is changed. It is restored only if the file still has
-//! the digest that the edit left; otherwise the message shows what somebody else changed. The service manager
-//! reloads a changed unit.
+//! in the session and next to the file before the file is changed. If somebody else has changed the file since,
+//! the undo takes back only the edited flags. The service manager reloads a changed unit.
 
 mod edit;
 pub(crate) mod environment;
@@ -12,6 +11,7 @@ pub(crate) mod handed;
 pub(crate) mod log;
 pub(crate) mod next_start;
 pub(crate) mod redact;
+mod revert;
 pub(crate) mod running;
 mod store;
 pub(crate) mod supervisor;
@@ -65,8 +65,7 @@ fields! {
             file: Text,
             /// The path of the saved original.
             keep: Text,
-            /// The flags that the edit set. If the file has neither these nor the original ones, someone else changed it,
-            /// and it is not overwritten.
+            /// The flags that the edit set. If someone else has changed the file since, only these are taken back.
             #[serde(default)]
             set: BTreeMap<String, Text>,
             /// Flags that are set only if this version has them.
@@ -233,6 +232,8 @@ outputs! {
         file: Option<String>,
         keep: Option<String>,
         sha256: Option<String>,
+        /// True if an earlier edit of this session has set these flags.
+        was_edited: bool as Flag,
     }
 }
 
@@ -286,6 +287,10 @@ impl Spec for Flags {
             Self::Restore { .. } => Some(ChangeSpec::new("restores flags")),
             Self::File { .. } | Self::Running { .. } => None,
         }
+    }
+
+    fn changed_nothing(&self, outputs: &Value) -> bool {
+        Outputs::read(outputs).was_edited
     }
 
     fn undo_command(&self) -> Option<String> {
