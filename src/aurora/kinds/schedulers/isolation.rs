@@ -236,7 +236,9 @@ impl ActionImpl for Isolation {
                     Err(ActionError::Failed(why)) => {
                         return match mark.progress(context).await {
                             Progress::Failed { error, .. } => failed(format!("{error}\n{why}")),
-                            Progress::Starting(_) | Progress::Unremarkable => failed(why),
+                            Progress::Starting(_)
+                            | Progress::WithoutQuorum
+                            | Progress::Unremarkable => failed(why),
                         };
                     }
                     Err(error) => return Err(error),

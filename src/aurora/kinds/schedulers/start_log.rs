@@ -10,6 +10,8 @@ use actions::prelude::*;
 
 /// A host that does not answer must not hide the errors of the others.
 const HOST_MAX: Duration = Duration::from_secs(5);
+const NO_QUORUM: &str = "it is elected, but has NO QUORUM: too few replicas answer it. Check that the others run, and that they \
+    reach each other at the addresses that they log as log-replica";
 const NO_FAILURE: &str = "no failure of the start is known";
 
 fields! {
@@ -101,6 +103,7 @@ impl Probe for StartLog {
                     Progress::Starting(seen) => {
                         Report::fails(seen).with_cause(Cause::StillStarting)
                     }
+                    Progress::WithoutQuorum => Report::fails(NO_QUORUM),
                     Progress::Unremarkable => Report::passes(NO_FAILURE),
                 })
             }
@@ -175,11 +178,14 @@ impl Starts {
     pub fn errors(&self) -> Option<String> {
         let mut errors: Vec<(Vec<&str>, &str)> = Vec::new();
         for (host, progress) in &self.hosts {
-            if let Progress::Failed { error, .. } = progress {
-                match errors.iter_mut().find(|(_, known)| known == error) {
-                    Some((hosts, _)) => hosts.push(host.as_str()),
-                    None => errors.push((vec![host.as_str()], error)),
-                }
+            let error = match progress {
+                Progress::Failed { error, .. } => error,
+                Progress::WithoutQuorum => NO_QUORUM,
+                Progress::Starting(_) | Progress::Unremarkable => continue,
+            };
+            match errors.iter_mut().find(|(_, known)| *known == error) {
+                Some((hosts, _)) => hosts.push(host.as_str()),
+                None => errors.push((vec![host.as_str()], error)),
             }
         }
         let texts = errors
@@ -194,7 +200,7 @@ impl Starts {
             .iter()
             .find_map(|(host, progress)| match progress {
                 Progress::Starting(seen) => Some(format!("{host}: {seen}")),
-                Progress::Failed { .. } | Progress::Unremarkable => None,
+                Progress::Failed { .. } | Progress::WithoutQuorum | Progress::Unremarkable => None,
             })
     }
 

@@ -54,6 +54,8 @@ pub(crate) enum Progress {
     Failed { error: String, is_final: bool },
     /// The same process runs, and its log grows.
     Starting(String),
+    /// It leads, and waits for the other replicas.
+    WithoutQuorum,
     /// It is up, or nothing is known.
     #[default]
     Unremarkable,
@@ -157,7 +159,7 @@ struct History {
     has_lost_process: bool,
     /// The processes that have logged their end, and yet run.
     hung_pids: Vec<i32>,
-    logged_bytes: Option<usize>,
+    newest_line: String,
     grew_at: Option<Instant>,
     logged_ends: usize,
     /// When an end was first noticed, and when last.
@@ -183,7 +185,7 @@ impl History {
     }
 
     fn remember(&mut self, look: &Look, now: Instant) {
-        let has_grown = look.logged_bytes > Some(0) && look.logged_bytes != self.logged_bytes;
+        let has_grown = look.output.newest_line != self.newest_line;
         let pids = match &look.process {
             Process::Runs(pids) => pids.clone(),
             Process::Unseen | Process::Gone => Vec::new(),
@@ -204,7 +206,8 @@ impl History {
             self.grew_at = Some(now);
         }
         self.has_lost_process |= is_lost;
-        (self.logged_bytes, self.logged_ends) = (look.logged_bytes, look.output.ends);
+        self.newest_line.clone_from(&look.output.newest_line);
+        self.logged_ends = look.output.ends;
         self.pids = pids;
     }
 
@@ -228,9 +231,11 @@ impl History {
             StartStage::Launching | StartStage::Ended => {
                 !self.has_lost_process || now - last >= FAILS_AGAIN_AFTER
             }
-            StartStage::Standing | StartStage::Loading | StartStage::Stuck | StartStage::Loaded => {
-                true
-            }
+            StartStage::Standing
+            | StartStage::Loading
+            | StartStage::WithoutQuorum
+            | StartStage::Stuck
+            | StartStage::Loaded => true,
         }
     }
 
@@ -241,6 +246,7 @@ impl History {
         let is_under_way = match output.stage {
             StartStage::Launching | StartStage::Ended => is_complete,
             StartStage::Loading => true,
+            StartStage::WithoutQuorum => return Progress::WithoutQuorum,
             StartStage::Standing | StartStage::Stuck | StartStage::Loaded => false,
         };
         let grows = self.grew_at.is_some_and(|at| now - at < SILENCE_MAX);
@@ -302,6 +308,7 @@ mod tests {
                 Progress::Failed { is_final: true, .. } => "final",
                 Progress::Failed { .. } => "failed",
                 Progress::Starting(_) => "starting",
+                Progress::WithoutQuorum => "no quorum",
                 Progress::Unremarkable => "",
             };
             assert_eq!(found, *expected, "after {second} seconds");
@@ -318,6 +325,30 @@ mod tests {
             (210, 7, UNKNOWN, "starting"),
             (220, 7, OPENS, ""),
             (230, 7, ELECTED, "starting"),
+        ]);
+    }
+
+    #[test]
+    fn requests_are_no_progress_and_a_leader_without_a_quorum_is_called_that() {
+        let request = |second| {
+            format!(
+                "I0105 12:33:{second}.101 [qtp2045246215-37, RequestLog] 10.70.0.1 - - \"GET /vars.json HTTP/1.1\" 200 18332\n"
+            )
+        };
+        check(&[
+            (1, 7, BEGINS, "starting"),
+            (100, 7, &request(26), "starting"),
+            (200, 7, &request(27), ""),
+        ]);
+        let tries = "I0105 12:33:24.079583 93450 log.cpp:554] Attempting to start the writer\n";
+        let writes =
+            "I0105 12:34:24.079583 93450 log.cpp:570] Writer started with ending position 7\n";
+        check(&[
+            (1, 7, &[OPENS, ELECTED, tries].concat(), "starting"),
+            (16, 7, tries, "starting"),
+            (31, 7, tries, "no quorum"),
+            (32, 7, &request(26), "no quorum"),
+            (60, 7, writes, "starting"),
         ]);
     }
 

@@ -37,6 +37,10 @@ const END_KINDS: [&str; 5] = [
 ];
 /// Kinds of lines that a leader without a quorum repeats for ever.
 const WAITING_KINDS: [&str; 3] = ["writer-retry", "recovery-waiting", "recover-unfinished"];
+/// The logger of HTTP requests. Its lines show that someone asks, and not that the start goes on.
+const REQUEST_LOG: &str = "RequestLog";
+/// A leader that has a quorum needs one try to start the log's writer, or two if another one competes.
+const WRITER_TRIES_MAX: usize = 2;
 /// Guava's words for a service that has failed. That service has logged the reason before.
 const SERVICE_FAILED: &str = "Expected to be healthy after starting";
 
@@ -50,7 +54,9 @@ pub enum StartStage {
     Standing,
     /// It is elected, and reads the replicated log.
     Loading,
-    /// It is elected, but has trouble with the replicated log.
+    /// It is elected, but no quorum of replicas answers it.
+    WithoutQuorum,
+    /// It is elected, but has other trouble with the replicated log.
     Stuck,
     /// It has read the replicated log.
     Loaded,
@@ -66,6 +72,10 @@ pub struct StartOutput {
     pub ends: usize,
     /// True if the last process that ended was reading the log as the leader. The next leader may succeed.
     pub has_failed_as_leader: bool,
+    /// The last line as it was written, apart from requests. It changes as long as the start goes on.
+    pub newest_line: String,
+    /// How often it has tried to start the log's writer since its election.
+    writer_tries: usize,
     /// The last different errors, oldest first, and whether the process is known to end with each.
     errors: Vec<(ErrorReport, bool)>,
     /// True while lines may continue the last error.
@@ -110,6 +120,13 @@ impl StartOutput {
 
     fn read_line(&mut self, table: &PatternTable, text: &str, clock: &LogClock) {
         let line = parse(text, clock);
+        if line
+            .origin
+            .is_some_and(|origin| origin.contains(REQUEST_LOG))
+        {
+            return;
+        }
+        text.clone_into(&mut self.newest_line);
         self.is_in_error &= line.level.is_none();
         if self.is_in_error
             && let Some((error, _)) = self.errors.last_mut()
@@ -137,8 +154,14 @@ impl StartOutput {
             self.add_error(line.message, kind == START_FAILED);
         }
         let is_bad = pattern.is_some_and(|pattern| pattern.health == LineHealth::Bad);
+        self.writer_tries += usize::from(kind == "writer-starting");
         if END_KINDS.contains(&kind) || line.level == Some('F') {
             self.note_end();
+        } else if matches!(self.stage, StartStage::Loading | StartStage::Stuck)
+            && kind == "writer-starting"
+            && self.writer_tries > WRITER_TRIES_MAX
+        {
+            self.stage = StartStage::WithoutQuorum;
         } else if self.stage == StartStage::Loading && (is_bad || WAITING_KINDS.contains(&kind)) {
             self.stage = StartStage::Stuck;
         } else {
@@ -157,8 +180,10 @@ impl StartOutput {
 
     fn note_end(&mut self) {
         if self.stage != StartStage::Ended {
-            self.has_failed_as_leader =
-                matches!(self.stage, StartStage::Loading | StartStage::Stuck);
+            self.has_failed_as_leader = matches!(
+                self.stage,
+                StartStage::Loading | StartStage::WithoutQuorum | StartStage::Stuck
+            );
         }
         self.ends += 1;
         self.stage = StartStage::Ended;
@@ -169,9 +194,11 @@ impl StartOutput {
             "process-start" => StartStage::Launching,
             "storage-prepared" => StartStage::Standing,
             "elected" => StartStage::Loading,
+            "writer-started" if self.stage == StartStage::WithoutQuorum => StartStage::Loading,
             "storage-ready" | "active" => StartStage::Loaded,
             _ => return,
         };
+        self.writer_tries = 0;
         if self.stage == StartStage::Loaded
             || self.stage == StartStage::Standing && !self.has_failed_as_leader
         {
