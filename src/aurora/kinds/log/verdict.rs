@@ -1,5 +1,7 @@
 //! `verdict`: weighs the replicas of all hosts, with the results of earlier steps.
 
+use std::collections::BTreeMap;
+
 use crate::{
     frameworks::FrameworksOutputs,
     leaders::leadership::LeadershipOutputs,
@@ -281,17 +283,21 @@ fn advice(judged: &verdict::LogVerdict, evidence: &VerdictInput, has_start_error
     judged.headline() + next
 }
 
-/// Shows the first host's error.
+/// Shows each error once, with its hosts.
 fn describe_start_errors(context: &Context<'_>, logs: Option<&str>) -> Option<String> {
-    let (hosts, errors): (Vec<_>, Vec<_>) = context
-        .results::<LogLinesOutputs>(logs?)
-        .filter_map(|(host, log)| Some((host, log.start_error?)))
-        .unzip();
-    Some(format!(
-        "The scheduler on {} does not start: {}",
-        hosts.iter().joined(", "),
-        errors.first()?
-    ))
+    let mut hosts_by_error = BTreeMap::<_, Vec<_>>::new();
+    for (host, log) in context.results::<LogLinesOutputs>(logs?) {
+        if let Some(error) = log.start_error {
+            hosts_by_error.entry(error).or_default().push(host);
+        }
+    }
+    let sentences = hosts_by_error.iter().map(|(error, hosts)| {
+        format!(
+            "The last start on {} has failed: {error}",
+            hosts.iter().joined(", ")
+        )
+    });
+    (!hosts_by_error.is_empty()).then(|| sentences.joined(". "))
 }
 
 fn describe_in_detail(judged: &verdict::LogVerdict, is_survivor: bool) -> Vec<String> {
